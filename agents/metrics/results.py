@@ -8,10 +8,6 @@ from numpy.typing import NDArray
 
 from .gains import Gains
 
-FAILED = "the personal model failed:"
-FAILED_ALONE = "the personal model failed when trained alone:"
-"""The beginnings of the notes on failed personal models."""
-
 Baseline: TypeAlias = bool | Literal["auto", "cheap"]
 """Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
 

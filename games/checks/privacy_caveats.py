@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from ...topology._support.notes import Note
 from ..game import Game
 from ..metadata.columns import Column
 from ..metadata.inferences import of_columns
@@ -22,13 +23,19 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
                 sentences += _of_model(spec.traits)
             if spec.personal is not None:
                 sentences.append(
-                    "ε does not cover personal models and their scores, which use the private rows without noise; "
-                    "share the generated rows, and not the run's folder."
+                    Note(
+                        "ε does not cover personal models and their scores, which use the private rows without noise; "
+                        "share the generated rows, and not the run's folder.",
+                        kind="not about rows",
+                    )
                 )
             if spec.metrics:
                 sentences.append(
-                    f"the player metrics {', '.join(spec.metrics)} can read private rows, and their values are stored "
-                    "without noise; share the generated rows, and not the run's folder"
+                    Note(
+                        f"the player metrics {', '.join(spec.metrics)} can read private rows, and their values are "
+                        "stored without noise; share the generated rows, and not the run's folder",
+                        kind="not about rows",
+                    )
                 )
     return tuple(dict.fromkeys(sentences))
 

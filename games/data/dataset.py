@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.notes import Note, as_note
 from ..metadata.columns import Column
 from ..space import Batch, describe_variables
 from .coding import Coding
@@ -181,12 +182,9 @@ class Dataset:
         views = []
         for c in self.columns:
             gaps = c.gaps or int(missing.get(c.name, 0))
-            views.append(
-                ColumnView(c.name, "date" if c.date else c.kind, c.unit, gaps, c.note.removeprefix(f"{c.name}: "))
-            )
+            views.append(ColumnView(c.name, "date" if c.date else c.kind, c.unit, gaps, as_note(c.note).renamed(None)))
         in_table = {name for column in self.columns for name in (column.variable, column.gap_variable)}
-        # A note that begins with the name of a variable describes that variable.
-        meanings = {name: text for name, colon, text in (note.partition(": ") for note in self.notes) if colon}
+        meanings = {note.about: note.renamed(None) for note in map(as_note, self.notes)}
         for v in self.batch.space:
             if v.name not in in_table:
                 values = counted(v.categories, "category", "categories") if v.categories else _MEANINGS[v.kind]
@@ -385,7 +383,7 @@ def label_column(words: Sequence[str], called: str) -> Column:
 
     `called` is the plural noun for the classes in the column's description, such as `kinds` in `label: 3 kinds`.
     """
-    note = f"label: {len(words)} {called} ({numbered(words, most=len(words))}){alike(words)}"
+    note = Note(f"{len(words)} {called} ({numbered(words, most=len(words))})", alike(words), about="label")
     return Column("label", "label", "categorical", tuple(words), note=note)
 
 

@@ -10,6 +10,7 @@ from scipy.special import ndtr
 from ...agents.models.describing.description import describe_player
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
+from ...topology._support.notes import Note
 from ..evaluation.quality.grouped_gains import design_effect
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import written_content
@@ -240,7 +241,8 @@ def concluded(
             if result is not None:
                 same_kind = families.setdefault(type(result), {})  # these are corrected together
                 same_kind[len(tests)] = result.p
-                tests.append((finding.distance, f"{name} of {who}"))
+                test = Note(f"{name} of {who}", kind="membership inference" if name in ATTACKS else None)
+                tests.append((finding.distance, test))
     corrected = [
         (value * len(families), number)
         for family in families.values()

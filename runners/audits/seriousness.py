@@ -1,7 +1,8 @@
 """The opening of an audit: how serious the leak is, and what to do about it."""
 
+from ...topology._support.notes import has_kind
 from .auc import Strength
-from .findings import ATTACKS, Audit, Finding
+from .findings import Audit, Finding
 
 _SERIOUS = 0.8
 _MODERATE = 0.6
@@ -35,7 +36,7 @@ def seriousness(auc: float) -> str:
 def _leak_text(audit: Audit) -> str:
     reasons = [reason for names in audit.reasons.values() for reason in names]
     overall = _strongest(audit.together)
-    if overall is None or not any(reason.partition(" of ")[0] in ATTACKS for reason in reasons):
+    if overall is None or not any(has_kind(reason, "membership inference") for reason in reasons):
         return f"Leak of unknown size: it was found by {reasons[0]}, but not by membership inference on training rows."
     level = seriousness(overall[1].auc)
     unit = "group" if any(one.groups for finding in audit.players for one in finding.scores.values()) else "row"

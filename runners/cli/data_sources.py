@@ -5,8 +5,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from ...games import Dataset
-from ...games.data.preprocessing.columns.conversion import NOT_SELECTED
 from ...topology._support.json_text import load_json
+from ...topology._support.notes import Note, has_kind
 from ..experiments.data_view import DataView, view_data, view_file
 from ..experiments.drafting.draft import draft_experiment, has_site_files
 from ..experiments.drafting.file_kinds import data_files, names_data
@@ -75,10 +75,14 @@ def _view_run(directory: RunPath, settings: Sequence[str]) -> DataView:
     if not file.is_file():
         return view
     omitted = [column for column in load_json(file, list) if column["variable"] is None]
-    reasons = {f"{column['name']}: {NOT_SELECTED}": column.get("note") for column in omitted}
+    reasons = {column["name"]: column["note"] for column in omitted if column.get("note")}
     return replace(view, datasets=tuple(_with_reasons(dataset, reasons) for dataset in view.datasets))
 
 
-def _with_reasons(dataset: Dataset, reasons: Mapping[str, str | None]) -> Dataset:
-    columns = [replace(column, note=reasons.get(column.note) or column.note) for column in dataset.columns]
+def _with_reasons(dataset: Dataset, reasons: Mapping[str, str]) -> Dataset:
+    columns = list(dataset.columns)
+    for k, column in enumerate(columns):
+        if has_kind(column.note, "not selected") and (name := column.name) in reasons:
+            # The file stores a note as the text `name: description`.
+            columns[k] = replace(column, note=Note(reasons[name].removeprefix(f"{name}: "), about=name))
     return replace(dataset, columns=tuple(columns))

@@ -15,6 +15,7 @@ from typing import Any, NoReturn, final
 import typer
 
 from ...topology._support.ignored import IgnoredSettingWarning
+from ...topology._support.notes import for_command
 
 INTERRUPTED = 130
 """The exit status of a command that was interrupted by a signal."""
@@ -37,7 +38,7 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
     shown: set[str] = set()
     show_other = warnings.showwarning
 
-    def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
+    def show(message: Any, category: type[Warning], *where: Any, **more: Any) -> None:
         from ...games.checks.rounding_warning import RoundingWarning
         from ...games.data.errors import DatasetWarning
         from ...games.privacy import PrivacyWarning
@@ -47,7 +48,7 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
             show_other(message, category, *where, **more)
         elif str(message) not in shown:
             shown.add(str(message))
-            term.say(f"warning: {without_credentials(str(message))}", "yellow")
+            term.say(f"warning: {without_credentials(for_command(message.args[0]))}", "yellow")
 
     with warnings.catch_warnings(action="always", category=IgnoredSettingWarning):
         warnings.showwarning = show

@@ -119,8 +119,7 @@ class Timeline:
         """
         axis = require_name("axis", shared_axis([clock], axis), get_args(Axis))
         if None in records[axis]:
-            what = clock.label(axis).partition(" (")[0]
-            raise AxisError(f"the axis is {what}, which this run did not record; use simulated_time, moves or bytes")
+            raise AxisError(f"the axis is {axis}, which this run did not record; use simulated_time, moves or bytes")
         return Timeline(np.array(records["time"], float), np.array(records[axis], float), clock.label(axis))
 
     def at(self, times: ArrayLike) -> NDArray[np.float64]:

@@ -25,6 +25,7 @@ from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.results import Scores
 from ...games import FleetGame, Game
 from ...games.player_spec import numeric_target
+from ...topology._support.notes import has_kind
 from ..engines.observation import LazySequence, total_moves
 from .player_outcome import PlayerOutcome
 from .quality.constant_answer import constant_means
@@ -529,6 +530,14 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         kind=list[str] | None,
     ),
     Column(
+        "privacy.not_covered_in_rows",
+        "what ε does not cover in the generated rows",
+        lambda o: (
+            [one for one in o.privacy_caveats if not has_kind(one, "not about rows")] if o.privacy_caveats else None
+        ),
+        kind=list[str] | None,
+    ),
+    Column(
         "copied_rows",
         "players whose private rows were copied, and those that were not checked",
         lambda o: o.copying and o.copying.as_json(),
@@ -589,6 +598,7 @@ OPTIONAL_COLUMNS = (
     "gain.cares_about",
     "predicted.long_run",
     "privacy.not_covered",
+    "privacy.not_covered_in_rows",
     "honest_error",
     "honest_error.hostile_weight",
     "consensus",

@@ -1,6 +1,5 @@
 """A description of how the data of an experiment was read, for `nashgossip data` and the start of a run."""
 
-import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,15 +11,15 @@ import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.checks.findings import findings_of
-from ...games.data.errors import PICKLE_SUFFIXES, counted, numbered, warn_misread
+from ...games.data.errors import PICKLE_SUFFIXES, counted, warn_misread
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import class_names
+from ...games.data.preprocessing.columns.columns import left_out, listed
 from ...games.data.preprocessing.columns.identifiers import MOST_CATEGORIES, how_to_keep
 from ...games.data.preprocessing.conversion import are_joined
 from ...games.data.preprocessing.schemas.rules import find_rules
-from ...games.data.readers.arrays.npz import UNUSED_PARTS
 from ...games.data.readers.media.images import media_type
 from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
@@ -28,6 +27,7 @@ from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
+from ...topology._support.notes import Note, Remedy, as_note, has_kind
 from ...topology._support.phrases import Detail
 from .conditions import require_game
 from .default_models import DEFAULTS
@@ -36,18 +36,13 @@ from .files.loading import experiment_of
 from .sections.data.family_rows import synthetic_shards
 from .sections.data.loading import as_experiment_errors, checked_tests, prepared_data, warn_of
 from .sections.data.spec import spec_of_groups
-from .sections.data.task import TASK_NOTE, task_notes
+from .sections.data.task import task_notes
 from .sections.model.lookup import unavailable_kinds
 from .sections.topology.graph import topology_graph
 
 _MOST_NAMED = 12
 """The largest number of players whose row counts `rows_line` lists individually."""
 
-_LEFT_OUT = ": left out"
-"""The words that follow the name of a column in the note on its omission."""
-
-_REMARK = re.compile(r"missing \(|separate categories|days, from")
-"""Finds a guess in the note on a column: texts that were read as missing, similar spellings, or a century."""
 
 _WIDE = 79
 """The line width of `data_lines`, in characters."""
@@ -134,7 +129,7 @@ def view_data(experiment: Experiment) -> DataView:
 
 def _view_data(experiment: Experiment) -> DataView:
     if experiment.data.where == "players":
-        raise ExperimentError("data.where is 'players', so the rows are not read here; add --set data.where=driver")
+        raise ExperimentError("data.where is 'players', so the rows are not read here; set data.where=driver")
     if experiment.topology.generator in ARRAY_GRAPHS:
         raise ExperimentError(
             f"generator {experiment.topology.generator} makes a graph of arrays, whose players have no rows"
@@ -237,7 +232,7 @@ def data_notes(prepared: PreparedData) -> tuple[str, ...]:
         if not reads_files:
             continue
         tests_on_part = source.test is not None and source.test.options.get("part") != source.options.get("part")
-        notes += [note for note in dataset.notes if not (tests_on_part and note.startswith(UNUSED_PARTS))]
+        notes += [note for note in dataset.notes if not (tests_on_part and has_kind(note, "unused parts"))]
         own = [parts[k] for k in source.players]
         notes += owner_notes(dataset, [part.player.name for part in own], [str(part.shard.owner) for part in own])
         if dataset.classed.any() and any(_has_unlabelled_rows(parts[k]) for k in source.players):
@@ -257,8 +252,8 @@ def _group_notes(prepared: PreparedData) -> list[str]:
     keys = {key for dataset in prepared.datasets for key in dataset.row_keys.get(group, ())} - {""}
     notes = [f"{len(keys):,} groups of rows ({group}): a test of gains counts the rows of a group as one"]
     if any(column.name == group for dataset in prepared.datasets for column in dataset.columns):
-        remedy = f"; {how_to_keep(group)} --set data.group=null" if len(keys) <= MOST_CATEGORIES else ""
-        notes.append(f"{group}{_LEFT_OUT}, as it names the groups{remedy}")
+        remedy = Note(how_to_keep(group), " and ", Remedy("data.group", None)) if len(keys) <= MOST_CATEGORIES else ""
+        notes.append(left_out(group, "dropped", "it names the groups", remedy).note)
     return notes
 
 
@@ -268,13 +263,12 @@ def _is_users_file(source: Source) -> bool:
 
 def _label_notes(dataset: Dataset) -> list[str]:
     """Returns the note that describes the classes or the target, or nothing if the data set has neither."""
-    notes = [note for note in dataset.notes if note.startswith(f"{dataset.predicted}: ")]
+    notes = [note for note in dataset.notes if dataset.predicted and as_note(note).about == dataset.predicted]
     if notes or dataset.label is None:
         return notes
     names = class_names(dataset.columns, dataset.batch.space[dataset.label])
-    if isinstance(names, int):
-        return [f"{dataset.label}: classes 0 to {names - 1}"]
-    return [f"{dataset.label}: {counted(len(names), 'class', 'classes')} ({numbered(names)})"]
+    classes = f"classes 0 to {names - 1}" if isinstance(names, int) else listed(names, "class", "classes")
+    return [Note(classes, about=dataset.label)]
 
 
 def _has_unlabelled_rows(part: Part) -> bool:
@@ -298,15 +292,16 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     """
     if not notes or isinstance(game, FleetGame):
         return []
-    labels = (TASK_NOTE, *{f"{spec.label}: " for spec in game.specs.values() if spec.label is not None})
+    labels = {spec.label for spec in game.specs.values() if spec.label is not None}
+    leading = {note for note in notes if as_note(note).about in labels or has_kind(note, "task")}
     columns = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
-    plain = {note for note in columns if not note.startswith(labels) and not _REMARK.search(note)}
+    plain = {note for note in notes if note in columns and not has_kind(note, "guess")} - leading
     room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"
-    ranks = [(not note.startswith(labels), note in columns, note in plain) for note in notes]
+    ranks = [(note not in leading, note in columns, note in plain) for note in notes]
     first = sorted(range(len(notes)), key=ranks.__getitem__)[:room]
     lines = [Detail(shorten(notes[k], _WIDE)) if notes[k] in plain else notes[k] for k in sorted(first)]
     if len(first) < len(notes):
-        omitted = [note.partition(_LEFT_OUT)[0] for note in notes if _LEFT_OUT in note and note not in lines]
+        omitted = [str(as_note(note).about) for note in notes if has_kind(note, "left out") and note not in lines]
         also = f"also left out: {', '.join(dict.fromkeys(omitted))}; for remedies " if omitted else ""
         rest = f"{also}and {len(notes) - len(first)} lines more: {more}"
         lines.append(Detail(rest) if len(set(notes) - plain) <= room else rest)

@@ -54,7 +54,7 @@ def settings_without_budget(ready: Prepared) -> list[str]:
         settings.append("data.declared=true")
     for spec in (one.spec for one in ready.preprocessors[:1]):
         if spec.preprocessing.task_is_assumed and spec.preprocessing.task == "classification":
-            settings.append(task_setting(spec.label, "classification"))
+            settings.append(task_setting(spec.label, "classification").setting)
     return settings
 
 

@@ -2,7 +2,6 @@
 
 import logging
 import os
-import re
 from collections.abc import Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -11,10 +10,11 @@ from typing import Any
 import numpy as np
 
 from ...topology._support.extras import is_instance
-from ...topology._support.phrases import briefly
+from ...topology._support.notes import in_python
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.item_files import data_file
 from ..experiments.files.python_values import setting_texts
+from ..runs.progress import for_caller
 from ..storage.cache_references import with_cache_references
 from ..studies.definition.graph_choices import graph_settings
 
@@ -43,22 +43,17 @@ def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) 
 
 def tell_assumptions(notes: Iterable[str]) -> None:
     """Logs what a draft has assumed or passed over, because the caller sees no experiment file."""
-    for note in filter(None, map(briefly, notes)):
-        text = re.sub(r"--(label|player)( COLUMN)?", r"the argument `\1`", note).replace("--set ", "the setting ")
+    for text in filter(None, map(for_caller, notes)):
         logging.getLogger(__name__).warning("%s", with_cache_references(text))
 
 
 @contextmanager
 def explaining_options() -> Iterator[None]:
-    """Adds a note to an error whose remedy is an option of the command."""
+    """Words the remedies of an error for a caller in Python."""
     try:
         yield
     except ValueError as error:
-        if "--" in str(error):
-            error.add_note(
-                "In Python, --label, --player and --epsilon are arguments. --set, --drop and --group go into "
-                "`settings`, as in {'play.moves': 5, 'data.drop': ['id'], 'data.group': 'patient'}."
-            )
+        error.args = tuple(map(in_python, error.args))
         raise
 
 

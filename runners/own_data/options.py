@@ -16,7 +16,7 @@ def recipe_settings(epsilon: float | None, *, secret: bool = True) -> list[str]:
         return []
     if not 0 < epsilon < math.inf:
         raise ValueError(
-            f"--epsilon is {epsilon:g}, expected a finite number above 0, such as 1 or 4; leave it out for no privacy"
+            f"epsilon is {epsilon:g}, expected a finite number above 0, such as 1 or 4; leave it out for no privacy"
         )
     return [f"privacy.epsilon={float(epsilon)}", f"privacy.secret={json.dumps(secret)}", "privacy.recipe=true"]
 

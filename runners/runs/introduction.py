@@ -8,7 +8,6 @@ from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.errors import abridged
 from ...topology import self_weights
 from ...topology._support.phrases import Detail
-from ..evaluation.answer.facts import caveat_text
 from ..evaluation.label_flow import label_flow
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of
@@ -46,7 +45,7 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_le
     for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
         progress.say(line)
     if isinstance(ready.game, Game) and not prints_answer and (caveats := privacy_caveats(ready.game)):
-        progress.say(caveat_text(caveats))
+        progress.say(" ".join(caveats))
     for note in _sharing_notes(ready):
         progress.say(note)
     method = {**planned_models(experiment, ready.game), "messages": message_content(experiment)}

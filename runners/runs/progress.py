@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.table import Column
 from rich.text import Text
 
+from ...topology._support.notes import in_python
 from ...topology._support.phrases import briefly
 from ..storage.credentials import without_credentials
 
@@ -70,10 +71,18 @@ class ProgressDisplay:
     Arguments:
         clock: a monotonic clock, in seconds.
         details: whether to print each `Detail` in full.
+        brief: returns what is printed of a message without `details`, which may be nothing.
     """
 
-    def __init__(self, console: Console, clock: Callable[[], float] = time.monotonic, *, details: bool = False) -> None:
-        self._details = details
+    def __init__(
+        self,
+        console: Console,
+        clock: Callable[[], float] = time.monotonic,
+        *,
+        details: bool = False,
+        brief: Callable[[str], str] = briefly,
+    ) -> None:
+        self._wording = str if details else brief
         self._console, self._clock, self._last = console, clock, clock()
         self._drawn = console.is_terminal or (console.is_jupyter and find_spec("ipywidgets") is not None)
         self._logged: tuple[float, float] | None = None  # The units in the last line of the log.
@@ -125,8 +134,7 @@ class ProgressDisplay:
     def say(self, sentence: str, *, warning: bool = False) -> None:
         """Prints a message on its own line, where it stays visible."""
         style = "yellow" if warning else None
-        text = sentence if self._details else briefly(sentence)
-        if text:
+        if text := self._wording(sentence):
             self._console.print(without_credentials(text), style=style, soft_wrap=True)
 
     def finishing(self) -> contextlib.AbstractContextManager[Any]:
@@ -149,8 +157,13 @@ def optional_display(*, wanted: bool, logs_notes: bool = False) -> contextlib.Ab
     """
     console = SafeConsole(stderr=True)
     if wanted and (console.is_terminal or console.is_jupyter):
-        return ProgressDisplay(console)
+        return ProgressDisplay(console, brief=for_caller)
     return contextlib.nullcontext(_Silent(logs_notes))
+
+
+def for_caller(message: str) -> str:
+    """Returns the brief form of a message, worded for a caller in Python."""
+    return in_python(briefly(message))
 
 
 def in_notebook() -> bool:
@@ -174,5 +187,5 @@ class _Silent:
         return contextlib.nullcontext()
 
     def say(self, sentence: str, *, warning: bool = False) -> None:
-        if (warning or self._logs_notes) and (text := briefly(sentence)):
+        if (warning or self._logs_notes) and (text := for_caller(sentence)):
             logging.getLogger(__name__).warning("%s", text)

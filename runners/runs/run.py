@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from ...games.data.spec import OWN_FILES
 from ...topology import read_graph
+from .._compat.stored_sentences import old_status
 from ..engines.clocks import Clock
 from ..evaluation.answer.building import counted_scores, final_answer
 from ..evaluation.answer.content import Answer
@@ -129,7 +130,7 @@ class Run:
         data = self.experiment.data
         return final_answer(
             {**self.summary, "privacy": privacy, "undelivered": self._undelivered},
-            {**(self.diagnosis or {}), "headline": self.headline},
+            {"status": old_status(self.headline), **(self.diagnosis or {})},
             players,
             counted_scores(players, self.measurements, self._driver_scores),
             self.clock,

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable
 
 from ...games.data.errors import DatasetNotFound
 from ...games.fleet.graphs import ARRAY_GRAPHS
+from ...topology._support.notes import is_caused_by
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.prepare import build_measurements, prepare
 from ..experiments.sections.model.entries import all_generators_of
@@ -46,7 +47,7 @@ def preload(experiments: Iterable[Experiment], say: Callable[[str], None]) -> No
                 for name, weights in _hub_models(experiment):
                     _download(name, weights=weights)
             except ValueError as error:
-                if _is_unavailable(error):
+                if is_caused_by(error, OSError, DatasetNotFound):  # This machine cannot reach a file or a server.
                     say(f"the job will fail unless its nodes can load this input: {error}")
                 else:
                     failures.append(error)
@@ -55,13 +56,6 @@ def preload(experiments: Iterable[Experiment], say: Callable[[str], None]) -> No
         raise ExperimentError(f"{failures[0]} (to skip this check, use: nashgossip slurm --no-load)") from failures[0]
     for failure in dict.fromkeys(map(str, failures)):
         say(f"some trials will fail: {failure}")
-
-
-def _is_unavailable(error: BaseException | None) -> bool:
-    """Returns whether an error was caused by a file or a server that this machine cannot reach."""
-    if error is None:
-        return False
-    return isinstance(error, OSError | DatasetNotFound) or _is_unavailable(error.__cause__ or error.__context__)
 
 
 def _load_data(experiment: Experiment, say: Callable[[str], None]) -> None:

@@ -2,6 +2,8 @@
 
 import sys
 
+from .notes import Note
+
 _NEURAL = ("torch>=2.9", "torchmetrics>=1.4", "zuko>=1.3")
 
 EXTRAS = {
@@ -26,7 +28,10 @@ def missing_extra(what: str, extra: str, module: str | None) -> str:
     >>> print(missing_extra("a word list", "languages", "wordfreq"))
     a word list needs the extra 'languages', and wordfreq is not installed: pip install "wordfreq>=3.1"
     """
-    return f"{what} needs the extra {extra!r}, and {module} is not installed: {install_command(extra)}"
+    return Note(
+        f"{what} needs the extra {extra!r}, and {module} is not installed: {install_command(extra)}",
+        kind="missing extra",
+    )
 
 
 def install_command(extra: str) -> str:

@@ -4,6 +4,8 @@ import sys
 import warnings
 from collections.abc import Sequence
 
+from .notes import in_python
+
 _INTERNAL = (f"{__name__.partition('.')[0]}.", "contextlib", "dataclasses")
 
 
@@ -25,7 +27,7 @@ def warn_caller(message: str, category: type[Warning]) -> None:
     level, frame = 1, sys._getframe()
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith(_INTERNAL):
         level, frame = level + 1, frame.f_back
-    warnings.warn(message, category, stacklevel=level)
+    warnings.warn(in_python(message), category, stacklevel=level)
 
 
 def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:

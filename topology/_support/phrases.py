@@ -46,3 +46,8 @@ def counted(count: int, thing: str, plural: str | None = None) -> str:
 def first_names(names: Sequence[str], most: int) -> str:
     """Joins the first `most` names with commas, and appends the number of omitted names."""
     return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")
+
+
+def error_text(error: BaseException) -> str:
+    """Returns the type and the message of an error, as in the last line of a traceback."""
+    return f"{type(error).__name__}: {error}"

@@ -8,6 +8,7 @@ import numpy as np
 
 from ....games import Batch
 from ....games.model_traits import tags_of
+from ....topology._support.notes import Note
 from ...exchange.rows.mixture import new_rows
 from ...exchange.rows.small_players import SKIPPED_FITS
 from ...models.exponential_family import ExponentialFamilyModel
@@ -30,7 +31,6 @@ from .comparison import class_variable, compare, scored_rows
 from .scores import model_failures, most_densities, visible_rows, visible_variables
 
 NO_ROWS = "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
-IS_COMMONS = "a commons does not train a model"
 BASELINE_OFF = "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
 
 _REFITS = 10
@@ -188,7 +188,7 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
     """Returns the reason why a player cannot be compared with its baseline, or None if it can be compared."""
     spec, name = player.spec, type(player.model).__name__
     if spec.commons:
-        return IS_COMMONS
+        return Note("a commons does not train a model", kind="commons")
     if test is None and not spec.holdout_parts:
         return NO_ROWS
     if baseline is False:

@@ -8,11 +8,9 @@ from dataclasses import fields, replace
 
 from ....games import PlayerSpec
 from ....games.personal import ENSEMBLE
+from ....topology._support.notes import Note
 from ..gains import Gains
 from ..results import Scores
-
-GENERATOR_INSTEAD = "its generator is scored instead"
-"""The end of the note of a player whose predictor could not be compared with training alone."""
 
 
 def keeps_generator_scores(spec: PlayerSpec) -> bool:
@@ -51,6 +49,7 @@ def joined_scores(predictor: Scores | None, generator: Scores | None) -> Scores 
 def joined_gains(predictor: Gains, generator: Gains) -> Gains:
     """Returns the predictor's gains and the generator's gains in log-likelihood, unless the generator stands in."""
     if generator_stands_in(predictor, generator):
-        return Gains(generator.measured, f"{predictor.note}, so {GENERATOR_INSTEAD}")
+        note = Note(predictor.note or "", ", so its generator is scored instead", kind="generator instead")
+        return Gains(generator.measured, note)
     likelihoods = tuple(gain for gain in generator.measured if gain.metric == "log_likelihood")
     return Gains(likelihoods + predictor.measured, predictor.note or generator.note)

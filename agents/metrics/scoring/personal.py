@@ -7,6 +7,8 @@ from typing import cast
 from ....games import Batch
 from ....games.checks.personal_scope import personal_variables
 from ....games.personal import Personal
+from ....topology._support.notes import Note
+from ....topology._support.phrases import error_text
 from ...models.ensemble.model import Ensemble
 from ...models.protocol import GenerativeModel, HasLogDensity, State
 from ...models.sampling import rows_over
@@ -14,7 +16,7 @@ from ...models.scikit_learn.predictor import SklearnPredictor
 from ...personal.training import train_personal
 from ...player import Player
 from ..gains import Gains
-from ..results import FAILED, FAILED_ALONE, Baseline, BaselineResult, Scores
+from ..results import Baseline, BaselineResult, Scores
 from .baseline import BASELINE_OFF, NO_ROWS, compare_on_own_rows, gets_baseline, with_pooled_gains
 from .comparison import scored_rows
 from .generator_scores import generator_stands_in, has_default_predictor, joined_gains, joined_scores
@@ -83,7 +85,7 @@ def measure_personal(
             return PersonalResult(BaselineResult(Gains()), scores)
         state = model.state() if states else None
     except Exception as error:
-        return _noted(f"{FAILED} {type(error).__name__}: {error}")
+        return _noted(Note("the personal model failed: ", error_text(error), kind="failed"))
     if (obstacle := _obstacle(player, model, baseline, test)) is not None:
         return replace(_noted(obstacle), scores=scores, state=state, model=model)
     return PersonalResult(_compared_with_alone(player, model, test, label, pool), scores, state, model)
@@ -129,7 +131,7 @@ def _compared_with_alone(
             gains = with_pooled_gains(gains, player, model, alone, pool, own_label)
         return BaselineResult(gains)
     except Exception as error:
-        note = f"{FAILED_ALONE} {type(error).__name__}: {error}"
+        note = Note("the personal model failed when trained alone: ", error_text(error), kind="failed alone")
         return BaselineResult(Gains(note=note))
 
 

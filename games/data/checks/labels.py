@@ -7,6 +7,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import Note, Remedy
 from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
 from ..pipeline import PreparedData
@@ -33,8 +34,12 @@ def single_class(prepared: PreparedData) -> Iterator[Finding]:
     classes = set[str]().union(*(_classes_of(dataset) for dataset in prepared.datasets))
     if len(classes) == 1:
         yield Finding(
-            f"the label {_label_of(prepared)!r} has only the class {classes.pop()!r}, so every accuracy is 100 %; name "
-            "the column or the folders of the classes with --label (data.label)",
+            Note(
+                f"the label {_label_of(prepared)!r} has only the class {classes.pop()!r}, so every accuracy is 100 %; "
+                "name the column or the folders of the classes with ",
+                Remedy("data.label"),
+                " (data.label)",
+            ),
             is_certain=True,
         )
 
@@ -85,9 +90,13 @@ def revealing_columns(prepared: PreparedData) -> Iterator[Finding]:
     if names:
         subject = f"the column {names[0]}" if len(names) == 1 else f"each of the columns {abridged(names, 6)}"
         yield Finding(
-            f"{subject} alone gives the label {_label_of(prepared)!r} of nearly every row; leave it out with --drop "
-            "(data.drop) if it is derived from the label, or name it with --group (data.group) if it identifies "
-            "patients or other individuals"
+            Note(
+                f"{subject} alone gives the label {_label_of(prepared)!r} of nearly every row; leave it out with ",
+                Remedy("data.drop"),
+                " if it is derived from the label, or name it with ",
+                Remedy("data.group"),
+                " if it identifies patients or other individuals",
+            )
         )
 
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import Note, Remedy
 from ..dataset import Dataset
 from ..partition.splits import Rows
 from ..pipeline import PreparedData
@@ -42,14 +43,16 @@ def overlap_of_split(prepared: PreparedData) -> Iterator[Finding]:
         if name == prepared.spec.partitioning.group:
             continue  # Players that read their own files cannot agree on the sides of a group.
         yield Finding(
-            f"{100 * share:.0f} % of the {title} share their {_noun(name)} with training rows, so the scores may not "
-            f"hold for new ones; keep each on one side with --group {name} (data.group)",
+            _on_shared_key(name, share, title, "keep each on one side with "),
             group=name,
         )
     if share := _copied_share(prepared, scored):
         yield Finding(
-            f"about {100 * share:.0f} % of the {title} are duplicates of training rows, so the scores may be too high; "
-            f"remove the duplicates, or keep them on one side with --group '{ALL_FEATURES}' (data.group)",
+            Note(
+                f"about {100 * share:.0f} % of the {title} are duplicates of training rows, so the scores may be too "
+                "high; remove the duplicates, or keep them on one side with ",
+                Remedy("data.group", ALL_FEATURES),
+            ),
             group=ALL_FEATURES,
         )
 
@@ -59,15 +62,20 @@ def overlap_of_files(prepared: PreparedData, tests: Sequence[Dataset]) -> Iterat
     scored = [_Selection(rows, np.arange(len(rows))) for rows in tests]
     title = f"test rows of {', '.join(dict.fromkeys(rows.name for rows in tests))}"
     for name, share in _shared_keys(_training_rows(prepared), scored):
-        yield Finding(
-            f"{100 * share:.0f} % of the {title} share their {_noun(name)} with training rows, so the scores may not "
-            f"hold for new ones; keep each in one file, or use data.test_share with --group {name} (data.group)"
-        )
+        yield Finding(_on_shared_key(name, share, title, "keep each in one file, or use data.test_share with "))
     if share := _copied_share(prepared, scored):
         yield Finding(
             f"about {100 * share:.0f} % of the {title} are duplicates of training rows, so the scores may be too high; "
             "remove them from one of the files"
         )
+
+
+def _on_shared_key(name: str, share: float, title: str, advice: str) -> str:
+    return Note(
+        f"{100 * share:.0f} % of the {title} share their {_noun(name)} with training rows, so the scores may not "
+        f"hold for new ones; {advice}",
+        Remedy("data.group", name),
+    )
 
 
 def _noun(key: str) -> str:

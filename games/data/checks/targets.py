@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
+from ....topology._support.notes import Note, Remedy
 from ..dataset import Dataset
 from ..errors import abridged, counted
 from ..pipeline import PreparedData
@@ -31,8 +32,12 @@ def constant_target(prepared: PreparedData) -> Iterator[Finding]:
     values = [one.batch[one.target][one.labelled] for one in prepared.datasets if one.target is not None]
     if values and len(np.unique(np.concatenate(values))) == 1:
         yield Finding(
-            f"the target {prepared.datasets[0].target!r} has the same value in all rows, so there is nothing to "
-            "predict; name another column with --label (data.label)",
+            Note(
+                f"the target {prepared.datasets[0].target!r} has the same value in all rows, so there is nothing to "
+                "predict; name another column with ",
+                Remedy("data.label"),
+                " (data.label)",
+            ),
             is_certain=True,
         )
 
@@ -75,9 +80,12 @@ def copies_of_target(prepared: PreparedData) -> Iterator[Finding]:
                 names.append(variable.name)
     if names:
         yield Finding(
-            f"the column {abridged(list(dict.fromkeys(names)), 6)} alone gives the target "
-            f"{prepared.datasets[0].target!r} of nearly every row; leave it out with --drop (data.drop) if it is "
-            "derived from the target"
+            Note(
+                f"the column {abridged(list(dict.fromkeys(names)), 6)} alone gives the target "
+                f"{prepared.datasets[0].target!r} of nearly every row; leave it out with ",
+                Remedy("data.drop"),
+                " if it is derived from the target",
+            )
         )
 
 

@@ -8,14 +8,15 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import Note, as_note, not_about
 from ...metadata.columns import Column
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_of
-from ..errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered
+from ..errors import DatasetCorrupt, DatasetOptionError, abridged
 from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values, batch_with_gaps
-from .columns.columns import alike
+from .columns.columns import alike, listed
 from .schemas.declared_rules import recoded_rules
 
 _INTEGER = "integer"
@@ -79,13 +80,13 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
     variable = Variable(label, "categorical", categories=max(len(words), 2), rules=rules)
     parts, codes = values_of(dataset), np.zeros(len(dataset), np.int32)
     old = next((column for column in dataset.columns if column.variable == label), None)
-    note = f"{label}: {counted(len(words), 'class', 'classes')} ({numbered(words)}){alike(words)}"
-    notes = [one for one in dataset.notes if not one.startswith(f"{label}: ")]
+    note = Note(listed(words, "class", "classes"), alike(words), about=label)
+    notes = not_about(label, dataset.notes)
     if dataset.label is None:
         if label in dataset.batch.space:
             raise DatasetOptionError(f"{dataset.name} has a variable {label!r} that is not its label; set data.label")
         parts.insert(0, Values(variable, codes, np.ones(len(dataset), bool)))
-        notes.append(f"{dataset.name} has no {label}, so its players learn the classes from others")
+        notes += (f"{dataset.name} has no {label}, so its players learn the classes from others",)
         dataset = replace(dataset, origins={**dataset.origins, label: Origin(absent=True)})
     else:
         own, known = class_names(dataset.columns, dataset.batch.space[label]), dataset.classed
@@ -147,7 +148,7 @@ def without_label(dataset: Dataset) -> Dataset:
     if not parts:
         raise DatasetCorrupt(f"{dataset.name} has nothing but its {label} to learn from")
     batch, gaps = batch_with_gaps(parts)
-    notes = tuple(note for note in dataset.notes if not note.startswith(f"{label}: "))
+    notes = not_about(label, dataset.notes)
     columns = tuple(column for column in dataset.columns if column.variable != label)
     coding = replace(dataset.coding, classes={})
     return replace(
@@ -208,7 +209,7 @@ def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
         return new if name == old else name
 
     def noted(note: str) -> str:
-        return new + note.removeprefix(old) if note.startswith(f"{old}: ") else note
+        return as_note(note).renamed(new) if as_note(note).about == old else note
 
     variables = (replace(v, name=name_of(v.name), gap_of=v.gap_of and name_of(v.gap_of)) for v in dataset.batch.space)
     arrays = {name_of(name): array for name, array in dataset.batch.compact.items()}

@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ....topology._support.notes import Note
 from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..readers.groups import column_keys, repeated_identifiers
@@ -96,7 +97,7 @@ def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: D
 
 def _with_group_note(dataset: Dataset, group: str) -> Dataset:
     columns = [
-        replace(one, note=f"{one.name}: the group of each row") if key_of(one.name) == key_of(group) else one
+        replace(one, note=Note("the group of each row", about=one.name)) if key_of(one.name) == key_of(group) else one
         for one in dataset.columns
     ]
     return replace(dataset, columns=tuple(columns))

@@ -13,10 +13,12 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import Note, as_note
 from ...space import Batch
 from ..dataset import Dataset, values_of
 from ..spec import Preprocessing
 from ..values import Values, batch_with_gaps
+from .columns.columns import missing_count, real_values
 
 Masks: TypeAlias = Mapping[str, NDArray[np.bool_]]
 
@@ -35,7 +37,7 @@ def with_row_means(dataset: Dataset, how: Preprocessing) -> Dataset:
     notes = dataset.notes
     for name, mask in masks.items():
         parts[name] = _with_row_means(parts[name], mask)
-        notes = tuple(_note(parts[name], mask) if old.startswith(f"{name}: ") else old for old in notes)
+        notes = tuple(_note(parts[name], mask) if as_note(old).about == name else old for old in notes)
     batch, gaps = batch_with_gaps(list(parts.values()))
     return replace(dataset, batch=batch, gaps=gaps, notes=notes)
 
@@ -107,5 +109,4 @@ def _with_row_means(part: Values, mask: NDArray[np.bool_]) -> Values:
 def _note(part: Values, mask: NDArray[np.bool_]) -> str:
     """Describes an array by its observed cells. The loader's note covers only the complete rows."""
     observed = part.values[~part.missing][~mask[~part.missing]]
-    note = f"{part.variable.name}: real values, {observed.mean():.4g} ± {observed.std():.3g}"
-    return f"{note}, {part.missing.sum():,} missing" if part.missing.any() else note
+    return Note(real_values(observed), missing_count(part.missing), about=part.variable.name)

@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
+from ....topology._support.notes import as_note
 from ...space import COUNTS, INTEGERS, Space, holds_integers
 from ..dataset import Dataset
 from ..errors import DataSpecError
-from ..readers.arrays.conversion import PIXEL_ADVICE
 from ..spec import Preprocessing
 from .matching import with_space
 
@@ -34,5 +34,5 @@ def with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
 def _as_real(dataset: Dataset, how: Preprocessing, names: list[str]) -> Dataset:
     units = COUNTS if how.compares_sources else INTEGERS  # Only the rows show that no value is negative.
     space = Space(tuple(replace(v, kind="real", units=units) if v.name in names else v for v in dataset.batch.space))
-    notes = tuple(note.replace(PIXEL_ADVICE, "") for note in dataset.notes)
+    notes = tuple(as_note(note).without("pixel advice") for note in dataset.notes)
     return replace(with_space(dataset, space), notes=notes)

@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+from ....topology._support.notes import Note
 from ...space import COUNTS, INTEGERS, BatchError, Space, Variable, batch_with_pixels, holds_integers
 from ..dataset import Dataset, values_of
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
@@ -153,7 +154,7 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         variables[name] = replace(
             variables[name], categories=categories, rules=recoded_rules(variables[name], words[name])
         )
-        note = f"{column.name}: {len(words[name])} categories of all players ({numbered(words[name])})"
+        note = Note(f"{len(words[name])} categories of all players ({numbered(words[name])})", about=column.name)
         notes = [note if old == column.note else old for old in notes]
         columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
     if columns == list(dataset.columns):

@@ -6,6 +6,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import Note, as_note
 from ...metadata.columns import Column, with_units
 from ...space import Units, Variable
 from ..dataset import Dataset, values_of
@@ -75,7 +76,7 @@ def target_numbers(dataset: Dataset) -> NDArray[np.float64]:
 def _column_of(dataset: Dataset) -> Column:
     """Returns the metadata of the target, which the loaders of arrays and images do not make."""
     name = str(dataset.target)
-    note = next((note for note in dataset.notes if note.startswith(f"{name}: ")), f"{name}: real values")
+    note = next((note for note in dataset.notes if as_note(note).about == name), Note("real values", about=name))
     plain = Column(name, name, dataset.batch.space[name].kind, note=note)
     return next((column for column in dataset.columns if column.variable == name), plain)
 
@@ -90,7 +91,9 @@ def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Datase
             f"{dataset.name} has classes, but {name!r} is a numeric target; give it numbers or no label"
         )
     else:
-        own = Column(name, name, column.kind, note=f"{name}: not in {dataset.name}, so it is learned from others")
+        own = Column(
+            name, name, column.kind, note=Note(f"not in {dataset.name}, so it is learned from others", about=name)
+        )
         dataset = replace(dataset, origins={**dataset.origins, name: Origin(absent=True)})
     if own.unit and column.unit and own.unit != column.unit:
         raise DataSpecError(f"{name} of {dataset.name} is in {own.unit}, expected {column.unit}; convert it")
@@ -99,7 +102,7 @@ def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Datase
     parts = {part.variable.name: part for part in values_of(dataset)}
     parts[name] = Values(variable, values.astype(variable.dtype), ~dataset.labelled)
     batch, gaps = batch_with_gaps(list(parts.values()))
-    note = own.note.removesuffix("; not standardised")
+    note = as_note(own.note).without("not standardised")
     columns = {one.name: one for one in dataset.columns}
     columns[name] = replace(
         column, note=note, constant="", gaps=own.gaps, gap_variable=own.gap_variable, gap_texts=own.gap_texts

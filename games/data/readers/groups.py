@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import not_about
 from ..dataset import Dataset, values_of
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import Table, key_of, word_of, words_of
@@ -93,9 +94,9 @@ def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
     keys = np.array([words[value] if words else word_of(value) for value in values.ravel().tolist()], object)
     keys[missing] = ""
     batch, gaps = batch_with_gaps([part for part in parts.values() if part.variable.gap_of != group])
-    notes = [note for note in dataset.notes if not note.startswith(f"{group}: ")]
+    notes = not_about(group, dataset.notes)
     columns = tuple(column for column in dataset.columns if column.variable != group)
-    return replace(dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=columns, row_keys={group: keys})
+    return replace(dataset, batch=batch, gaps=gaps, notes=notes, columns=columns, row_keys={group: keys})
 
 
 def _images_with_group(dataset: Dataset, file: Path, group: str) -> Dataset:

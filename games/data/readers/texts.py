@@ -19,6 +19,7 @@ import numpy as np
 from ....topology import require_name
 from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
+from ....topology._support.notes import Note
 from ...metadata.texts import cut_bytes, encode_texts, text_variable
 from ...space import Space, Variable
 from ...space import is_text as is_text  # a released version had it here
@@ -387,7 +388,7 @@ def _text_dataset(
     if kinds is not None:
         require_few_classes(name, "label", [kinds[k] for k in sources])
     longest = "" if by == "length" else f"; {longer:,} {by}s were longer and were {long}"
-    note = f"text: {len(rows):,} rows of at most {length} bytes{longest}"
+    note = Note(f"{len(rows):,} rows of at most {length} bytes{longest}", about="text")
     variable, encoded = text_variable(length), encode_texts(rows, length)
     row_owners = None if owners is None else array_of_cells([owners[k] for k in sources], f"an owner in {name}")
     if kinds is None:

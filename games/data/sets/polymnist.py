@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 
 from ....topology import require_name
 from ....topology._support.cache import cache_folder, own_folders, user_cache
-from ....topology._support.extras import install_command
+from ....topology._support.extras import install_command, missing_extra
+from ....topology._support.notes import Note
 from ...space import Space, Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option
@@ -173,8 +174,14 @@ def load_photographs() -> list[NDArray[np.uint8]]:
         import skimage.data
     except ModuleNotFoundError as error:
         raise DatasetNotFound(
-            f"data set 'polymnist-built' is made of photographs of scikit-image, and {error.name} is not installed: "
-            f"{install_command('photographs')}; or take data set 'polymnist' with its published files"
+            Note(
+                missing_extra(
+                    "data set 'polymnist-built', which is made of photographs of scikit-image,",
+                    "photographs",
+                    error.name,
+                ),
+                "; or take data set 'polymnist' with its published files",
+            )
         ) from None
     photographs = []
     for name in PHOTOGRAPHS:

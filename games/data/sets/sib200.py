@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from ....topology import require_name
+from ....topology._support.notes import Note
 from ...metadata.texts import encode_texts, text_variable
 from ...space import Space, Variable
 from ..dataset import Dataset, label_column
@@ -107,7 +108,7 @@ def load_sib200(
     if len(languages) > 1:
         variables.append(Variable("language", "categorical", categories=len(languages)))
         arrays["language"] = rows["language"].to_numpy()
-        note = f"language: {', '.join(languages)}"
+        note = Note(", ".join(languages), about="language")
         columns.append(replace(columns[0], name="language", variable="language", words=tuple(languages), note=note))
     return Dataset("sib200", Space(tuple(variables)).batch(arrays), "label", columns=tuple(columns))
 

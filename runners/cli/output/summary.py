@@ -43,7 +43,7 @@ def _lines(outcome: Outcome, answer: Answer) -> Table:
 
     lines = Table.grid(padding=(0, 2, 0, 0))
     for title, text in texts.items():
-        is_warning = title.startswith(("leak", "caveat", "warning"))
+        is_warning = title in ("leak", "caveat", *answer.warning_lines)
         lines.add_row(title, Text(harmless(text)), style="yellow" if is_warning else None)
     if notes := term_notes(texts.values()):
         lines.add_row("note", "; ".join(notes), style="dim")

@@ -1,13 +1,11 @@
 """Builds the answer from the results that runs store, so that the runs of earlier versions have one too."""
 
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from ....agents.metrics.gains import Rows
 from ....agents.metrics.measures import own_metrics
-from ....agents.metrics.results import FAILED_ALONE
-from ....topology._support.phrases import Detail
+from ....topology._support.phrases import Detail, counted
 from ....topology.graph import names_of
 from ...engines.clocks import Clock
 from ...plain_values import flat
@@ -16,24 +14,17 @@ from ..player_outcome import titles_in
 from ..quality.examiner import Measurement
 from ..quality.gain_summary import with_titles
 from ..quality.missing_scores import missing_sentence
-from ..quality.personal_summary import NONE_SCORED
 from ..quality.player_scores import PlayerScore, final_scores, measured_scores
 from ..reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..wording import outcome_label
 from .comparisons import MetricComparison, all_comparisons
 from .content import Answer
-from .facts import Figures, caveat_text, convergence_texts, cost_text
+from .facts import Figures, convergence_texts, cost_text
 
 Players = Sequence[Mapping[str, Any]]
 """The rows of `players.json`."""
 
 _LOSSES = ("log_likelihood", "bits_per_byte")
-
-_OLD_SCORES = re.compile(" (Compared with training alone|The players care about|Always answering the).*")
-"""The sentences on scores in a headline of version 0.7 or earlier. These versions stored no separate status."""
-
-_ON_SCORED_MODELS = ("Final predictions are", "Scores and gains describe", "The scores describe")
-"""The beginnings of the stored sentences that only state which models were scored, and report no failure."""
 
 _FEW_ROWS: Final = 20
 """With fewer rows than this, a single row changes a player's accuracy by more than five points."""
@@ -56,7 +47,7 @@ def final_answer(
 
     Arguments:
         summary: the content of `summary.json`, and the number of `undelivered` messages from the last record.
-        diagnosis: the content of `diagnosis.json`. Only its `headline` is required.
+        diagnosis: the content of `diagnosis.json`. Only its `status` is required.
         scores: the result of `counted_scores`.
         exchange: the value of `play.exchange` or `Game.exchange`.
         grouped: whether the gains count groups and not rows, which needs `data.group` and the rows in the driver.
@@ -65,8 +56,10 @@ def final_answer(
     gain = summary["gain"]
     titles = titles_in(players)
     comparisons = all_comparisons(scores, gain.get("cares_about"))
-    missing = _missing(comparisons, scores, players, gain)
-    status = _status(diagnosis, is_scored=bool(comparisons), names_missing=not missing)
+    missing = _missing(comparisons, scores, players)
+    scored = summary.get("personal_models")
+    scored_later = bool(comparisons) and not scored and _has_personal(_counted(players))
+    status = _status(diagnosis["status"], scored, scored_later=scored_later, names_missing=not missing)
 
     details = {"run": _run_text(summary), **convergence_texts(figures, clock, exchange)}
     attack = honesty_sentence({titles[one["player"]]: one["conduct"] for one in players}, summary.get("honest_error"))
@@ -79,7 +72,7 @@ def final_answer(
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),
         "cost": cost_text(figures, clock),
         "privacy": privacy_sentence(summary["privacy"], summary["players"]),
-        "caveat": caveat_text(summary["privacy"].get("not_covered") or ()),
+        "caveat": " ".join(summary["privacy"].get("not_covered") or ()),
         "leak": figures.get("leak.sentence"),
         "theory": _take_theory(details, figures, diagnosis.get("theory")),
     }
@@ -101,7 +94,7 @@ def counted_scores(
     players: Players, measurements: Sequence[Measurement], driver_scores: Iterable[PlayerScore]
 ) -> list[PlayerScore]:
     """Returns all scores of the honest players that are present at the end."""
-    personal = any(player.get("personal_model") and not player.get("generator_scored") for player in players)
+    personal = _has_personal(players)
     # Comparing a predictor with the generator's first predictions would credit the exchange with a change of model.
     switched = {player["player"] for player in players if player.get("generator_scored")}
     scores = [one for one in first_scores(measurements) if one.player not in switched or one.metric in _LOSSES]
@@ -121,17 +114,28 @@ def first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
     return measured_scores(measurements[0], "before exchange")
 
 
-def _status(diagnosis: Mapping[str, Any], *, is_scored: bool, names_missing: bool) -> str:
-    """Joins the stored sentences on how the run ended, and on what its scores describe."""
-    sentences = diagnosis.get("status") or {"ending": _OLD_SCORES.sub("", diagnosis["headline"])}
-    texts = [text for topic, text in sentences.items() if names_missing or topic != "missing"]
-    if is_scored:  # The driver may have scored the models after play.
-        texts = [text.replace(NONE_SCORED, "The scores describe the personal models.") for text in texts]
-    return Detail(" ".join(texts), " ".join(text for text in texts if not text.startswith(_ON_SCORED_MODELS)))
+def _status(stored: Mapping[str, str], scored: int | None, *, scored_later: bool, names_missing: bool) -> str:
+    """Joins the stored sentences on how the run ended, and on what its scores describe.
+
+    `scored` is the number of personal models that were scored during play. If they were `scored_later`, by the driver,
+    the stored sentence on them is out of date.
+    """
+    texts = {topic: text for topic, text in stored.items() if names_missing or topic != "missing"}
+    if scored_later and "personal" in texts:
+        texts["personal"] = "The scores describe the personal models."
+    whole = " ".join(texts.values())
+    if scored or scored_later:  # The sentence then reports no failure.
+        texts.pop("personal", None)
+    return Detail(whole, " ".join(texts.values()))
+
+
+def _has_personal(players: Players) -> bool:
+    """Returns whether any player is scored by its personal model."""
+    return any(player.get("personal_model") and not player.get("generator_scored") for player in players)
 
 
 def _run_text(summary: Mapping[str, Any]) -> str:
-    players = f"{summary['players']:,} player{'s' * (summary['players'] != 1)}"
+    players = counted(summary["players"], "player")
     return f"{players} on {summary['runner']}, seed {summary['seed']}; outcome: {outcome_label(summary['outcome'])}"
 
 
@@ -170,12 +174,7 @@ def _counted(players: Players) -> list[Mapping[str, Any]]:
     return [one for one in players if one["conduct"] is None and one["present"] is not False]
 
 
-def _missing(
-    comparisons: Sequence[MetricComparison],
-    scores: Sequence[PlayerScore],
-    players: Players,
-    gain: Mapping[str, Any],
-) -> str:
+def _missing(comparisons: Sequence[MetricComparison], scores: Sequence[PlayerScore], players: Players) -> str:
     """Names the players that have a personal model or any score, but lack a score of the first comparison."""
     if not comparisons:
         return ""
@@ -185,8 +184,8 @@ def _missing(
     relevant = [score for score in scores if (score.rows, score.metric) == (first.rows, first.metric)]
     played = {score.player for score in relevant if score.training == "played"}
     alone = {score.player for score in relevant if score.training == "alone"}
-    was_trained_alone = bool(alone) or FAILED_ALONE in (gain["note"] or "")
-    without_alone = [name for name in expected if was_trained_alone and name in played and name not in alone]
+    # If no player has a score for training alone, the stored status names those whose training failed.
+    without_alone = [name for name in expected if alone and name in played and name not in alone]
     titles = titles_in(players)
     uniform = _with_uniform_rows(first, scores) - played
     without_score = [titles[name] for name in expected if name not in played and name not in uniform]
@@ -217,7 +216,7 @@ def _few_rows_notes(players: Players, nouns: Mapping[Rows, str]) -> Iterator[str
             continue
         fewest, name = min(counts)
         if fewest < _FEW_ROWS:
-            yield f"player {titles[name]} has only {fewest} {noun}{'s' * (fewest != 1)}, so its score there is noisy"
+            yield f"player {titles[name]} has only {counted(fewest, noun)}, so its score there is noisy"
 
 
 def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:

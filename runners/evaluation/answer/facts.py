@@ -4,7 +4,7 @@ Most functions take `figures`: the metrics of a summary under their dotted names
 progress, or one of an earlier version, lacks some of them.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from rich.filesize import decimal
@@ -25,17 +25,6 @@ def cost_text(figures: Figures, clock: Clock) -> str:
     if figures["time_per_round"] is not None:
         text += f", {clock.duration(figures['time_per_round'])} per round"
     return Detail(text) if figures["simulated_time"] is None else text  # The simulated time is a result.
-
-
-def caveat_text(caveats: Sequence[str]) -> str:
-    """Joins the privacy caveats. The brief form does not repeat their opening words.
-
-    >>> caveat_text(["ε does not cover x; declare it.", "ε does not cover y."]).brief
-    'ε does not cover x; declare it. Nor does it cover y.'
-    """
-    text = " ".join(caveats)
-    before, opening, rest = text.partition("ε does not cover")
-    return Detail(text, before + opening + rest.replace("ε does not cover", "Nor does it cover"))
 
 
 def traffic_text(figures: Figures) -> str:

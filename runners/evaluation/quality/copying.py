@@ -11,6 +11,7 @@ from ....games import FleetGame, Game
 from ....games.game import title_of
 from ....games.metadata.columns import Column
 from ....games.player_spec import row_spaces
+from ....topology._support.notes import Note, as_note
 from ....topology.graph import names_of
 from ...engines.observation import Observation
 from ..diagnosis.signatures import Signature
@@ -74,7 +75,7 @@ class Copying:
         """
         if not self.flagged:
             return ()
-        sentence, _, remedy = min(self.flagged, key=lambda one: one.p or 0.0).warning.rpartition("; ")
+        sentence, _, remedy = map(str, as_note(min(self.flagged, key=lambda one: one.p or 0.0).warning).parts)
         players = tuple(one.player for one in self.flagged)
         more = f" (copies were found of {names_of(players)})" if len(players) > 1 else ""
         return (Signature(COPIED, sentence + more, remedy, players),)
@@ -151,10 +152,8 @@ def _copied(game: Game, player: Hashable, searches: Sequence[CopySearch], tests:
         remedy = "use a model that smooths more or a privacy budget"
     else:
         return None
-    warning = (
-        f"private rows of player {title_of(game.graph, player)} are copied: {strongest.evidence}; do not share the "
-        f"generated rows as synthetic data, and {remedy}"
-    )
+    sentence = f"private rows of player {title_of(game.graph, player)} are copied: {strongest.evidence}"
+    warning = Note(sentence, "; ", f"do not share the generated rows as synthetic data, and {remedy}")
     return Copied(player, strongest.share, strongest.baseline, p, warning)
 
 

@@ -3,8 +3,7 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ....agents.metrics.results import FAILED, FAILED_ALONE
-from ....agents.metrics.scoring.baseline import IS_COMMONS
+from ....topology._support.notes import Kind, has_kind
 from ....topology.graph import names_of
 from .honest_scores import honest
 
@@ -29,7 +28,9 @@ def missing_sentence(without_score: Sequence[str], without_alone: Sequence[str])
 def missing_scores(players: Sequence["PlayerOutcome"]) -> str:
     """Returns the `missing_sentence` of a run. A score is missing if its training failed, or if others have it."""
     has_personal = any(player.personal is not None for player in players)
-    expected = [p for p in honest(players) if p.present and _note(p) != IS_COMMONS and (p.personal or not has_personal)]
+    expected = [
+        p for p in honest(players) if p.present and not is_noted(p, "commons") and (p.personal or not has_personal)
+    ]
     any_scored = any(_is_compared(player) or player.scores is not None for player in expected)
     any_compared = any(map(_is_compared, expected))
     without_score = []
@@ -37,12 +38,17 @@ def missing_scores(players: Sequence["PlayerOutcome"]) -> str:
     for player in expected:
         if _is_compared(player):
             continue
-        has_score = player.scores is not None and not _note(player).startswith(FAILED)
-        if _note(player).startswith(FAILED_ALONE) or (any_compared and has_score):
+        has_score = player.scores is not None and not is_noted(player, "failed")
+        if is_noted(player, "failed alone") or (any_compared and has_score):
             without_alone.append(player.title)
-        elif _note(player).startswith(FAILED) or (any_scored and player.scores is None):
+        elif is_noted(player, "failed") or (any_scored and player.scores is None):
             without_score.append(player.title)
     return missing_sentence(without_score, without_alone)
+
+
+def is_noted(player: "PlayerOutcome", *kinds: Kind) -> bool:
+    """Returns whether the note on a player's gains is of one of the kinds."""
+    return player.gains is not None and has_kind(player.gains.note, *kinds)
 
 
 def _is_compared(player: "PlayerOutcome") -> bool:
@@ -50,7 +56,3 @@ def _is_compared(player: "PlayerOutcome") -> bool:
     if player.generator_scored:
         metrics.discard("log_likelihood")
     return bool(metrics)
-
-
-def _note(player: "PlayerOutcome") -> str:
-    return "" if player.gains is None else player.gains.note or ""

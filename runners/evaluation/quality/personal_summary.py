@@ -3,16 +3,13 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ....agents.metrics.results import FAILED
-from ....agents.metrics.scoring.generator_scores import GENERATOR_INSTEAD
 from ....topology.graph import first_names
 from .honest_scores import honest
+from .missing_scores import is_noted
 
 if TYPE_CHECKING:
     from ..player_outcome import PlayerOutcome
 
-NONE_SCORED = "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
-"""Stored runs hold this sentence, and their answer replaces it if the driver has scored the models later."""
 
 GENERATORS_TOO = (
     "The final accuracy, AUC, R² and RMSE describe personal models, which send nothing. Log-likelihoods, the scores "
@@ -40,7 +37,7 @@ def personal_sentence(players: Sequence["PlayerOutcome"], *, generators: bool = 
     if not scored and _scored(players):
         return "Only attackers have a scored personal model, so there is no mean score."
     if not scored:
-        return NONE_SCORED
+        return "No personal model was scored; that needs test rows or a baseline, and training that succeeds."
     models = "model" if len(scored) == 1 else "models"
     if any(player.generator_scored for player in scored):
         return (
@@ -69,5 +66,4 @@ def _scored(players: Sequence["PlayerOutcome"]) -> list["PlayerOutcome"]:
 
 
 def _has_only_generator_scores(player: "PlayerOutcome") -> bool:
-    note = "" if player.gains is None else player.gains.note or ""
-    return player.generator_scored and (note.startswith(FAILED) or note.endswith(GENERATOR_INSTEAD))
+    return player.generator_scored and is_noted(player, "failed", "generator instead")

@@ -8,6 +8,7 @@ from ....games.data.checks.finding import Finding
 from ....games.data.checks.findings import findings_of
 from ....games.data.pipeline import PreparedData
 from ....games.data.spec import ALL_FEATURES, FOLDER, DataSpec
+from ....topology._support.notes import Note, Remedy
 from ..conditions import require_game
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
@@ -63,7 +64,9 @@ def _with_needed_group(
     if _prepared(grouped) is None:
         return content, []
     rows = _GROUPED_ROWS.get(group, f"rows with the same {group!r} belong together")
-    return grouped, [f"assumed: {rows}, so no split separates them; --set data.group=null splits single rows"]
+    return grouped, [
+        Note(f"assumed: {rows}, so no split separates them; ", Remedy("data.group", None), " splits single rows")
+    ]
 
 
 def _prepared(content: dict[str, Any]) -> PreparedData | None:

@@ -7,6 +7,7 @@ from typing import Any, final
 from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.spec import ALL_FEATURES, FOLDER
+from ....topology._support.notes import Note, Remedy
 from ....topology._support.phrases import Detail
 from ..default_models import DEFAULTS
 from ..experiment import ExperimentError
@@ -15,7 +16,7 @@ from ..sections.data.loading import load_groups
 from .contents import Contents, Inspect
 from .file_kinds import MEDIA, Kind
 from .image_form import common_size, has_colour, needs_features, require_common_form
-from .layout import Layout, class_names
+from .layout import FOLDERS_ARE_CLASSES, Layout, class_names
 from .roles import label_column, site_column
 from .withheld_labels import has_one_class, lack_of_labels
 
@@ -109,14 +110,17 @@ class DataDraft:
                 )
         if self._given.get("player") and len(self._sites) == 1:
             raise ExperimentError(
-                f"--player is {FOLDER}, but the folders in {self._sites[0].train} have no classes; arrange the files "
-                "as SITE/CLASS/FILE, or leave it out"
+                Note(
+                    Remedy("data.player", FOLDER),
+                    f" is given, but the folders in {self._sites[0].train} have no classes; arrange the files as "
+                    "SITE/CLASS/FILE, or leave it out",
+                )
             )
         if self._layout.nested:
             self._encode("x", None)  # With this key, the subfolders of a class are read too.
         classes = sorted({name for site in self._sites for name in class_names(site.train)})
-        remedy = f"; --label {FOLDER} takes the outer folders" if len(self._sites) > 1 else ""
-        self.notes.append(f"assumed: the folders {abridged(classes, 6)} are the {len(classes)} classes{remedy}")
+        remedy = Note("; ", FOLDERS_ARE_CLASSES, " takes the outer folders") if len(self._sites) > 1 else ""
+        self.notes.append(Note(f"assumed: the folders {abridged(classes, 6)} are the {len(classes)} classes", remedy))
 
     def _choose_label(self) -> None:
         if "label" in self._given:
@@ -124,7 +128,9 @@ class DataDraft:
         else:
             file = self._sites[0].train
             self.keys["label"] = label_column(file, self._contents(file).columns, private=self._private)
-            self.notes.append(f"assumed: {self.keys['label']!r} is the label; --label names another")
+            self.notes.append(
+                Note(f"assumed: {self.keys['label']!r} is the label; ", Remedy("data.label"), " names another")
+            )
         if len(self._sites) > 1 and self._layout.kind is Kind.TABLE and self.keys["label"] is not None:
             self._require_labelled_sites()
 
@@ -135,16 +141,23 @@ class DataDraft:
             has_own_settings = site.name in self._given.get("players", {})
             if key_of(str(self.keys["label"])) not in map(key_of, columns) and not has_own_settings:
                 raise ExperimentError(
-                    f"{site.train} has no column {self.keys['label']!r}, only {abridged(columns, 12)}; correct "
-                    "--label, move the file away if it is not a site, or name its own label with "
-                    f"--set 'data.players.{site.name}.label=NAME' (null if it has none)"
+                    Note(
+                        f"{site.train} has no column {self.keys['label']!r}, only {abridged(columns, 12)}; correct ",
+                        Remedy("data.label"),
+                        ", move the file away if it is not a site, or name its own label with ",
+                        Remedy(f"data.players.{site.name}.label", "NAME"),
+                        " (null if it has none)",
+                    )
                 )
 
     def _choose_site_column(self) -> None:
         if len(self._sites) > 1 and self._given.get("player"):
             raise ExperimentError(
-                f"--player is {self._given['player']!r}, but each of the {len(self._sites)} files is a site already; "
-                "leave it out, or pass one file with the rows of all sites"
+                Note(
+                    Remedy("data.player", self._given["player"]),
+                    f" is given, but each of the {len(self._sites)} files is a site already; leave it out, or pass "
+                    "one file with the rows of all sites",
+                )
             )
         if len(self._sites) > 1 or self._given.keys() & {"player", "split"}:
             return
@@ -152,7 +165,9 @@ class DataDraft:
         columns = {name: values for name, values in self._contents(file).columns.items() if self._is_feature(name)}
         if column := site_column(file, columns, private=self._private):
             self.keys["player"] = column
-            self.notes.append(f"assumed: {column!r} names the sites; --set data.player=null simulates sites instead")
+            self.notes.append(
+                Note(f"assumed: {column!r} names the sites; ", Remedy("data.player", None), " simulates sites instead")
+            )
 
     def _choose_test_rows(self) -> None:
         if "test" in self._given:
@@ -189,8 +204,13 @@ class DataDraft:
         if len(set(files)) > 1 and self._infers_columns() and (conflict := self._conflict_of_tables()):
             if self._private:
                 raise ExperimentError(
-                    f"the sites' test tables cannot be used, because {conflict}; under a privacy budget single rows "
-                    f"must not decide this, so add --set data.schema=FILE, or --set data.test_share={TEST_SHARE}"
+                    Note(
+                        f"the sites' test tables cannot be used, because {conflict}; under a privacy budget single "
+                        "rows must not decide this, so add ",
+                        Remedy("data.schema", "FILE"),
+                        ", or ",
+                        Remedy("data.test_share", TEST_SHARE),
+                    )
                 )
             self.notes.append(f"not used: the sites' test tables, because {conflict}")
             return []
@@ -242,8 +262,11 @@ class DataDraft:
                 return False
         if has_one_class(values) and self._layout.kind not in MEDIA:
             warn_misread(
-                f"all rows of {title} have the same {label!r}; if that is a placeholder, add --set "
-                f"data.test_share={TEST_SHARE} to score a share of the training rows instead"
+                Note(
+                    f"all rows of {title} have the same {label!r}; if that is a placeholder, add ",
+                    Remedy("data.test_share", TEST_SHARE),
+                    " to score a share of the training rows instead",
+                )
             )
         return True
 
@@ -287,7 +310,13 @@ class DataDraft:
         first = self._contents(self._sites[0].train)
         for column in filter(self._is_feature, first.paths):
             self._encode(column, None)
-            self.notes.append(f"assumed: the files that {column!r} names are the data; --drop leaves a column out")
+            self.notes.append(
+                Note(
+                    f"assumed: the files that {column!r} names are the data; ",
+                    Remedy("data.drop"),
+                    " leaves a column out",
+                )
+            )
         for array, shape in first.byte_shapes.items():
             if needs_features(shape) and self._is_feature(array):
                 self._use_patches(array)
@@ -303,7 +332,11 @@ class DataDraft:
         options: dict[str, Any] = {"colour": given.get("colour", has_colour(images))}
         if "size" not in given and (size := common_size(images)):
             options["size"] = size
-            self.notes.append(f"assumed: {size} × {size} pixels suffice; --set data.options.size=N resizes to N × N")
+            self.notes.append(
+                Note(
+                    f"assumed: {size} × {size} pixels suffice; ", Remedy("data.options.size", "N"), " resizes to N × N"
+                )
+            )
         self.keys["options"] = options
         if options["colour"]:
             for name in variables:
@@ -316,8 +349,11 @@ class DataDraft:
             return
         self._encode(variable, "patches")
         self.notes.append(
-            "assumed: the images are photographs, so players exchange features of patches; "
-            f"--set 'data.encoders.{variable}=null' exchanges pixels"
+            Note(
+                "assumed: the images are photographs, so players exchange features of patches; ",
+                Remedy(f"data.encoders.{variable}", None),
+                " exchanges pixels",
+            )
         )
 
     def _encode(self, variable: str, encoder: str | None) -> None:

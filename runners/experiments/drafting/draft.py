@@ -16,6 +16,7 @@ from pydantic import ValidationError
 
 from ....agents.garbage import allocating_in_bulk
 from ....games.data.readers.parsed_files import parsing_once
+from ....topology._support.notes import Note, Remedy
 from ...storage.credentials import without_credentials
 from ..default_models import DEFAULTS
 from ..experiment import Experiment, ExperimentError
@@ -106,7 +107,14 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     inspect = _inspector(given_data)
     roles = (given_data.get("label"), given_data.get("player"), given_data.get("group"))
     if roles[0] is not None and roles[0] == roles[1]:
-        raise ExperimentError(f"--label and --player both name {roles[0]!r}, expected two different columns")
+        raise ExperimentError(
+            Note(
+                Remedy("data.label"),
+                " and ",
+                Remedy("data.player"),
+                f" both name {roles[0]!r}, expected two different columns",
+            )
+        )
     layout = find_layout(path, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given))
     defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}
@@ -215,7 +223,9 @@ def _real_sites(content: Mapping[str, Any]) -> list[str]:
     owners = load_data(experiment_of({**content, "topology": {"generator": "complete"}}, content["name"])).owners
     sites = [] if owners is None else sorted(set(map(str, owners.tolist())))
     if len(sites) < 2:
-        raise ExperimentError(f"{data['player']!r} names only one site; leave --player out to simulate several")
+        raise ExperimentError(
+            Note(f"{data['player']!r} names only one site; leave ", Remedy("data.player"), " out to simulate several")
+        )
     return sites
 
 

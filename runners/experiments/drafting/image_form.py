@@ -56,14 +56,14 @@ def require_common_form(images: Sequence[Path | bytes], given: Collection[str]) 
     questions = {}
     all_are_reduced = all(max(size) > SIDE for size in sizes)
     if "size" not in given and len(sizes) > 1 and not all_are_reduced:
-        questions["differ in size"] = "--set data.options.size=N (to resize them to N × N)"
+        questions["differ in size"] = "data.options.size=N (to resize them to N × N)"
     if "colour" not in given and True in modes and (False in modes or not has_colour(images)):
         reason = "are stored partly in colour" if False in modes else "look grey but are stored in colour"
-        questions[reason] = "--set data.options.colour=true (or false)"
+        questions[reason] = "data.options.colour=true (or false)"
     if questions:
         raise ExperimentError(
             f"the images {' and '.join(questions)}, and under a privacy budget single images must not decide how all "
-            f"are read; add {' and '.join(questions.values())}"
+            f"are read; set {' and '.join(questions.values())}"
         )
 
 

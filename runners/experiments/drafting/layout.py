@@ -10,6 +10,7 @@ from ....games.data.errors import abridged, refuse_pickle
 from ....games.data.readers.folder_parts import visible_entries
 from ....games.data.readers.media.images import name_files
 from ....games.data.spec import FOLDER
+from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
 from .contents import Inspect, contents_of
 from .extra_files import doubtful_sites, extra_files, narrow_sites
@@ -17,6 +18,9 @@ from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of
 from .part_names import part_named, with_separate_parts
 from .sites import Site, sites_of, sources_of
 from .twin_folders import twin_folders
+
+FOLDERS_ARE_CLASSES = Remedy("data.label", FOLDER)
+_FOLDERS_ARE_SITES = Remedy("data.player", FOLDER)
 
 _EXPECTED = (
     "a table, an .npz or Parquet file, or a folder with such files or with class folders of images or recordings"
@@ -192,8 +196,11 @@ def _parents_of_classes(root: Path, folders: set[Path]) -> list[Path]:
     for parent in parents:
         if not set(parent.parents).isdisjoint(parents):
             raise ExperimentError(
-                f"{parent} has subfolders, but other folders beside it hold their files directly; add --label {FOLDER} "
-                "if the outer folders are classes, or give every site one subfolder per class"
+                Note(
+                    f"{parent} has subfolders, but other folders beside it hold their files directly; add ",
+                    FOLDERS_ARE_CLASSES,
+                    " if the outer folders are classes, or give every site one subfolder per class",
+                )
             )
     return parents
 
@@ -233,9 +240,14 @@ def _require_shared_classes(root: Path, sites: Sequence[Site]) -> None:
     inner = [name for site in sites for name in class_names(site.train)]
     if len(sites) > 1 and len(set(inner)) == len(inner):
         raise ExperimentError(
-            f"the folders {abridged([site.name for site in sites], 4)} in {root} share no subfolder name, so they may "
-            f"be sites or classes; add --player {FOLDER} if they are sites, or --label {FOLDER} if they are classes "
-            "with a subfolder for each patient or other group"
+            Note(
+                f"the folders {abridged([site.name for site in sites], 4)} in {root} share no subfolder name, so they "
+                "may be sites or classes; add ",
+                _FOLDERS_ARE_SITES,
+                " if they are sites, or ",
+                FOLDERS_ARE_CLASSES,
+                " if they are classes with a subfolder for each patient or other group",
+            )
         )
 
 
@@ -248,12 +260,18 @@ def _doubts_about_classes(sites: Sequence[Site]) -> list[str]:
     by_site = [class_names(site.train) for site in sites]
     if len(sites) < 2 or max(map(len, by_site)) > 1:
         return []
-    outer = abridged([site.name for site in sites], 4)
-    remedy = f"add --label {FOLDER} if {outer} are classes, or --player {FOLDER} if they are sites"
     classes = sorted({name for names in by_site for name in names})
     if len(classes) == 1:
-        raise ExperimentError(f"the only class would be {classes[0]}; {remedy}")
-    return [f"each site has only one of the classes {abridged(classes, 4)}; {remedy}"]
+        raise ExperimentError(Note(f"the only class would be {classes[0]}", _ask_for_roles(sites)))
+    return [Note(f"each site has only one of the classes {abridged(classes, 4)}", _ask_for_roles(sites))]
+
+
+def _ask_for_roles(sites: Sequence[Site]) -> str:
+    """Returns the end of a message on outer folders that may be classes or sites."""
+    outer = abridged([site.name for site in sites], 4)
+    return Note(
+        "; add ", FOLDERS_ARE_CLASSES, f" if {outer} are classes, or ", _FOLDERS_ARE_SITES, " if they are sites"
+    )
 
 
 def _doubts_about_twins(sites: Sequence[Site], files: Sequence[Path], *, are_classes: bool) -> list[str]:
@@ -273,9 +291,12 @@ def _doubts_about_twins(sites: Sequence[Site], files: Sequence[Path], *, are_cla
     if not are_classes:
         return [doubt]
     if len(sites) == 1:
-        return [] if twins.are_numbered else [f"{doubt}; if they are classes, confirm this with --label {FOLDER}"]
-    outer = abridged([site.name for site in sites], 4)
-    doubt += f"; add --label {FOLDER} if {outer} are classes, or --player {FOLDER} if they are sites"
+        return (
+            []
+            if twins.are_numbered
+            else [Note(doubt, "; if they are classes, confirm this with ", FOLDERS_ARE_CLASSES)]
+        )
+    doubt = Note(doubt, _ask_for_roles(sites))
     if twins.identify_items:
         raise ExperimentError(doubt)
     return [doubt]

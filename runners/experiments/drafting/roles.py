@@ -6,10 +6,19 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from ....games.data.errors import abridged
+from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
 
 _LABEL = re.compile(r"labels?|class(es)?|targets?|y", re.IGNORECASE)
 _SITE = re.compile(r"(site|client|player|owner|hospital|clinic|centre|center)s?([ _-]?(id|name)s?)?", re.IGNORECASE)
+
+_ASK_FOR_SITES = Note(
+    "; add ",
+    Remedy("data.player"),
+    " with the column that does, or ",
+    Remedy("data.player", None),
+    " to simulate sites",
+)
 
 _MOST_VALUES = 100
 """The number of distinct values above which a column is not taken for classes or sites, unless the user names it."""
@@ -35,12 +44,18 @@ def label_column(file: Path, columns: Mapping[str, int], *, private: bool) -> st
         return named[0]
     if not candidates and not named:
         raise ExperimentError(
-            f"{file} has no column or array with 2 to {_MOST_VALUES} distinct values that could be the label; add one "
-            "with the class of each row, and name it with --label NAME, which may also name a numeric target"
+            Note(
+                f"{file} has no column or array with 2 to {_MOST_VALUES} distinct values that could be the label; add "
+                "one with the class of each row, and name it with ",
+                Remedy("data.label", "NAME"),
+                ", which may also name a numeric target",
+            )
         )
     likeliest = named or candidates[::-1]  # Labels usually come last.
     choices = [f"{shlex.quote(name)} ({columns[name]} values)" for name in likeliest]
-    raise ExperimentError(f"the label of {file} is not clear; add --label with one of: {abridged(choices, 12)}")
+    raise ExperimentError(
+        Note(f"the label of {file} is not clear; add ", Remedy("data.label"), f" with one of: {abridged(choices, 12)}")
+    )
 
 
 def site_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str | None:
@@ -51,14 +66,15 @@ def site_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str
     """
     if private and (near := _near_candidates(columns, _SITE)):
         raise ExperimentError(
-            f"under a privacy budget, single rows must not decide whether {near[0]!r} of {file} names the sites; add "
-            "--player with the column that does, or --set data.player=null to simulate sites"
+            Note(
+                f"under a privacy budget, single rows must not decide whether {near[0]!r} of {file} names the sites",
+                _ASK_FOR_SITES,
+            )
         )
     named = [name for name in _candidates(columns) if _SITE.fullmatch(name.strip())]
     if len(named) > 1:
         raise ExperimentError(
-            f"the columns {', '.join(named)} of {file} could each name the sites; add --player with one of them, or "
-            "--set data.player=null to simulate sites"
+            Note(f"the columns {', '.join(named)} of {file} could each name the sites", _ASK_FOR_SITES)
         )
     return named[0] if named else None
 

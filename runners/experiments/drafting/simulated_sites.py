@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from ....topology._support.notes import Note, Remedy
 from .file_kinds import MEDIA
 from .layout import Layout
 
@@ -26,5 +27,6 @@ def simulate_sites(data: dict[str, Any], layout: Layout) -> str:
         options = {"concentration": _CONCENTRATION, "minimum": minimum, **split.get("options", {})}
         data["split"] = {"kind": "dirichlet", **split, "options": options}
         method = f"at random, with label skew (Dirichlet {options['concentration']})"
-    remedy = "use folders SITE/CLASS" if layout.kind in MEDIA else "add --player COLUMN, or use one file per site"
-    return f"the sites are simulated: the rows are divided {method}; for real sites, {remedy}"
+    by_column = Note("add ", Remedy("data.player", "COLUMN"), ", or use one file per site")
+    remedy = "use folders SITE/CLASS" if layout.kind in MEDIA else by_column
+    return Note(f"the sites are simulated: the rows are divided {method}; for real sites, ", remedy)

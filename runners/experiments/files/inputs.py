@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
+from ....topology._support.notes import Note, reports
 from ...network.public_networks import GENERATED, PUBLIC_NETWORKS
 
 SEARCH = "_search"
@@ -135,8 +136,8 @@ class Inputs:
         try:
             yield
         except Exception as error:
-            if len(error.args) == 1 and (hint := self.places_tried(str(error))):
-                error.args = (f"{error}{hint}",)
+            if len(error.args) == 1 and not reports(error, "places tried") and (hint := self.places_tried(str(error))):
+                error.args = (Note(*error.args, hint),)
             raise
 
     def places_tried(self, message: str) -> str:
@@ -145,14 +146,14 @@ class Inputs:
         The result is an empty string if the message is not about a missing input.
         """
         for one in self.entries:
-            mention = f"{one.name!r} cannot be loaded" if one.role == "model" else Path(one.name).name
+            mention = repr(one.name) if one.role == "model" else Path(one.name).name
             named = mention in message or f"{one.key}: " in message
-            if one.folder is None and named and not is_absolute(one.name) and _TRIED not in message:
-                return f" ({_TRIED} {one.name} of {one.key} in {places_text(self.search.places(one.name))})"
+            if one.folder is None and named and not is_absolute(one.name):
+                return Note(
+                    f" (looked for {one.name} of {one.key} in {places_text(self.search.places(one.name))})",
+                    kind="places tried",
+                )
         return ""
-
-
-_TRIED = "looked for"
 
 
 def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inputs]:

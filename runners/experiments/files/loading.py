@@ -14,6 +14,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
+from ....topology._support.notes import Note
 from ..._compat.default_models import with_implied_default
 from ..._compat.old_keys import is_whole_of_format_1, renewed, with_steps_of_its_run
 from ..._compat.stored_settings import as_run_was_stored
@@ -377,7 +378,7 @@ def _runner(content: dict[str, Any]) -> Any:
 
 def _invalid(error: ValidationError, source: str, inputs: Inputs) -> ExperimentError:
     message = "; ".join(_explain(e) for e in error.errors()[:5])
-    invalid = ExperimentError(f"{source}: {message}{inputs.places_tried(message)}")
+    invalid = ExperimentError(Note(f"{source}: {message}", inputs.places_tried(message)))
     sentences: dict[str, str] = {}
     for one in error.errors():  # A key that accepts several types has an error for each.
         sentences.setdefault(_key_of(one), _explain(one))
@@ -389,12 +390,17 @@ def _key_of(error: Any) -> str:
     return ".".join(str(part) for part in error["loc"] if part not in ("float", "dict[str,float]"))
 
 
+def invalid_value(key: str, error: Any) -> Note:
+    """Words a pydantic error on a known key. The first part of the note is the same for all values that fail alike."""
+    if error["type"] == "missing":
+        return Note(f"{key} is missing", kind="missing key")
+    value = f" (got: {error['input']!r:.60})" if not isinstance(error["input"], dict) else ""
+    return Note(f"{key}: {error['msg'].removeprefix('Value error, ')}", value)
+
+
 def _explain(error: Any) -> str:
     """Converts a pydantic error to a sentence that names the key."""
     key = _key_of(error)
     if error["type"] in ("extra_forbidden", "unexpected_keyword_argument"):
         return unknown_key(key)
-    if error["type"] == "missing":
-        return f"{key} is missing"
-    value = f" (got: {error['input']!r:.60})" if not isinstance(error["input"], dict) else ""
-    return f"{key or 'the experiment'}: {error['msg'].removeprefix('Value error, ')}{value}"
+    return invalid_value(key or "the experiment", error)

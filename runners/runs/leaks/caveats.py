@@ -1,11 +1,9 @@
 """The limits of a run's privacy, for the outputs that are made after play."""
 
 from ....topology.graph import names_of
+from ..._compat.stored_sentences import old_caveats_on_rows
 from ...evaluation.outcome import Outcome
 from ..run import Run
-
-_NOT_ABOUT_ROWS = ("ε does not cover personal models", "the player metrics")
-"""The beginnings of the caveats that do not concern generators. Runs store their caveats only as sentences."""
 
 
 def caveats_on_rows(run: Run | Outcome) -> list[str]:
@@ -19,7 +17,10 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
     privacy = summary["privacy"]
     caveats: list[str] = []
     if privacy["epsilon_max"] is not None:
-        caveats += run.privacy_caveats if isinstance(run, Outcome) else run._caveats(privacy)
+        if "not_covered_in_rows" in privacy:
+            caveats += privacy["not_covered_in_rows"]
+        elif isinstance(run, Run):
+            caveats += old_caveats_on_rows(run._caveats(privacy))
     if privacy.get("budgets") and privacy["budgets"] < summary["players"]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if leak := summary.get("leak"):
@@ -27,4 +28,4 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
     if copied := (summary.get("copied_rows") or {}).get("flagged"):
         owners = names_of([one["player"] for one in copied])
         caveats.append(f"The run generated copies of the private rows of {owners}; do not share its generated rows.")
-    return [caveat for caveat in caveats if not caveat.startswith(_NOT_ABOUT_ROWS)]
+    return caveats

@@ -6,7 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from importlib.util import find_spec
 from typing import Any
 
-from ....topology._support.extras import EXTRAS, install_command, missing_extra
+from ....topology._support.extras import missing_extra
+from ....topology._support.notes import reports
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import prepare
@@ -43,7 +44,7 @@ def extras_warnings(base: Mapping[str, Any], trials: Sequence[Trial], missing: M
             with warnings.catch_warnings(action="ignore"):
                 prepare(experiment_of(dict(base), settings=trials[0].settings))
         except Exception as error:  # Any other error is left to the trials.
-            if any(install_command(extra) in str(error) for extra in EXTRAS):
+            if reports(error, "missing extra"):
                 raise StudyError(f"no trial can be played: {'; '.join(counts)}") from None
     return [f"in {count} of {len(trials)} trials, {message}" for message, count in counts.items()]
 

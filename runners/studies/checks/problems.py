@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any, final
 
+from ....topology._support.notes import as_note, causes, has_kind
 from ...experiments.experiment import ExperimentError
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of
@@ -35,7 +36,8 @@ def reporting_all_problems(source: Any, study: StudyFile | None = None) -> Itera
     except ValueError as error:
         if study is not None:
             review = _Review(source, study)
-            is_listed = any(problem.text in str(error) for problem in review.problems)
+            sentences = {text for cause in causes(error) for text in _sentences(cause)}
+            is_listed = any(problem.text in sentences for problem in review.problems)
             first = [] if is_listed or not review.problems else [str(error)]
         elif isinstance(error, DefinitionError):
             study, first = valid_part(error.content)
@@ -113,8 +115,8 @@ class _Review:
                 continue
             for text in _setting_problems(setting):
                 invalid.append(setting)
-                if (kind := text.partition(" (got: ")[0]) not in reported:
-                    reported.add(kind)
+                if (fault := as_note(text).parts[0]) not in reported:
+                    reported.add(fault)
                     self.problems.append(Problem(text, setting.place))
         return invalid
 
@@ -160,7 +162,7 @@ class _Review:
         self.problems += map(Problem, figure_problems(study, self._player_metrics))
 
 
-def _sentences(error: ValueError) -> list[str]:
+def _sentences(error: BaseException) -> list[str]:
     invalid = error.invalid_keys if isinstance(error, ExperimentError) else {}
     return list(invalid.values()) or [str(error)]
 
@@ -178,7 +180,7 @@ def _setting_problems(setting: Setting) -> list[str]:
         # Another setting may complete a mapping, so only the values within it are judged.
         own = [] if isinstance(setting.value, Mapping) else [key]
         within = {name: one for name, one in error.invalid_keys.items() if name in own or name.startswith(f"{key}.")}
-        return [one for one in within.values() if not one.endswith(" is missing")]
+        return [one for one in within.values() if not has_kind(one, "missing key")]
     return []
 
 

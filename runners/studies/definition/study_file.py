@@ -11,6 +11,7 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ....topology import UnknownNameError
+from ....topology._support.notes import has_kind
 from ..._compat.studies.old_study_keys import renewed_study
 from ..._compat.studies.stored_studies import as_study_was_stored
 from ...engines.clocks import Axis
@@ -21,6 +22,7 @@ from ...experiments.files.loading import (
     experiment_names,
     experiment_of,
     file_name,
+    invalid_value,
     load_experiment,
     open_content,
 )
@@ -380,7 +382,7 @@ class StudyFile(Section):
         try:
             return self._loaded_with(*settings)
         except ExperimentError as error:
-            lacks_graph = error.invalid_keys.get("topology") == "topology is missing"
+            lacks_graph = has_kind(error.invalid_keys.get("topology"), "missing key")
             if not lacks_graph or (graph := first_graph(self._settings(self.variants))) is None:
                 raise
         return self._loaded_with(override_text("topology", graph), *settings)
@@ -589,10 +591,7 @@ def explain_error(error: Any) -> str:
             return f"unknown key {key!r}; did you mean {near[0]!r}?"
         hint = "keys of the experiment go under `set` and `vary`; " if last in Experiment.model_fields else ""
         return f"unknown key {key!r}; {hint}see docs/reference/study-keys.md for the keys"
-    if error["type"] == "missing":
-        return f"{key} is missing"
-    value = f" (got: {error['input']!r:.60})" if not isinstance(error["input"], dict) else ""
-    return f"{key or 'the study'}: {error['msg'].removeprefix('Value error, ')}{value}"
+    return invalid_value(key or "the study", error)
 
 
 def _setting_text(where: Mapping[str, Any]) -> str:

@@ -15,10 +15,10 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
-from ....agents.metrics.results import FAILED as FAILED_PERSONAL
 from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
+from ....topology._support.notes import has_kind, is_caused_by
 from ...engines.cluster.errors import PlayerLostError, StartError
 from ...engines.published import PublishedBatches
 from ...evaluation.columns import REGRESSION_COLUMNS, examined_players
@@ -158,9 +158,9 @@ def play_trial(
     return result | ({REVIEW: review} if review else {})
 
 
-def _lacks_file(error: BaseException | None) -> bool:
+def _lacks_file(error: BaseException) -> bool:
     """Returns whether an exception goes back to a file or a module that could not be loaded."""
-    return error is not None and (isinstance(error, OSError | ImportError) or _lacks_file(error.__context__))
+    return is_caused_by(error, OSError, ImportError)
 
 
 def _play(ready: Prepared, measures: Collection[str] = ()) -> Played:
@@ -210,9 +210,10 @@ def _archive_for(measures: Collection[str], game: Game | FleetGame, seed: int) -
 def _unscored(played: Played) -> dict[str, str]:
     """Returns the entry `UNSCORED` of a trial's result, or nothing if all its personal models were scored."""
     for one in examined_players(played.outcome):
-        if one.generator_scored and one.gains and (one.gains.note or "").startswith(FAILED_PERSONAL):
-            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
-        if one.personal and one.scores is None and one.gains and one.gains.note and not one.gains.measured:
+        if one.gains is None or not one.gains.note:
+            continue
+        has_failed = one.generator_scored and has_kind(one.gains.note, "failed")
+        if has_failed or (one.personal and one.scores is None and not one.gains.measured):
             return {UNSCORED: f"player {one.player}: {one.gains.note}"}
     return {}
 

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from .....topology._support.notes import not_about
 from ....metadata.columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
@@ -87,7 +88,7 @@ def _renumbered(dataset: Dataset, numbering: Mapping[str, int], categories: int 
     variables = {v.name: v for v in dataset.batch.space}
     variables[label] = replace(variables[label], categories=max(categories, int(labels.max()) + 1))
     batch = batch_with_pixels(Space(tuple(variables.values())), {**dataset.batch.compact, label: labels})
-    notes = tuple(note for note in dataset.notes if not note.startswith(f"{label}: "))
+    notes = not_about(label, dataset.notes)
     return replace(dataset, batch=batch, notes=notes, coding=replace(dataset.coding, classes=numbering))
 
 

@@ -6,6 +6,7 @@ Loaders divide images of bytes by 255, but keep other arrays as they are, even i
 from collections.abc import Sequence
 from dataclasses import replace
 
+from .....topology._support.notes import Note, not_about
 from ....space import WHITE, Space, Variable
 from ...coding import INTENSITIES, Scale
 from ...dataset import Dataset
@@ -67,11 +68,11 @@ def _rescaled(dataset: Dataset, name: str, *, to_intensities: bool) -> Dataset:
     scale = Scale.of(values, intensities=to_intensities)
     variables = {v.name: v for v in dataset.batch.space}
     variables[name] = Variable(name, "real", values.shape[1:])
-    notes = [note for note in dataset.notes if not note.startswith(f"{name}: ")]
+    note = Note(f"{scale} in {dataset.name}, to match the other files", about=name)
     return replace(
         dataset,
         batch=Space(tuple(variables.values())).batch({**dataset.batch.arrays, name: values}),
-        notes=(*notes, f"{name}: {scale} in {dataset.name}, to match the other files"),
+        notes=(*not_about(name, dataset.notes), note),
         coding=replace(dataset.coding, scales={**dataset.coding.scales, name: scale}),
     )
 

@@ -14,6 +14,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.notes import Note
+from .....topology._support.phrases import counted
+from ....metadata.columns import Column
+from ...errors import numbered
 from .number_cells import PLAIN_NUMBER, decimals_of
 
 
@@ -148,6 +152,26 @@ def key_of(name: str) -> str:
     return unicodedata.normalize("NFKC", clean(name)).casefold()
 
 
+def left_out(name: str, kind: str, *reason: str) -> Column:
+    """Returns the metadata of a column that is not modelled. The `reason` follows the words "left out, as"."""
+    return Column(name, None, kind, note=Note("left out, as ", *reason, kind="left out", about=name))
+
+
+def listed(words: Sequence[str], thing: str = "category", plural: str = "categories") -> str:
+    """Returns the number of categories or classes, and the first of them with their codes."""
+    return f"{counted(len(words), thing, plural)} ({numbered(words)})"
+
+
+def real_values(values: NDArray[Any]) -> str:
+    """Describes the observed values of a real array, for its note."""
+    return f"real values, {values.mean():.4g} ± {values.std():.3g}" if values.size else "real values"
+
+
+def missing_count(missing: NDArray[np.bool_]) -> str:
+    """Returns the part of an array's note that counts the rows without it, or nothing if there are none."""
+    return f", {missing.sum():,} missing" if missing.any() else ""
+
+
 def alike(words: Sequence[str]) -> str:
     """Returns a remark for the user if two category labels differ only in case or punctuation.
 
@@ -160,7 +184,7 @@ def alike(words: Sequence[str]) -> str:
     for word in words:
         key = re.sub(r"[\W_]", "", key_of(word)) or word
         if spellings.setdefault(key, word) != word and not re.search(r"\d", word):
-            return f"; {spellings[key]!r} and {word!r} are separate categories"
+            return Note(f"; {spellings[key]!r} and {word!r} are separate categories", kind="guess")
     return ""
 
 

@@ -6,6 +6,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.notes import Note
 from ....metadata.columns import Column, with_units
 from ...class_count import require_few_classes
 from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
@@ -13,7 +14,7 @@ from ...readers.strings import array_of_cells
 from ...reading_rules import DataRule, DataRules
 from ...values import Values
 from ..schemas.rule_check import add_rules
-from .columns import Table, key_of, words_of
+from .columns import Table, key_of, left_out, words_of
 from .encoding import as_declared, with_constant
 from .gap_variables import gap_variable
 from .identifiers import MOST_CATEGORIES, how_to_keep, is_saved_index
@@ -22,7 +23,7 @@ from .number_reader import Conventions, NumberReader, conventions_of
 from .selection import Selection
 from .stored_types import typed_column
 
-NOT_SELECTED = "left out, as requested"
+_REQUESTED = Note("requested", kind="not selected")
 """The description of a column that the option `columns` or `drop` excludes."""
 
 
@@ -39,10 +40,7 @@ class Conversion:
 
     def __init__(self, table: Table, selection: Selection, rules: DataRules, *, standardise: bool = True) -> None:
         self.variables: list[Values] = []
-        self.columns = {
-            name: Column(name, None, "dropped", note=f"{name}: {NOT_SELECTED}")
-            for name in map(str, table.frame.columns)
-        }
+        self.columns = {name: left_out(name, "dropped", _REQUESTED) for name in map(str, table.frame.columns)}
         self.owners: NDArray[np.str_] | None = None
         self.conventions = Conventions()
         self._table = table
@@ -105,7 +103,7 @@ class Conversion:
 
     def _take_owners(self, name: str) -> None:
         self.owners, self._owner_notes = _row_owners(self._table, self._cells.pop(name))
-        note = "; ".join([f"{name}: the owner of each row", *self._owner_notes])
+        note = Note("; ".join(["the owner of each row", *self._owner_notes]), about=name)
         self.columns[name] = Column(name, None, "player", note=note)
 
     def _require_few_classes(self) -> None:
@@ -139,8 +137,8 @@ class Conversion:
         candidates = [name for name in self._cells if name not in named]
         omitted = {}
         for name in filter(self._is_nested, candidates):
-            note = f"{name}: left out, as it holds lists or objects; images need data.source=images, and arrays npz"
-            omitted[name] = Column(name, None, "dropped", note=note)
+            reason = "it holds lists or objects; images need data.source=images, and arrays npz"
+            omitted[name] = left_out(name, "dropped", reason)
         if omitted and len(omitted) == len(self._cells):
             raise DatasetCorrupt(
                 f"{self._table.name} is nested: its cells hold lists or objects, as in LEAF files, expected one value "
@@ -149,8 +147,7 @@ class Conversion:
             )
         for name in filter(self._is_index, candidates):
             kind = "real" if self._table.frame[name].dtype.kind in "iuf" else "categorical"
-            note = f"{name}: left out, as it is the index of a pandas frame; {how_to_keep(name, kind)}"
-            omitted[name] = Column(name, None, "identifier", note=note)
+            omitted[name] = left_out(name, "identifier", "it is the index of a pandas frame", how_to_keep(name, kind))
         return omitted
 
     def _is_nested(self, name: str) -> bool:

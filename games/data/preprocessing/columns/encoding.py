@@ -9,14 +9,15 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.notes import Note
 from ....metadata.columns import Column
 from ....metadata.dates import date_text
 from ....space import Variable
-from ...errors import DatasetCorrupt, DatasetOptionError, abridged, counted, numbered
+from ...errors import DatasetCorrupt, DatasetOptionError, abridged
 from ...reading_rules import DataRules
 from ...values import Values
 from ..schemas.schema import DeclaredColumn, unscaled_meaning
-from .columns import Table, Words, alike
+from .columns import Table, Words, alike, listed
 from .identifiers import MOST_CATEGORIES
 from .number_reader import Numbers
 
@@ -54,8 +55,7 @@ def as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) 
         )
     missing = words.rows < 0
     gaps = int(missing.sum())
-    note = f"{name}: {counted(count, 'category', 'categories')} ({numbered(words.words)})"
-    note += _gap_note(gaps, strange) + alike(words.words)
+    note = Note(listed(words.words), _gap_note(gaps, strange), alike(words.words), about=name)
     column = Column(name, name, "categorical", words.words, decimals=words.decimals, gaps=gaps, note=note)
     variable = Variable(name, "categorical", categories=max(count, 2))
     return column, Values(variable, np.where(missing, 0, words.rows).astype(np.int32), missing)
@@ -93,7 +93,7 @@ def as_numbers(
         column = replace(column, decimals=numbers.decimals)
     meaning = _meaning(column, numbers.present) if standardise else unscaled_meaning(column)
     gaps = int(missing.sum())
-    note = f"{name}: {meaning}{_gap_note(gaps, numbers.strange)}"
+    note = Note(meaning, _gap_note(gaps, numbers.strange), about=name)
     variable = Variable(name, column.kind)  # type: ignore[arg-type]
     filled = np.where(missing, 0.0, values).astype(variable.dtype, copy=False)
     return replace(column, gaps=gaps, note=note), Values(variable, filled, missing)
@@ -168,7 +168,8 @@ def _meaning(column: Column, present: NDArray[np.float64]) -> str:
     if column.date is not None:
         meaning = f"dates and times as real values, {column.cells([0.0])[0]} ± {column.deviation:.3g} days"
         if "%y" in column.date:
-            meaning += f", from {date_text(present.min(), '%Y')} to {date_text(present.max(), '%Y')}"
+            years = f", from {date_text(present.min(), '%Y')} to {date_text(present.max(), '%Y')}"
+            return Note(meaning, years, kind="guess")
         return meaning
     meaning = f"real values, {present.mean():.4g} ± {present.std() or 1.0:.3g}{unit}"
     if column.offset is not None:
@@ -179,4 +180,6 @@ def _meaning(column: Column, present: NDArray[np.float64]) -> str:
 def _gap_note(gaps: int, strange: Mapping[str, int]) -> str:
     """Returns a phrase for a column's note. The phrase counts missing values and lists the texts read as missing."""
     cells = abridged([f"{count} with {cell[:20]!r}" for cell, count in Counter(strange).most_common()], 3)
-    return f", {gaps} missing{cells and f' ({cells})'}" if gaps else ""
+    if not gaps:
+        return ""
+    return Note(f", {gaps} missing", cells and Note(f" ({cells})", kind="guess"))

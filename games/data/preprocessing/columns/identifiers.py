@@ -1,14 +1,13 @@
 """Recognises the table columns that identify rows or people. A model must not learn such columns."""
 
-import json
 import re
-import shlex
 from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.notes import Note, Remedy
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .columns import Words, words_of
 
@@ -139,15 +138,15 @@ def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int
     rising = len(numbers) > _FEW and high - low < 2 * len(numbers) and bool((np.diff(numbers) > 0).all())
     running = running or rising
     if running and _NAMELESS.fullmatch(name):
-        return f"it numbers the rows; {keep}"
+        return Note("it numbers the rows", keep)
     # People number rows from 1. Programs number them from 0, and put the number in the first column.
     if running and different > _FEW and not years and (first or low >= 1):
-        return f"it numbers the rows; {keep}"
+        return Note("it numbers the rows", keep)
     may_be_sorted_ids = DataRule.ID_PATTERNS in rules and different > _FEW and not years
     if may_be_sorted_ids and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
         title, dense = _in_words(name), (np.abs(steps) == 1).sum() >= _CONSECUTIVE
         if _PERHAPS_ID.fullmatch(title) or (first and dense and not _OF_AN_AXIS.search(title)):
-            return f"it holds {different:,} identifiers; {keep}"
+            return Note(f"it holds {different:,} identifiers", keep)
     return _why_name_identifies(name, len(numbers), different, rules)
 
 
@@ -158,17 +157,17 @@ def why_texts_identify(name: str, words: Words, rules: DataRules) -> str:
         return f"it has {different:,} different texts; to keep it, merge them into {MOST_CATEGORIES:,} or fewer"
     keep = how_to_keep(name)
     if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
-        return f"its {different:,} texts nearly all differ; {keep}"
+        return Note(f"its {different:,} texts nearly all differ", keep)
     if _nearly_all([_CONTACT.fullmatch(word) for word in words.words]):
-        return f"it holds {different:,} e-mail addresses or phone numbers; {keep}"
+        return Note(f"it holds {different:,} e-mail addresses or phone numbers", keep)
     title = _in_words(name)
     named_so = _PERHAPS_PEOPLE.fullmatch(title) is not None and different > 2
     things = _ABOUT_THINGS.search(title) and not _ENDS_IN_PERSON.fullmatch(title)
     if named_so or (different > _FEW and filled <= _ROWS_OF_ONE * different and not things):
         if _nearly_all([_is_name(word) for word in words.words]):
-            return f"its {different:,} texts look like names of people; {keep}"
+            return Note(f"its {different:,} texts look like names of people", keep)
         if _are_serial(words.words) or _nearly_all([_HASH.fullmatch(word) for word in words.words]):
-            return f"its {different:,} texts look like codes of people; {keep}"
+            return Note(f"its {different:,} texts look like codes of people", keep)
     if title == "subject" and not any(
         map(str.isdecimal, "".join(words.words))
     ):  # a school subject, not a study participant
@@ -187,16 +186,16 @@ def names_individuals(name: str, words: Words) -> bool:
     return are_hashes or _are_serial(words.words) or _nearly_all([_CONTACT.fullmatch(word) for word in words.words])
 
 
-def kind_setting(column: str, kind: str) -> str:
-    """Returns the setting `key=value` that gives a column a kind. Such a column is never omitted as an identifier."""
+def kind_setting(column: str, kind: str) -> Remedy:
+    """Returns the setting that gives a column a kind. Such a column is never omitted as an identifier."""
     if column.isidentifier():
-        return f"data.options.kinds.{column}={kind}"
-    return f"data.options.kinds={{{json.dumps(column, ensure_ascii=False)}: {kind}}}"
+        return Remedy(f"data.options.kinds.{column}", kind)
+    return Remedy("data.options.kinds", {column: kind})
 
 
 def how_to_keep(column: str, kind: str = "categorical") -> str:
-    """Returns the remedy for a column that is wrongly left out."""
-    return f"keep it with --set {shlex.quote(kind_setting(column, kind))}"
+    """Returns the end of the note on a column that may be wrongly left out."""
+    return Note("; keep it with ", kind_setting(column, kind))
 
 
 def _why_name_identifies(name: str, filled: int, different: int, rules: DataRules) -> str:
@@ -209,7 +208,7 @@ def _why_name_identifies(name: str, filled: int, different: int, rules: DataRule
         or (DataRule.ID_PATTERNS in rules and _COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
     ):
         keep = how_to_keep(name, "real" if different > MOST_CATEGORIES else "categorical")
-        return f"it holds {different:,} identifiers; {keep}"
+        return Note(f"it holds {different:,} identifiers", keep)
     return ""
 
 

@@ -11,7 +11,7 @@ from ....metadata.columns import Column
 from ...errors import DatasetCorrupt
 from ...reading_rules import DataRule
 from ...values import Values
-from .columns import Table, Words, word_of, words_of
+from .columns import Table, Words, left_out, word_of, words_of
 from .dates import coarsest_form, compact_dates
 from .encoding import as_numbers, as_words
 from .identifiers import MOST_CATEGORIES, names_codes, why_numbers_identify, why_texts_identify
@@ -135,13 +135,13 @@ class UndeclaredColumn:
 
     def _from_words(self, words: Words) -> Inferred:
         if not words.words:
-            return Column(self.name, None, "empty", note=f"{self.name}: left out, as it is empty"), None
+            return left_out(self.name, "empty", "it is empty"), None
         if not self.asked and (why := why_texts_identify(self.name, words, self.reader.rules)):
             return self._as_identifier(why)
         return as_words(self.table, self.name, words, {})
 
     def _as_identifier(self, why: str) -> Inferred:
-        return Column(self.name, None, "identifier", note=f"{self.name}: left out, as {why}"), None
+        return left_out(self.name, "identifier", why), None
 
 
 def _resembles_poisson(integers: NDArray[np.float64]) -> bool:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from .....topology import require_name
+from .....topology._support.notes import as_note
 from ...errors import DatasetOptionError
 from ...readers.tables.column_names import require_few_columns
 from ...reading_rules import DataRule, DataRules
@@ -121,6 +122,6 @@ def _declared_columns(
         if name == player or name in kinds:
             option = "player" if name == player else "kinds"
             raise DatasetOptionError(f"column {name!r} is in the schema and in the option {option}; leave one out")
-        note = name + column.note.removeprefix(given)
+        note = as_note(column.note).renamed(name)
         declared[name] = replace(one, column=replace(column, name=name, variable=column.variable and name, note=note))
     return declared

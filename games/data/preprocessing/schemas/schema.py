@@ -10,12 +10,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.notes import Note
 from .....topology._support.time_zones import split_zone, utc_offset
 from ....metadata.columns import Column
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
-from ..columns.columns import clean, key_of, word_of, words_of
+from ..columns.columns import clean, key_of, left_out, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES
 from ..columns.number_cells import number_in
 from .rule_syntax import Clause, parse_rules
@@ -168,7 +169,7 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
         if key != "format" and key not in entry:
             raise DatasetOptionError(f"{where} has no {key}, which kind {kind} needs; declare them")
     if kind == "identifier":
-        return DeclaredColumn(Column(name, None, kind, note=f"{name}: left out, as declared", public=public))
+        return DeclaredColumn(replace(left_out(name, kind, "declared"), public=public))
     column = Column(name, name, kind, public=public)
     if kind == "categorical":
         column, meaning = _with_categories(column, entry["categories"], where)
@@ -178,7 +179,7 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
         column, meaning = _without_bounds(column, entry, where)
     else:
         column, meaning = _with_bounds(column, entry, where)
-    column = replace(column, note=f"{name}: {meaning}, as declared")
+    column = replace(column, note=Note(meaning, ", as declared", about=name))
     if _truth(f"gaps of {where}", entry.get("gaps", False)):
         if "fill" in entry:
             raise DatasetOptionError(f"{where} has both `gaps` and `fill`, expected one of them; leave one out")

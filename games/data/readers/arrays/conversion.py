@@ -9,22 +9,25 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.notes import Note
 from ....metadata.columns import Column
 from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
 from ...class_count import require_few_classes
 from ...coding import Coding, Scale
 from ...dataset import Dataset, owner_names
-from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, is_whole, numbered, require_option
+from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
-from ...preprocessing.columns.columns import alike
+from ...preprocessing.columns.columns import alike, listed, missing_count, real_values
 from ...values import Values, batch_with_gaps
 from ..media.images import check_binarize, shades
 
 _Arrays = Mapping[str, NDArray[Any]]
 
-PIXEL_ADVICE = "; if these are pixels, set options.binarize, or save them as floats to keep intensities"
-"""The end of the note on an array of counts."""
+_PIXEL_ADVICE = Note(
+    "; if these are pixels, set options.binarize, or save them as floats to keep intensities", kind="pixel advice"
+)
+"""A part of the note on an array of counts."""
 
 _ALL = slice(None)
 
@@ -241,9 +244,15 @@ def _described(
     for array in encoded:
         variable, values, missing = array.data
         name = variable.name
-        note = _note_on_bytes(name, values) if array.intensities else _note(variable, batch[name], array.words, missing)
+        parts = [
+            _meaning_of_bytes(values) if array.intensities else _meaning(variable, batch[name], array.words, missing)
+        ]
+        if variable.kind == "count" and variable.shape:
+            parts.append(_PIXEL_ADVICE)
+        parts.append(missing_count(missing))
         if variable.shape != stored_shapes[name]:
-            note += f"; images of shape {stored_shapes[name]} are read as {variable.shape}"
+            parts.append(f"; images of shape {stored_shapes[name]} are read as {variable.shape}")
+        note = Note(*parts, about=name)
         notes.append(note)
         if array.words:
             columns.append(Column(name, name, "categorical", array.words, gaps=int(missing.sum()), note=note))
@@ -364,29 +373,25 @@ def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) 
     return Variable(name, "count", shape)
 
 
-def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]) -> str:
-    """Returns the note that describes how an array was interpreted."""
+def _meaning(
+    variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]
+) -> str:
+    """Describes how an array was interpreted, for its note."""
     if words is not None:
-        what = f"{counted(len(words), 'category', 'categories')} ({numbered(words)}){alike(words)}"
-    elif holds_integers(variable):
-        what = f"integers from {values.min():,.0f} to {values.max():,.0f}"
-    elif variable.kind == "real":
-        present = values[~missing] if missing.any() else values
-        what = f"real values, {present.mean():.4g} ± {present.std():.3g}" if present.size else "real values"
-    elif variable.kind == "count":
-        what = f"counts up to {values.max():,}"
-        if variable.shape:
-            what += PIXEL_ADVICE
-    else:
-        what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
-    lack = f", {missing.sum():,} missing" if missing.any() else ""
-    return f"{variable.name}: {what}{lack}"
+        return Note(listed(words), alike(words))
+    if holds_integers(variable):
+        return f"integers from {values.min():,.0f} to {values.max():,.0f}"
+    if variable.kind == "real":
+        return real_values(values[~missing] if missing.any() else values)
+    if variable.kind == "count":
+        return f"counts up to {values.max():,}"
+    return "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
 
 
-def _note_on_bytes(name: str, pixels: NDArray[np.uint8]) -> str:
-    """Returns the note on images of bytes. Their moments come from a histogram, which needs no copy as floats."""
+def _meaning_of_bytes(pixels: NDArray[np.uint8]) -> str:
+    """Describes images of bytes. Their moments come from a histogram, which needs no copy as floats."""
     counts = sum(np.bincount(image.ravel("K"), minlength=WHITE + 1) for image in pixels)
     levels = np.arange(WHITE + 1) / WHITE
     mean = np.average(levels, weights=counts)
     deviation = np.sqrt(np.average((levels - mean) ** 2, weights=counts))
-    return f"{name}: real values, {mean:.4g} ± {deviation:.3g}"
+    return f"real values, {mean:.4g} ± {deviation:.3g}"

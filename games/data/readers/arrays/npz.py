@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.notes import Note
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
@@ -21,9 +22,6 @@ _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "va
 """Maps each word that marks a part in the name of an array to the name of the part."""
 
 _Arrays = dict[str, NDArray[Any]]
-
-UNUSED_PARTS = "not trained on: the"
-"""The start of the note that suggests a part of a file as test rows."""
 
 
 def load_npz(
@@ -99,7 +97,10 @@ def load_npz(
         joined[str(player)] = owners[part]
     dataset = dataset_of_arrays(path, joined, label, player=player if player in joined else None, rows=rows, **options)
     others = [name for name in parts if name != part]
-    note = f"{UNUSED_PARTS} {' and '.join(others)} arrays, which data.test={{part: {others[-1]}}} can evaluate"
+    note = Note(
+        f"not trained on: the {' and '.join(others)} arrays, which data.test={{part: {others[-1]}}} can evaluate",
+        kind="unused parts",
+    )
     return replace(dataset, notes=(*dataset.notes, note)) if part == "train" else dataset
 
 

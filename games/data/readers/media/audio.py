@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.extras import install_command
+from .....topology._support.notes import Note
 from ...errors import DatasetCorrupt, DatasetNotFound
 
 RATE = 16_000
@@ -34,7 +35,9 @@ def read_audio(file: Path | bytes, place: str) -> NDArray[np.float32]:
     try:
         import soundfile
     except (ModuleNotFoundError, OSError) as error:  # an OSError reports a missing libsndfile
-        raise DatasetNotFound(f"recordings need the extra 'audio' ({error}): {install_command('audio')}") from None
+        raise DatasetNotFound(
+            Note(f"recordings need the extra 'audio' ({error}): {install_command('audio')}", kind="missing extra")
+        ) from None
     try:
         with soundfile.SoundFile(io.BytesIO(file) if isinstance(file, bytes) else file) as sound:
             rate, most = sound.samplerate, min(_MOST_SECONDS * sound.samplerate, _MOST_SAMPLES)

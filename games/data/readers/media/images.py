@@ -12,6 +12,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.notes import Note
 from ....space import WHITE, Pixels, Space, Variable, batch_with_pixels
 from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
@@ -80,9 +81,9 @@ def load_images(
     stored = pixels.levels if isinstance(pixels, Pixels) else pixels
     if stored.min() == stored.max():
         remedy = "" if binarize is None else "; choose another options.binarize"
-        notes.append(f"x: every pixel is {pixels[0].max():g}{remedy}")
+        notes.append(Note(f"every pixel is {pixels[0].max():g}{remedy}", about="x"))
     if films:
-        notes.append(f"x: only the first frame of {name_files(films, where)}")
+        notes.append(Note(f"only the first frame of {name_files(films, where)}", about="x"))
     if others:
         notes.append(f"left out, as not an image in a class folder: {name_files(others, where)}")
     dataset = decoded_dataset(where.name, pixels, list(labels.values()), max(len(classes), 2))

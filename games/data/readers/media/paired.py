@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.notes import Note, as_note, not_about
 from ....metadata.columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES
@@ -75,7 +76,7 @@ def dataset_of_paired(
     dataset = dataset_of(ordinary, label, columns=columns, drop=sorted(dropped), **options)
     dataset = _in_own_units(dataset, {table.find(name) for name in options.get("kinds") or ()})
     parts = [part for part in values_of(dataset) if part.variable.name != _FILLER]
-    notes, identities = [note for note in dataset.notes if not note.startswith(_FILLER)], dict[str, str]()
+    notes, identities = list(not_about(_FILLER, dataset.notes)), dict[str, str]()
     for name, medium in media.items():
         raw, missing = column_values(table, name, medium, folder)
         raw = replace(raw, size=size, binarize=binarize, colour=colour) if medium == "image" else raw
@@ -127,7 +128,9 @@ def _in_own_units(dataset: Dataset, asked: Collection[str]) -> Dataset:
         if column.public or column.most is not None or not (column.kind == "real" or counted):
             continue
         variable, values, missing = parts[column.name]
-        note = f"{column.note}; not standardised"
+        note = Note(
+            as_note(column.note).renamed(None), Note("; not standardised", kind="not standardised"), about=column.name
+        )
         columns[k] = replace(column, kind="real", mean=0.0, deviation=1.0, constant="", note=note)
         notes = [note if old == column.note else old for old in notes]
         plain = Variable(column.name, "real")

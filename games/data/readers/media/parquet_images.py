@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.notes import Note
 from ...class_count import require_few_classes
 from ...dataset import Dataset, label_column, owner_names, values_of
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
@@ -77,7 +78,7 @@ def load_parquet_images(
     columns = (label_column(words, "classes"),) if words else ()
     notes = [one.note for one in columns]
     if films:
-        notes.append(f"x: only the first frame of {len(films):,} animated images")
+        notes.append(Note(f"only the first frame of {len(films):,} animated images", about="x"))
     if others := [name for name in table.column_names if name not in (column, label, player)]:
         notes.append(f"left out, as not the image, the label or the owner: {', '.join(others)}")
     origins = {"label": Origin(inferred=classes is None)}

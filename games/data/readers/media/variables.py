@@ -7,10 +7,12 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.notes import Note, not_about
 from ....metadata.same_encoders import EncoderError
 from ....metadata.texts import decode_texts, encode_texts, text_variable
 from ....space import Pixels, Variable, is_text
 from ...dataset import Dataset, values_of
+from ...preprocessing.columns.columns import missing_count
 from ...preprocessing.encoders.encoder import Encoder, load_encoder
 from ...values import Values, batch_with_gaps
 from .images import read_pictures
@@ -56,9 +58,8 @@ def converted(
     missing = np.zeros(len(array), bool) if missing is None else missing
     if missing.any():
         array = Pixels(_padded(array.levels, missing)) if isinstance(array, Pixels) else _padded(array, missing)
-        note += f", {missing.sum():,} missing"
     identities = {} if encoder is None else {name: encoder.identity}
-    return Converted(Values(variable, array, missing), f"{name}: {note}", identities)
+    return Converted(Values(variable, array, missing), Note(note, missing_count(missing), about=name), identities)
 
 
 def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> Dataset:
@@ -79,7 +80,7 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
             dataset,
             batch=batch,
             gaps=gaps,
-            notes=(*(old for old in dataset.notes if not old.startswith(f"{name}: ")), note),
+            notes=(*not_about(name, dataset.notes), note),
             columns=tuple(column for column in dataset.columns if column.variable != name),
             encoders={**dataset.encoders, **identities},
             origins={**dataset.origins, name: replace(dataset.origin(name), bounds=None)},

@@ -1,6 +1,5 @@
 """What the keys of an experiment imply for its task, and how a task is reported and written into them."""
 
-import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -9,11 +8,9 @@ from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....games.data.reading_rules import DataRule
 from .....games.data.spec import OWN_FILES, DataSpec, InferredTargets, Task
 from .....topology import named
+from .....topology._support.notes import Note, Remedy
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment
-
-TASK_NOTE = "task: "
-"""The start of the note that names the task."""
 
 _CLASS_SPLITS = ("label", "few")
 
@@ -44,7 +41,7 @@ def task_notes(spec: DataSpec) -> list[str]:
     how = spec.preprocessing
     if how.task is not None and how.task_is_assumed:
         return [assumption_note(spec.label, how.task)]
-    return [f"{TASK_NOTE}regression of {spec.label!r}"] if how.task == "regression" else []
+    return [Note(f"task: regression of {spec.label!r}", kind="task")] if how.task == "regression" else []
 
 
 def target_notice(preprocessors: Sequence[Preprocessor]) -> list[str]:
@@ -60,11 +57,11 @@ def assumption_note(label: str, task: Task) -> str:
     task: regression of 'age' is assumed; for classification, --set data.options.kinds.age=categorical
     """
     other: Task = "classification" if task == "regression" else "regression"
-    return f"{TASK_NOTE}{task} of {label!r} is assumed; for {other}, --set {shlex.quote(task_setting(label, other))}"
+    return Note(f"task: {task} of {label!r} is assumed; for {other}, ", task_setting(label, other), kind="task")
 
 
-def task_setting(label: str, task: Task) -> str:
-    """Returns the setting `key=value` that declares a task."""
+def task_setting(label: str, task: Task) -> Remedy:
+    """Returns the setting that declares a task."""
     return kind_setting(label, _KINDS[task])
 
 

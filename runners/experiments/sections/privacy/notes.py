@@ -1,11 +1,10 @@
 """The lines that a run with a privacy budget prints before play."""
 
-import json
-import shlex
 from collections.abc import Sequence
 
 from .....games.data.preprocessing.classes import class_names
 from .....games.data.preprocessing.preprocessor import Preprocessor
+from .....topology._support.notes import Note, Remedy
 from .....topology._support.phrases import Detail
 from ...experiment import Experiment
 from ..data.entries import has_own_data
@@ -16,14 +15,20 @@ def recipe_notes(experiment: Experiment) -> list[str]:
     privacy = experiment.privacy
     if not privacy.has_budget or privacy.recipe or not has_own_data(experiment):
         return []
-    return ["privacy.epsilon sets only the budget; --epsilon also adds personal models, and needs no bounds"]
+    return [
+        Note(
+            "privacy.epsilon sets only the budget; ",
+            Remedy("privacy.epsilon"),
+            " also adds personal models, and needs no bounds",
+        )
+    ]
 
 
 def schema_note(file: str) -> str:
     """Returns the line on how to use the draft of a schema. Its brief form leaves the steps to the privacy caveat."""
-    setting = shlex.quote(f"data.schema={file}")
-    steps = f"correct {file}, delete its line `draft: true`, and add --set {setting}"
-    return Detail(f"schema to review: {steps}", f"schema to review: {file}; then add --set {setting}")
+    setting = Remedy("data.schema", file)
+    steps = f"correct {file}, delete its line `draft: true`, and add {setting}"
+    return Detail(f"schema to review: {steps}", Note(f"schema to review: {file}; then add ", setting))
 
 
 def class_notes(experiment: Experiment, preprocessors: Sequence[Preprocessor]) -> list[str]:
@@ -34,6 +39,6 @@ def class_notes(experiment: Experiment, preprocessors: Sequence[Preprocessor]) -
         label = one.template.label
         if label is not None and any(label in inference.variables for inference in one.inferred):
             classes = class_names(one.template.columns, one.template.batch.space[label])
-            setting = shlex.quote(f"data.classes={json.dumps(classes, ensure_ascii=False)}")
-            return [f"classes to review: if those of the private rows are public knowledge, add --set {setting}"]
+            setting = Remedy("data.classes", classes)
+            return [Note("classes to review: if those of the private rows are public knowledge, add ", setting)]
     return []

@@ -9,6 +9,7 @@ import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
 from .....topology._support.ignored import warn_ignored
+from .....topology._support.notes import Note, Remedy
 from .....topology._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .....topology._support.roles import Roles
 from .....topology._support.scalars import plain_number
@@ -182,7 +183,9 @@ def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
     replaced = section.scheme not in (None, "explicit") or section.edges is not None
     if own and replaced and _default_scheme(graph, None) == "explicit":
         key = "alpha.edges" if section.edges is not None else f"alpha.scheme={section.scheme}"
-        notes.append(f"warning: {key} replaces the alpha of the graph file; to play with those, add --set 'alpha={{}}'")
+        notes.append(
+            Note(f"warning: {key} replaces the alpha of the graph file; to play with those, add ", Remedy("alpha", {}))
+        )
     if not own or section.scheme is not None:
         return notes
     if _alpha_from_weights(graph, section, experiment.topology.rules):

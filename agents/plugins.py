@@ -18,6 +18,7 @@ from typing import Any, final
 
 import numpy as np
 
+from ..topology._support.phrases import error_text
 from ..topology._support.plugins import plugin_name
 from .models.protocol import ModelError
 from .plugin_state import decode, encode, repeats_object
@@ -64,7 +65,7 @@ class Plugin:
             self.function = copy.deepcopy(function) if shared else function
         except Exception as error:
             raise ValueError(
-                f"the {self.name} cannot be copied ({type(error).__name__}: {error}); open files and other such "
+                f"the {self.name} cannot be copied ({error_text(error)}); open files and other such "
                 "resources in __call__, not in __init__"
             ) from error
         owner, self._original = self.owner, function if shared else None
@@ -202,7 +203,7 @@ def describe_exception(error: Exception) -> str:
     outside = [(name, frame, line) for name, frame, line in frames if name.partition(".")[0] != package]
     own = [(frame, line) for name, frame, line in outside if name == outside[0][0]]
     where = f" ({Path(own[-1][0].f_code.co_filename).name}, line {own[-1][1]})" if own else ""
-    return f"{type(error).__name__}: {error}{where}"
+    return f"{error_text(error)}{where}"
 
 
 def _digest(value: Any) -> bytes:

@@ -13,6 +13,7 @@ from typing import TypeAlias
 
 import networkx as nx
 
+from ._support.blocks import blocks_of
 from .changing import GraphSequence, SequenceError
 from .graph import AnyGraph
 from .recurring import player_names, repeating
@@ -60,7 +61,7 @@ def _base(group: _Group, k: int) -> list[_Round]:
     The columns are as long as a hyper-hypercube allows, because it needs about half the rounds of `_simple_base`.
     """
     width = _without_small_factors(len(group), k)
-    rows = _together(_simple_base(row, k) for row in _split(group, width))
+    rows = _together(_simple_base(row, k) for row in blocks_of(group, width))
     columns = _together(_hyper_hypercube(group[first::width], k) for first in range(width))
     return min(rows + columns, _simple_base(group, k), key=len)
 
@@ -101,7 +102,7 @@ def _parts(group: _Group, k: int) -> Iterator[list[_Group]]:
         while block * (k + 1) <= len(group):
             block *= k + 1
         size = len(group) // block * block
-        yield _split(group[:size], block)
+        yield blocks_of(group[:size], block)
         group = group[size:]
 
 
@@ -114,7 +115,7 @@ def _exchange(blocks: list[_Group], smaller: _Group, k: int) -> _Round:
     weight = size / (size * len(blocks) + len(smaller))
     links = [(i, j, weight) for block in blocks for i, j in zip(smaller, block, strict=False)]
     left_over = [player for block in blocks for player in block[len(smaller) :]]
-    return links + [edge for clique in _split(left_over, k + 1) for edge in _clique(clique)]
+    return links + [edge for clique in blocks_of(left_over, k + 1) for edge in _clique(clique)]
 
 
 def _hyper_hypercube(group: _Group, k: int) -> list[_Round]:
@@ -125,7 +126,7 @@ def _hyper_hypercube(group: _Group, k: int) -> list[_Round]:
     rounds: list[_Round] = []
     stride = 1
     for factor in _factors(len(group), k):
-        lines = [slab[first::stride] for slab in _split(group, stride * factor) for first in range(stride)]
+        lines = [slab[first::stride] for slab in blocks_of(group, stride * factor) for first in range(stride)]
         rounds.append([edge for line in lines for edge in _clique(line)])
         stride *= factor
     return rounds
@@ -149,10 +150,6 @@ def _without_small_factors(n: int, k: int) -> int:
 
 def _clique(group: _Group) -> _Round:
     return [(i, j, 1 / len(group)) for i, j in combinations(group, 2)]
-
-
-def _split(group: _Group, size: int) -> list[_Group]:
-    return [group[first : first + size] for first in range(0, len(group), size)]
 
 
 def _members(blocks: list[_Group]) -> _Group:

@@ -16,6 +16,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ._support.phrases import abridged
 from ._support.phrases import first_names as first_names
 from ._support.scalars import plain_number
 
@@ -113,10 +114,10 @@ def name_some(names: Iterable[object]) -> str:
     return first_names([repr(name) for name in names], 10)
 
 
-def names_of(players: Iterable[Hashable]) -> str:
+def names_of(players: Iterable[Hashable], most: int = 5) -> str:
     """Formats players for a message, as `player 3` or `players 0, 1, 2, 3, 4 and 2 more`."""
     names = [str(p) for p in players]
-    return f"player {names[0]}" if len(names) == 1 else f"players {first_names(names, 5)}"
+    return f"player{'s' * (len(names) != 1)} {first_names(names, most)}"
 
 
 def _counted(noun: str, names: Collection[object]) -> str:
@@ -306,7 +307,7 @@ def require_row_sums(G: DiGraph, sums: Array) -> None:
         return
     culprits = list(compress(G, wrong))
     digits = 10 if len(culprits) == 1 else 7
-    totals = ", ".join(f"{total:.{digits}g}" for total in sums[wrong][:10]) + (", ..." if len(culprits) > 10 else "")
+    totals = abridged([f"{total:.{digits}g}" for total in sums[wrong]], 10)
     raise RowSumError(
         f"alpha into {_counted('player', culprits)} sums to {totals}, expected 1; call topology.normalize(G)", culprits
     )

@@ -7,6 +7,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
+from ...topology._support.phrases import error_text
 from ..exchange.rows.move_log import INCARNATION, log_restoration
 from ..garbage import allocating_in_bulk
 from ..metrics.views import privacy_spent
@@ -88,7 +89,7 @@ class Checkpointer:
             self.save()
         except OSError as error:
             self._refused += 1
-            cause = f"{type(error).__name__}: {error}"
+            cause = error_text(error)
             self._plan.tell("checkpoint failed", level="error", cause=cause, attempt=self._refused, of=_ATTEMPTS)
             if self._refused >= _ATTEMPTS:
                 raise
@@ -240,7 +241,7 @@ class ModelFailures:
             self.restarted -= 1
             return failure
         except OSError as error:
-            cause = f"{type(error).__name__}: {error}"
+            cause = error_text(error)
             self._plan.tell("checkpoint failed", player, level="error", cause=cause)
             self.restarted -= 1
             self._unsaved[player] = failure

@@ -10,6 +10,7 @@ import numpy as np
 from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.player_spec import class_histogram
+from ...topology._support.phrases import error_text
 from ..models.protocol import GenerativeModel, HasClasses
 from ..models.seeding import seeded_for
 from ..player import Player
@@ -161,5 +162,5 @@ class PlayerMeasurement:
                 "pooled": prediction_metrics(model, scored_rows(model, self.pool), label),
             }
         except Exception as error:  # These scores are optional, so the driver only warns.
-            return {"failure": f"{type(error).__name__}: {error}"}
+            return {"failure": error_text(error)}
         return {"scores": scores}

@@ -13,6 +13,7 @@ from threadpoolctl import threadpool_limits
 
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.space import is_text
+from ...topology._support.phrases import counted, error_text
 from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 from .sampling_check import stratification_fault
@@ -27,7 +28,7 @@ class ConformanceError(AssertionError):
 
     def __init__(self, failures: Mapping[str, str]) -> None:
         lines = [f"- {name}: {fault}. What to do: {_REMEDIES[name]}." for name, fault in failures.items()]
-        count = f"{len(failures)} checks" if len(failures) > 1 else "1 check"
+        count = counted(len(failures), "check")
         super().__init__("\n".join([f"the model fails {count}:", *lines]))
         self.failures = dict(failures)
 
@@ -98,7 +99,7 @@ def check_model(factory: Callable[[], Any], *, rows: int = 400, learn_calls: int
                 failures[name] = str(error)
                 break
             except Exception as error:
-                fault = f"raised {type(error).__name__}: {error}"
+                fault = f"raised {error_text(error)}"
             if fault is not None:
                 failures[name] = fault
             if failures and name in ("methods", "space"):
@@ -149,7 +150,7 @@ class _Bench:
             try:
                 model = self._train(self._factory(), Source(rows, 1.0))
             except Exception as error:
-                raise _CannotLearnError(f"learn raised {type(error).__name__}: {error}") from error
+                raise _CannotLearnError(f"learn raised {error_text(error)}") from error
             self._first = None
             with suppress(Exception):  # another check reports a failure of `generate`
                 self._first = self._sample(model)

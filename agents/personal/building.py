@@ -17,6 +17,7 @@ from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
 from ...games.player_spec import row_spaces
 from ...topology import require_name
+from ...topology._support.phrases import error_text
 from ..models.classifiers import Inputs
 from ..models.ensemble.model import ensemble_for
 from ..models.exponential_family import ExponentialFamilyModel
@@ -144,7 +145,7 @@ def require_personal(game: Game) -> None:
 
 def unusable(player: Hashable, error: Exception) -> GameError:
     """Returns the error for a personal model that cannot be built or trained."""
-    cause = str(error) if isinstance(error, ValueError) else f"{type(error).__name__}: {error}"
+    cause = str(error) if isinstance(error, ValueError) else error_text(error)
     return GameError(f"the personal model of player {player} cannot be used: {cause}")
 
 

@@ -6,6 +6,7 @@ from typing import Any, cast, final
 import numpy as np
 
 from ...games.player_spec import has_timed_training
+from ...topology._support.phrases import error_text
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.neural.classification.averaged_network import AveragedNetwork
@@ -55,7 +56,7 @@ class ContinualTraining:
                     self._restart_at_second_class(sources)
                     self._network.learn(sources, rng)
         except Exception as error:
-            self._failure = f"its training stopped in move {player.moves} ({type(error).__name__}: {error})"
+            self._failure = f"its training stopped in move {player.moves} ({error_text(error)})"
 
     def classifier(self) -> TorchPredictor:
         """Returns a copy of the current classifier.

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.blocks import blocks_of
 from ..messages.stratified import poisson_table
 
 Array: TypeAlias = NDArray[np.float64]
@@ -118,8 +119,7 @@ def poisson_variance(means: Array, n: Any) -> Array:
     means, n = np.broadcast_arrays(np.maximum(means, 0.0), n)
     variance = np.array(n * (means * normal_shares(n)[0] + 1 / 12))
     small = np.flatnonzero(means <= _LARGE_MEAN)
-    for begin in range(0, len(small), _TABLES):
-        chosen = small[begin : begin + _TABLES]
+    for chosen in blocks_of(small, _TABLES):
         table = poisson_table(means.flat[chosen])
         assert table is not None  # a table of this many small means always fits
         # A count is the number of thresholds below its uniform number. Two of them covary if they share a stratum.

@@ -10,7 +10,7 @@ from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
 from ...topology._support.ignored import warn_ignored
-from ...topology.graph import name_some
+from ...topology.graph import names_of
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
@@ -185,7 +185,7 @@ class FleetGame:
             if (more == reached).all():
                 left = np.flatnonzero(~reached).tolist()
                 raise UnanchoredError(
-                    f"no real data reaches player{'s' if len(left) > 1 else ''} {name_some(left)}; give a self-weight "
+                    f"no real data reaches {names_of(left, 10)}; give a self-weight "
                     "above 0 to a player that they learn from, directly or through others",
                     left,
                 )

@@ -13,7 +13,7 @@ from ..families.base import Array, ExponentialFamily
 from ..game import Game, specs_of
 from ..player_spec import PlayerSpec
 from ..privacy import clipped_mean, release_noise, row_bound
-from .equilibrium import ClosedForm, NoClosedFormError, rms, row_rms
+from .equilibrium import ClosedForm, NoClosedFormError, rms, root_mean_square, row_rms
 from .model_collapse.collapse import location_statistics
 
 # --- hostile players --------------------------------------------------------------------------------------------------
@@ -42,7 +42,7 @@ class Poisoned:
     @property
     def honest_rms(self) -> float:
         """The equilibrium shift that the attacks cause, as a root mean square over honest players and statistics."""
-        return float(np.sqrt((self.errors[self.honest] ** 2).mean()))
+        return root_mean_square(self.errors[self.honest])
 
 
 def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:

@@ -290,7 +290,12 @@ def is_of_bits(closed_form: ClosedForm) -> bool:
 
 def rms(values: Array | None) -> float | None:
     """Returns the root mean square, or None if `values` is None."""
-    return None if values is None else float(np.sqrt((values**2).mean()))
+    return None if values is None else root_mean_square(values)
+
+
+def root_mean_square(values: Array) -> float:
+    """Returns the root mean square of all values."""
+    return float(np.sqrt((values**2).mean()))
 
 
 def row_rms(values: Array) -> Array:

@@ -17,6 +17,7 @@ from ...agents.streams import keyed_stream
 from ...games import Batch, Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.player_spec import exchangeable_rows
+from ...topology._support.phrases import error_text
 from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
@@ -402,7 +403,7 @@ def _shadow_attack(
                 statistics.append({unit: _statistics(replace(unit, published=heard[unit])) for unit in attacked})
             learned.append(shadow.learned)
     except (ModelError, ValueError) as error:
-        why = f"{type(error).__name__}: {error}"
+        why = error_text(error)
         notes.append(f"Only {len(learned)} of {shadows} shadow games could be played ({why}).")
     if len(learned) >= _FEWEST_SHADOWS:
         for unit in attacked:

@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from ...topology.graph import first_names
+from ...topology.graph import names_of
 from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts
 from ..plain_values import finite
 from ..reports.frame import MOST_ROWS, PageTable, render_page, svg_markup
@@ -21,7 +21,7 @@ from .auc import RATES, Strength
 from .findings import Audit, Budget, Finding, strengths
 from .seriousness import opening_lines
 
-_MOST_REASONS, _MOST_NAMES = 3, 5
+_MOST_REASONS = 3
 """The maximum numbers of tests and of players that one sentence lists."""
 
 
@@ -233,17 +233,13 @@ def _untested_lines(audit: Audit) -> list[str]:
     players: dict[str, list[str]] = {}
     for player, reason in audit.untested.items():
         players.setdefault(reason, []).append(str(player))
-    lines = [f"{_players_text(names)}: {reason}" for reason, names in players.items()]
+    lines = [f"{names_of(names)}: {reason}" for reason, names in players.items()]
     if audit.leak is None:
         return ["NOT TESTED: no attack could be evaluated, so this audit does not show whether rows leak", *lines]
     if not lines:
         return []
     total = len({*audit.untested, *(finding.player for finding in audit.players)})
     return [f"PARTLY TESTED: {len(audit.untested)} of {total} players were not tested, or not on all rows", *lines]
-
-
-def _players_text(names: Sequence[str]) -> str:
-    return f"player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMES)}"
 
 
 def _strength_text(s: Strength, bound: float | None = None) -> str:
@@ -259,7 +255,7 @@ def _strength_text(s: Strength, bound: float | None = None) -> str:
 
 def _budget_line(budget: Budget) -> str:
     """Returns a line that states a privacy budget and the bound that it implies for the attacks."""
-    who = _players_text([str(player) for player in budget.players])
+    who = names_of([str(player) for player in budget.players])
     if budget.auc is None:
         bound = "no bound on the AUC is computed for groups of rows, for DP-SGD, or for a model's own mechanism"
     else:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
+from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
 from ..experiments.files.overrides import put_key
 from ..experiments.files.python_values import plain_content
@@ -115,7 +116,7 @@ def entered(file: Path, further_keys: Sequence[str] = ()) -> Iterator[Entry]:
         try:
             module = import_module(file.stem)
         except (Exception, SystemExit) as error:
-            raise BenchmarkError(f"importing {file} raised {type(error).__name__}: {error}") from error
+            raise BenchmarkError(f"importing {file} raised {error_text(error)}") from error
         trust(file.stem)
         settings = _checked(file, getattr(module, "METHOD", None), [*_ALLOWED, *further_keys])
         sources = [file, *_local_modules(file, set(sys.modules) - before)]

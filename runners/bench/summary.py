@@ -1,5 +1,6 @@
 """The summary of the benchmark over all tasks."""
 
+from ...topology._support.phrases import Detail
 from ..multiple_testing import holm
 from ..reports.frame import PageTable
 from ..reports.numbers import MISSING, with_error
@@ -72,4 +73,5 @@ def _quality(row: Row | None) -> str:
     if row is None:
         return MISSING
     algorithm = f" ({row.choice.partition(',')[0]})" if row.method in OPPONENTS and row.choice else ""
-    return estimate(row.quality, row.quality_error) + algorithm
+    quality = estimate(row.quality, row.quality_error)
+    return Detail(quality + algorithm, quality)

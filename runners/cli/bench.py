@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from rich.table import Table
 from rich.text import Text
 
+from ...topology._support.phrases import briefly
 from ..bench.outputs import HEADS, LEGEND, cells, remarks, title
 from ..bench.results import Results
 from ..bench.suite import load_suite
@@ -31,7 +32,7 @@ def benchmark_parts(results: Results) -> Iterator[Table | Text]:
         for columns in (slice(2, first_lead), slice(first_lead, None)):  # Each part fits a narrow terminal.
             table = _table([summary.heads[0], *summary.heads[columns]])
             for line in summary.cells:
-                table.add_row(line[0], *(Text(cell.replace(" ± ", "±").partition(" (")[0]) for cell in line[columns]))
+                table.add_row(line[0], *(Text(briefly(cell).replace(" ± ", "±")) for cell in line[columns]))
             yield from (table, Text(""))
     if note := significance_note(results):
         yield from map(Text, [note, ""])

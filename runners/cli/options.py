@@ -101,7 +101,7 @@ def run_keys(runner: str | None, seed: int | None, moves: int | None, address: s
 def study_settings(options: Mapping[str, Any]) -> list[str]:
     """Returns the settings for which the options of `nashgossip study` stand, given by their parameter names."""
     keys = run_keys(options.get("runner"), None, options.get("moves"), None)
-    keys |= data_keys(options.get("label"), options.get("player"), options.get("drop"), options.get("group"))
+    keys |= data_keys(*map(options.get, ("label", "player", "drop", "group")))
     budget = recipe_settings(options.get("epsilon"), secret=False)
     return [*with_options(budget, overrides(options["settings"], keys)), *map(varying, options.get("vary") or ())]
 

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 from dataclasses import fields
-from difflib import get_close_matches
 from typing import Any
 
 from ...games import FleetGame, Game
 from ...games.game import with_exchange
 from ...topology import named
+from ...topology._support.names import did_you_mean
 from .base import BaseEngine, BuiltInEngine
 from .cluster.engine import Cluster
 from .fleet.engine import Fleet
@@ -79,8 +79,6 @@ def _require_options(name: str, options: Mapping[str, Any]) -> None:
             continue
         if others := [_CLASSES[engine].__name__ for engine, names in taken.items() if option in names]:
             hint = f"it is an option of {' and '.join(others)}"
-        elif near := get_close_matches(option, [*taken[name], *_OF_PLAY], n=1):
-            hint = f"did you mean {near[0]!r}?"
         else:
-            hint = f"its options are: {', '.join(taken[name])}"
+            hint = did_you_mean(option, [*taken[name], *_OF_PLAY]) or f"its options are: {', '.join(taken[name])}"
         raise TypeError(f"the engine {name!r} has no option {option!r}; {hint}")

@@ -13,6 +13,7 @@ from ...games import FleetGame, Game, Prediction
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.phases import Change, Phases
 from ...games.player_spec import numeric_target
+from ...games.theory.equilibrium import root_mean_square
 from ..engines.measurements import Measurements
 from ..engines.observation import LazySequence, Observation
 from .consensus_summary import consensus_figures
@@ -168,7 +169,7 @@ def _equilibrium_error(errors: Array | None, phases: Phases | None) -> dict[str,
     if errors is None:
         return {"max": None, "rms": None}
     errors = _of_present(errors, phases)
-    return {"max": float(errors.max()), "rms": float(np.sqrt((errors**2).mean()))}
+    return {"max": float(errors.max()), "rms": root_mean_square(errors)}
 
 
 def _of_present(values: Array, phases: Phases | None) -> Array:

@@ -7,7 +7,7 @@ from typing import Any
 from ...games import Game, PlayerSpec
 from ...games.game import title_of
 from ...games.player_spec import label_of, numeric_target, row_spaces
-from ...topology.graph import first_names
+from ...topology.graph import first_names, names_of
 
 _MOST_NAMED = 8
 
@@ -41,8 +41,7 @@ class LabelFlow:
     def warnings(self) -> Iterator[str]:
         """Yields a sentence on the players that no label reaches, and one on the edges that carry only the label."""
         if self.unreached:
-            names = list(map(self.title, self.unreached))
-            who = f"player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)}"
+            who = names_of(map(self.title, self.unreached), _MOST_NAMED)
             yield (
                 f"no label can reach {who}, as no chain of edges links {self.label!r} to a variable of the player's "
                 "own rows; label some of these rows, or add a neighbour whose rows pair such a variable with a "

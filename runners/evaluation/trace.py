@@ -16,6 +16,7 @@ from ...agents.metrics.declaration import (
 )
 from ...agents.metrics.recorded import STALENESS
 from ...agents.metrics.views import PlayerView
+from ...games.theory.equilibrium import rms, root_mean_square
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
 
 
@@ -83,7 +84,7 @@ class Record:
         if self.honest is None or self.errors is None:
             return None
         errors = self.errors[self.honest if self.present is None else self.honest & self.present]
-        return float(np.sqrt((errors**2).mean())) if len(errors) else None
+        return root_mean_square(errors) if len(errors) else None
 
     @property
     def nash_gap(self) -> float | None:
@@ -112,7 +113,7 @@ class Record:
         return Totals(
             None if regrets is None else float(regrets.max()),
             None if regrets is None else float(regrets.mean()),
-            None if errors is None else float(np.sqrt((errors**2).mean())),
+            rms(errors),
         )
 
     def without_players(self) -> "Record":

@@ -15,7 +15,7 @@ from ...games.data.errors import PICKLE_SUFFIXES, counted, warn_misread
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.pipeline import PreparedData, preprocess
-from ...games.data.preprocessing.classes import class_names
+from ...games.data.preprocessing.classes import classes_of
 from ...games.data.preprocessing.columns.columns import left_out, listed
 from ...games.data.preprocessing.columns.identifiers import MOST_CATEGORIES, how_to_keep
 from ...games.data.preprocessing.conversion import are_joined
@@ -266,7 +266,7 @@ def _label_notes(dataset: Dataset) -> list[str]:
     notes = [note for note in dataset.notes if dataset.predicted and as_note(note).about == dataset.predicted]
     if notes or dataset.label is None:
         return notes
-    names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+    names = classes_of(dataset, dataset.label)
     classes = f"classes 0 to {names - 1}" if isinstance(names, int) else listed(names, "class", "classes")
     return [Note(classes, about=dataset.label)]
 

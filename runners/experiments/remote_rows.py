@@ -92,16 +92,20 @@ def _read_summaries(
     # Secret releases are drawn only in the last reading, and not at all if a run has stored them.
     secret = experiment.privacy.secret
     draws = may_draw and secret and releases_folder(experiment) is None
-    specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": False} if secret else {}))
+
+    def summaries(experiment: Experiment, *, draws: bool = False) -> list[PlayerSpec]:
+        return read(dump_yaml(reloadable_content(experiment)), several, **({"draws": draws} if secret else {}))
+
+    specs = summaries(experiment)
     task = agreed_task(experiment, specs)
     if task is not None and declared_task(data_spec(experiment, players)) is None:
         experiment = _declaring(experiment, task)
-        specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": False} if secret else {}))
+        specs = summaries(experiment)
     classes, again = agreed_classes(experiment, dict(zip(players, specs, strict=False)))
     if classes is not None:
         experiment = experiment.model_copy(update={"data": experiment.data.model_copy(update={"classes": classes})})
     if again or draws:
-        specs = read(dump_yaml(reloadable_content(experiment)), several, **({"draws": draws} if secret else {}))
+        specs = summaries(experiment, draws=draws)
     if reads_separately(experiment):
         require_summaries_agree(experiment, dict(zip(players, specs, strict=False)))
     return experiment, specs

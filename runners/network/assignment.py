@@ -1,11 +1,11 @@
 """Places players on the sites of a physical network."""
 
-import difflib
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias
 
 import numpy as np
 
+from ...topology._support.names import did_you_mean
 from ...topology.formats.assembly import plain_name
 from ...topology.graph import name_some
 from .sites import Sites
@@ -68,7 +68,6 @@ def _indices(sites: Sites, wanted: Sequence[str]) -> list[int]:
     index = {plain_name(name): k for k, name in enumerate(names)}
     for name in wanted:
         if plain_name(name) not in index:
-            near = difflib.get_close_matches(name, names, n=1)
-            hint = f"did you mean {near[0]!r}?" if near else "correct the name, or change the assignment"
+            hint = did_you_mean(name, names) or "correct the name, or change the assignment"
             raise ValueError(f"{sites.source} has no site {name!r}; its sites are {name_some(names)}; {hint}")
     return [index[plain_name(name)] for name in wanted]

@@ -15,6 +15,7 @@ from ...games.game import specs_of
 from ...games.player_spec import has_timed_training
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
+from ...topology._support.phrases import abridged
 from ...topology._support.units import Timed, quantity
 from .durations import Duration, DurationLike
 
@@ -284,12 +285,12 @@ class Network:
         ]
         strangers = sorted({str(p) for p in set(named) - {*players, SERVER}})
         if strangers:
-            raise ValueError(f"the network names players that are not in the game: {', '.join(strangers[:10])}")
+            raise ValueError(f"the network names players that are not in the game: {abridged(strangers, 10)}")
         if self.routes is not None and (unplaced := [str(p) for p in players if p not in self.routes.sites]):
-            raise ValueError(f"the routes have no site for players {', '.join(unplaced[:10])}; add them")
+            raise ValueError(f"the routes have no site for players {abridged(unplaced, 10)}; add them")
         missing = [f"{a}→{b}" for a, b in self.links if (a, b) not in edges and not _of_server(a, b, players)]
         if missing:
-            raise ValueError(f"the network names edges that are not in the graph: {', '.join(missing[:10])}")
+            raise ValueError(f"the network names edges that are not in the graph: {abridged(missing, 10)}")
 
     def with_server(self, server: str | None) -> "Network":
         """Returns the network with a site for a server that has none: the most central site of a player."""

@@ -274,7 +274,7 @@ def players_table(view: Run) -> PageTable:
 def _notes_on(players: PageTable) -> list[str]:
     """Explains the terms in the table of players, and the rows of each population."""
     notes = term_notes(players.heads)
-    if any(head.endswith(" population") for head in players.heads):
+    if any(column.heading in players.heads for column in population_columns()):
         notes.append(
             "the own population is scored on the player's held-out rows, and the overall population on the test rows "
             "or else on all held-out rows"

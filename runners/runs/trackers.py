@@ -23,7 +23,9 @@ from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
+from ...topology._support.blocks import blocks_of
 from ...topology._support.extras import install_command
+from ...topology._support.phrases import error_text
 from ..engines.observation import PlayerArrays, mean_column, total_moves, total_rejected
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.honest_scores import honest_measurement
@@ -94,7 +96,7 @@ class Observers:
 
 
 def _warn(observer: str, error: BaseException) -> None:
-    why = without_credentials(f"{type(error).__name__}: {error}")
+    why = without_credentials(error_text(error))
     warnings.warn(f"{observer} failed, and the run continues without it: {why}", stacklevel=4)
 
 
@@ -363,8 +365,8 @@ class MlflowObserver:
         self._log("metrics", [self._metric(name, value, now, self._step) for name, value in figures.items()])
 
     def _log(self, kind: str, entries: list[Any]) -> None:
-        for start in range(0, len(entries), _MOST):
-            self._client.log_batch(self._run, **{kind: entries[start : start + _MOST]})
+        for block in blocks_of(entries, _MOST):
+            self._client.log_batch(self._run, **{kind: block})
 
 
 @final

@@ -17,6 +17,7 @@ from ...agents.releases import releases_of
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replays.result import Replay
 from ...topology import write_graph
+from ...topology._support.phrases import error_text
 from ..engines.clocks import Clock
 from ..evaluation.columns import MOST_PLAYERS
 from ..evaluation.outcome import Outcome
@@ -241,7 +242,7 @@ class RunWriter:
 
 def unwritten(name: str, error: Exception) -> str:
     """Returns a sentence on a result file that could not be written."""
-    return f"{name} cannot be written: {type(error).__name__}: {error}"
+    return f"{name} cannot be written: {error_text(error)}"
 
 
 def parquet_bytes(table: pa.Table | None) -> bytes | None:

@@ -19,6 +19,7 @@ from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
 from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
+from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users
 from .atomic import private_file
@@ -59,7 +60,7 @@ def cache_model(model: Any, title: str) -> str:
         definitions = cloudpickle.dumps(pickler.definitions)
     except Exception as error:  # The user's objects can raise anything.
         raise ValueError(
-            f"this {type(model).__name__} cannot be saved ({type(error).__name__}: {error!s:.200}); give its class, or "
+            f"this {type(model).__name__} cannot be saved ({error_text(error):.200}); give its class, or "
             "a function at the top level of a module that returns it"
         ) from error
     imported = list(filter(_is_imported, pickler.definitions))
@@ -92,7 +93,7 @@ def cached_model(name: str) -> Any:
     try:
         return _load(_path(name))
     except Exception as error:  # Unpickling runs the code of libraries and of the user.
-        raise CachedModelError(name, f"cannot be loaded ({type(error).__name__}: {error!s:.200})") from error
+        raise CachedModelError(name, f"cannot be loaded ({error_text(error):.200})") from error
 
 
 def imported_names(name: str) -> list[str]:

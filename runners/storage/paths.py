@@ -14,6 +14,7 @@ from urllib.parse import unquote, urlsplit
 from fsspec import get_filesystem_class
 from upath import UPath
 
+from ...topology._support.phrases import error_text
 from .credentials import LOGIN, without_credentials
 from .file_names import LONGEST_NAME, LONGEST_PATH
 
@@ -73,7 +74,7 @@ def reaching(path: RunPath, what: str) -> Iterator[None]:
         if isinstance(path, Path):
             raise
         raise StorageError(
-            f"{path} cannot be {what}: {type(error).__name__}: {error}; check the URL and the access to its storage"
+            f"{path} cannot be {what}: {error_text(error)}; check the URL and the access to its storage"
         ) from error
 
 

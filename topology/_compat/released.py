@@ -11,6 +11,7 @@ import numpy as np
 from .. import changing as today
 from .._support.json_text import load_json
 from .._support.names import require_name
+from .._support.phrases import error_text
 from ..files import read_graph
 from ..graph import AnyGraph, GraphFileError
 from ..schemes import attach_alpha
@@ -43,7 +44,7 @@ def read_sequence(
         files = [(entry["time"], (folder / entry["file"]).resolve()) for entry in entries]
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise GraphFileError(
-            f'{where} holds no list like [{{"time": 0, "file": "ring.graphml"}}, ...]: {type(error).__name__}: {error}'
+            f'{where} holds no list like [{{"time": 0, "file": "ring.graphml"}}, ...]: {error_text(error)}'
         ) from error
     for _, file in files:
         if not file.is_relative_to(folder):

@@ -27,8 +27,7 @@ class UnknownNameError(ValueError):
 
     def __init__(self, kind: str, name: str, known: Iterable[str]) -> None:
         options = sorted(known)
-        near = difflib.get_close_matches(name, options, n=1, cutoff=0.5)
-        hint = f"did you mean {near[0]!r}?" if near else f"known are: {', '.join(options)}"
+        hint = did_you_mean(name, options, cutoff=0.5) or f"known are: {', '.join(options)}"
         super().__init__(f"unknown {kind} {name!r}; {hint}")
 
 
@@ -44,6 +43,12 @@ class UntrustedModuleError(UnknownNameError):
             f"{kind} {name!r} is code in the module {module!r}, which is not imported unless you trust it; if you do, "
             f"give the command --trust {module}; in Python, call topology.trust({module!r}) first",
         )
+
+
+def did_you_mean(name: str, known: Iterable[str], cutoff: float = 0.6) -> str:
+    """Returns a question that suggests the nearest known name, or nothing if none has the similarity `cutoff`."""
+    near = difflib.get_close_matches(name, list(known), n=1, cutoff=cutoff)
+    return f"did you mean {near[0]!r}?" if near else ""
 
 
 def named(kind: str, name: str, known: Mapping[str, T]) -> T:

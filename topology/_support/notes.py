@@ -25,6 +25,7 @@ Kind: TypeAlias = Literal[
     # Errors
     "missing extra",
     "missing key",
+    "not loadable",  # A pretrained model is in no folder, and could not be downloaded.
     "places tried",  # The error lists the folders that were searched for a file.
 ]
 

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from .names import named, require_name, trust
+from .phrases import error_text
 
 Reference: TypeAlias = str | Mapping[str, Any]
 """A reference to a plug-in: its name, or a mapping with the keys `kind` and `options`."""
@@ -56,7 +57,7 @@ def load_plugin(
         except Exception as error:
             if key and isinstance(error, TypeError | ValueError):
                 raise
-            raise ValueError(f"the {name} cannot be created: {type(error).__name__}: {error}") from error
+            raise ValueError(f"the {name} cannot be created: {error_text(error)}") from error
     elif options:
         found = partial(found, **options) if callable(found) else found
     if not callable(found) and not (known and type(found) in known.values()):

@@ -9,6 +9,7 @@ import numpy as np
 from ....games import Batch
 from ....games.model_traits import tags_of
 from ....topology._support.notes import Note
+from ....topology._support.phrases import error_text
 from ...exchange.rows.mixture import new_rows
 from ...exchange.rows.small_players import SKIPPED_FITS
 from ...models.exponential_family import ExponentialFamilyModel
@@ -128,7 +129,7 @@ def with_pooled_gains(
     try:
         pooled = compare(model, alone, scored_rows(model, pool), "pooled", label, noisy=noisy)
     except Exception as error:
-        pooled = Gains(note=f"the model raised {type(error).__name__}: {error}")
+        pooled = Gains(note=f"the model raised {error_text(error)}")
     is_classifier = pooled.measured and not isinstance(model, HasLogDensity)  # It needs no note on its density.
     note = gains.note
     if pooled.note and not note and not is_classifier:

@@ -11,6 +11,7 @@ from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
 from ....games.space import with_integers
+from ....topology._support.blocks import blocks_of
 from ..protocol import Array, Source, State, TooFewRowsError
 from .class_rows import MAX_CLUSTERS, ClassRows
 from .columns import Columns, Indices, Matrix, Scale
@@ -267,4 +268,4 @@ def _hides_rows(component: Component, x: Matrix, identifies: NDArray[np.bool_]) 
 
 
 def _blocks(rows: Indices) -> list[Indices]:
-    return [rows[start : start + _BLOCK] for start in range(0, len(rows), _BLOCK)]
+    return blocks_of(rows, _BLOCK)

@@ -13,6 +13,7 @@ from torch import nn
 
 from ....games.data.errors import abridged
 from ....topology._support.extras import missing_extra
+from ....topology._support.notes import Note
 from .pooling import image_features
 from .steps import MemoryLimitError
 
@@ -54,7 +55,8 @@ def loading(what: str, name: Any, extra: str) -> Iterator[None]:
             "save_pretrained wrote, or download it where there is a connection (`hf download NAME`) and set HF_HOME to "
             "that cache"
         )
-        raise PretrainedError(f"{what} {str(name)!r} cannot be loaded: {remedy}. ({cause:.300})") from error
+        message = Note(f"{what} {str(name)!r} cannot be loaded: {remedy}. ({cause:.300})", kind="not loadable")
+        raise PretrainedError(message) from error
 
 
 @contextmanager

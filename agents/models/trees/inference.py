@@ -5,6 +5,7 @@ from scipy.special import logsumexp
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, with_unknown
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells
+from ....topology._support.blocks import blocks_of
 from ..protocol import Array
 from .chain import Chain, Drawn
 
@@ -150,8 +151,7 @@ def _unknown(n: int, columns: int) -> Cells:
 
 
 def _chunks(rows: np.ndarray, cells_per_row: int) -> list[np.ndarray]:
-    size = max(1, _CHUNK_CELLS // cells_per_row)
-    return [rows[start : start + size] for start in range(0, len(rows), size)]
+    return blocks_of(rows, max(1, _CHUNK_CELLS // cells_per_row))
 
 
 def _particles(

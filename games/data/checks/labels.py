@@ -11,7 +11,7 @@ from ....topology._support.notes import Note, Remedy
 from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
 from ..pipeline import PreparedData
-from ..preprocessing.classes import class_names, is_number
+from ..preprocessing.classes import classes_of, is_number
 from ..preprocessing.columns.columns import key_of
 from ..preprocessing.equal_rows import features_of
 from .finding import Finding
@@ -121,7 +121,7 @@ def _classes_of(dataset: Dataset, rows: NDArray[np.int64] | slice = slice(None))
     """Returns the names of the classes that occur among some rows."""
     if dataset.label is None or dataset.strata is None:
         return set()
-    names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+    names = classes_of(dataset, dataset.label)
     labels = set(dataset.strata[rows].tolist()) - {-1}
     return {str(label) if isinstance(names, int) or label >= len(names) else names[label] for label in labels}
 

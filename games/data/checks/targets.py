@@ -8,7 +8,7 @@ from ....topology._support.notes import Note, Remedy
 from ..dataset import Dataset
 from ..errors import abridged, counted
 from ..pipeline import PreparedData
-from ..preprocessing.classes import class_names
+from ..preprocessing.classes import classes_of
 from ..preprocessing.columns.number_cells import number_in
 from ..preprocessing.equal_rows import features_of
 from ..preprocessing.targets import target_numbers
@@ -51,7 +51,7 @@ def amounts_as_classes(prepared: PreparedData) -> Iterator[Finding]:
     for dataset in prepared.datasets:
         if dataset.label is None:
             continue
-        names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+        names = classes_of(dataset, dataset.label)
         if not isinstance(names, int):
             parsed = [number_in(name) for name in names]
             labels += [number.value for k in dataset.batch[dataset.label][dataset.classed] if (number := parsed[k])]

@@ -23,6 +23,11 @@ _INTEGER = "integer"
 """The `Column.dtype` of a label that its file stores as an array of integers."""
 
 
+def classes_of(dataset: Dataset, label: str) -> tuple[str, ...] | int:
+    """Returns the `class_names` of a data set's variable."""
+    return class_names(dataset.columns, dataset.batch.space[label])
+
+
 def class_names(columns: Sequence[Column], label: Variable) -> tuple[str, ...] | int:
     """Returns the names of the classes of a label, or their number if they have no names."""
     return next((c.words for c in columns if c.variable == label.name and c.words), label.categories or 0)
@@ -89,7 +94,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
         notes += (f"{dataset.name} has no {label}, so its players learn the classes from others",)
         dataset = replace(dataset, origins={**dataset.origins, label: Origin(absent=True)})
     else:
-        own, known = class_names(dataset.columns, dataset.batch.space[label]), dataset.classed
+        own, known = classes_of(dataset, label), dataset.classed
         if isinstance(own, int):
             own = () if all(map(is_number, words)) else words
         rows, present = integer_codes(dataset.batch[label], ~known)
@@ -159,7 +164,7 @@ def without_label(dataset: Dataset) -> Dataset:
 def without_class(dataset: Dataset, name: str) -> Dataset:
     """Returns a data set in which the label is missing in the rows that had the class `name`."""
     label = dataset.label
-    names = 0 if label is None else class_names(dataset.columns, dataset.batch.space[label])
+    names = 0 if label is None else classes_of(dataset, label)
     if label is None or isinstance(names, int) or name not in names:
         return dataset
     if len(names) == 1:
@@ -180,7 +185,7 @@ def without_placeholder(dataset: Dataset, placeholder: str, spec: DataSpec) -> D
         dataset = _without_number(dataset, label, int(placeholder))
     if label is None or not classes or not spec.preprocessing.blind:
         return without_class(dataset, placeholder)
-    if class_names(dataset.columns, dataset.batch.space[label]) == (placeholder,):
+    if classes_of(dataset, label) == (placeholder,):
         names = map(str, range(classes)) if isinstance(classes, int) else classes
         dataset = with_classes(dataset, label, [*names, placeholder])
     return without_class(dataset, placeholder)
@@ -188,7 +193,7 @@ def without_placeholder(dataset: Dataset, placeholder: str, spec: DataSpec) -> D
 
 def _without_number(dataset: Dataset, label: str, number: int) -> Dataset:
     """Marks the label `number` as missing, if the classes have no names."""
-    if not isinstance(class_names(dataset.columns, dataset.batch.space[label]), int):
+    if not isinstance(classes_of(dataset, label), int):
         return dataset
     parts = {part.variable.name: part for part in values_of(dataset)}
     variable, values, missing = parts[label]

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from ....topology import require_name
+from ....topology._support.phrases import error_text
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import key_of
 from ..preprocessing.encoders.encoder import Encoder, load_encoder
@@ -104,7 +105,7 @@ def naming_options(where: str) -> Iterator[None]:
         if isinstance(error, ValueError) and type(error) is not ValueError:
             raise
         raise DataSpecError(
-            f"{where} has a value that cannot be used ({type(error).__name__}: {error!s:.200}); "
+            f"{where} has a value that cannot be used ({error_text(error):.200}); "
             "see docs/reference/experiment-keys.md for the valid values"
         ) from error
 

@@ -17,9 +17,11 @@ from typing import Any
 import numpy as np
 
 from ....topology import require_name
+from ....topology._support.blocks import blocks_of
 from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
 from ....topology._support.notes import Note
+from ....topology._support.phrases import error_text
 from ...metadata.texts import cut_bytes, encode_texts, text_variable
 from ...space import Space, Variable
 from ...space import is_text as is_text  # a released version had it here
@@ -236,7 +238,7 @@ def _from_hugging_face(name: str, *, stored: bool) -> Table:
         loaded = datasets.load_from_disk(name) if stored else datasets.load_dataset(name)
     except Exception as error:  # the hub, the file system and pyarrow raise different types
         raise DatasetNotFound(
-            f"data set {name!r} cannot be loaded ({type(error).__name__}: {error!s:.200}); without a connection give "
+            f"data set {name!r} cannot be loaded ({error_text(error):.200}); without a connection give "
             "`file`, a folder that save_to_disk wrote, or set HF_HOME to a cache that holds it"
         ) from error
     called = Path(name).name if stored else name
@@ -333,7 +335,7 @@ def _licences(part: slice) -> list[str]:
     texts = [Path(str(file.locate())).read_text("utf-8", "replace") for file in named]
     paragraphs = dict.fromkeys(piece for text in texts for piece in re.split(r"\n\s*\n", text))
     whole = list(paragraphs)  # many packages have the same licence
-    return ["\n\n".join(whole[k : k + 20]) for k in range(0, len(whole), 20)][part]
+    return ["\n\n".join(block) for block in blocks_of(whole, 20)][part]
 
 
 @functools.cache

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from ....topology._support.cache import cache_folder, own_folders
+from ....topology._support.phrases import error_text
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 
 
@@ -71,7 +72,7 @@ def _download(
         except OSError as error:  # requests' exceptions are OSErrors, the ValueErrors among them too
             raise DatasetNotFound(
                 f"the files of {name!r} are not in {', '.join([*tried, str(cache)])}, and {file} cannot be downloaded"
-                f" from {base_url} ({type(error).__name__}: {error}); set NASHGOSSIP_DATA to a folder that has them in"
+                f" from {base_url} ({error_text(error)}); set NASHGOSSIP_DATA to a folder that has them in"
                 f" its subfolder {name}, {remedy}or connect to the network once (needed: {', '.join(checksums)})"
             ) from error
         except ValueError as error:

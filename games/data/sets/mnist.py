@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
+from ....topology._support.blocks import blocks_of
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, is_whole, require_option, unreadable
 from ..readers.media.images import byte_dataset, check_binarize, image_dataset, shades
@@ -149,7 +150,7 @@ def _idx_files(name: str, root: str | Path | None, part: MnistPart, base_url: st
 
 
 def _read_idx_files(paths: Sequence[Path], part: MnistPart) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
-    pairs = [_read_pair(paths[k], paths[k + 1]) for k in range(0, len(paths), 2)]
+    pairs = [_read_pair(*pair) for pair in blocks_of(paths, 2)]
     if len({images.shape[1:] for images, _ in pairs}) > 1:
         sizes = [f"{images.shape[1:]} in {path}" for (images, _), path in zip(pairs, paths[::2], strict=True)]
         raise DatasetCorrupt(f"images for training and for tests differ in size: {' and '.join(sizes)}")

@@ -13,6 +13,7 @@ from ....topology import require_name
 from ....topology._support.cache import cache_folder, own_folders, user_cache
 from ....topology._support.extras import install_command, missing_extra
 from ....topology._support.notes import Note
+from ....topology._support.phrases import error_text
 from ...space import Space, Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option
@@ -189,7 +190,7 @@ def load_photographs() -> list[NDArray[np.uint8]]:
             pixels = np.asarray(getattr(skimage.data, name)())
         except (AttributeError, OSError, ValueError, ImportError) as error:
             raise DatasetNotFound(
-                f"scikit-image {version('scikit-image')} has no photograph {name!r} ({type(error).__name__}: {error}); "
+                f"scikit-image {version('scikit-image')} has no photograph {name!r} ({error_text(error)}); "
                 f"install a newer version: {install_command('photographs')}"
             ) from error
         photographs.append(pixels[:, :, :3])

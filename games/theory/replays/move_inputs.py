@@ -11,6 +11,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.blocks import blocks_of
 from ...families.base import Array
 from ...former_edges import message_scale
 from ...game import Game, specs_of
@@ -213,7 +214,7 @@ def _alike(specs: Sequence[PlayerSpec], counts: _Integers, columns: _Integers) -
 
 def in_parts(players: _Integers) -> list[_Integers]:
     """Splits an array of players into parts that are small enough to process together."""
-    return [players[k : k + _AT_ONCE] for k in range(0, len(players), _AT_ONCE)]
+    return blocks_of(players, _AT_ONCE)
 
 
 def _with_first_moves_apart(by_graph: Sequence[Senders], lengths: _Integers) -> tuple[list[Senders], _Integers]:

@@ -5,6 +5,7 @@ from typing import Annotated
 
 import typer
 
+from ....topology._support.phrases import counted
 from ..options import Directory, Trusted
 from ..terminal import terminal
 
@@ -49,5 +50,4 @@ def generate(
             synthetic.write(out)
         for note in synthetic.notes:
             term.say(note)
-        players = "player" if len(synthetic.batches) == 1 else "players"
-        term.say(f"{rows:,} rows of each of {len(synthetic.batches)} {players}: {out}")
+        term.say(f"{rows:,} rows of each of {counted(len(synthetic.batches), 'player')}: {out}")

@@ -53,6 +53,6 @@ def slurm(
             settings = study_settings(options)
         else:
             keys = run_keys(*map(options.get, ("runner", "seed", "moves", "address"))) if "moves" in options else {}
-            keys |= data_keys(options.get("label"), options.get("player"), options.get("drop"), options.get("group"))
+            keys |= data_keys(*map(options.get, ("label", "player", "drop", "group")))
             settings = overrides(options["settings"], keys)
         write_job(term, command, options, settings, request, script, load=load)

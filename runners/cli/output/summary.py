@@ -8,6 +8,7 @@ from rich.text import Text
 
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....games.theory.covariance import MOST_SOLVED
+from ....topology._support.phrases import error_text
 from ...evaluation.answer.content import GAIN_NOTE, Answer, score_columns
 from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
@@ -67,7 +68,7 @@ def _table_quality(outcome: Outcome) -> list[Table | Text]:
     try:
         quality = outcome.table_quality
     except Exception as error:  # the other results are written, and must still be shown
-        return [Text(harmless(f"no quality report: {type(error).__name__}: {error}"), style="yellow")]
+        return [Text(harmless(f"no quality report: {error_text(error)}"), style="yellow")]
     if quality is None:
         return []
     lines = Table.grid(padding=(0, 2, 0, 0))

@@ -2,6 +2,8 @@
 
 from collections.abc import Hashable, Sequence
 
+from ....topology._support.phrases import abridged
+
 
 class LoopbackError(ValueError):
     """This version of Ray cannot be restricted to the loopback interface.
@@ -55,5 +57,4 @@ class StoreError(RuntimeError):
 
 def named(players: Sequence[Hashable]) -> str:
     """Lists at most ten players for an error message."""
-    shown = ", ".join(map(str, players[:10])) + (", …" if len(players) > 10 else "")
-    return f"player {shown}" if players else "a player"
+    return f"player {abridged(list(map(str, players)), 10)}" if players else "a player"

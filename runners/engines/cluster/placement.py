@@ -6,6 +6,7 @@ from typing import TypeAlias
 
 from rich.filesize import decimal
 
+from ....topology._support.phrases import abridged, counted
 from .nodes import RESOLUTION, RESOURCES, Node, Request, rounded
 
 Demand: TypeAlias = Mapping[Request, int]
@@ -84,13 +85,13 @@ def describe(demand: Demand) -> str:
     "4 processes with 1 GPU and 0.5 CPUs each, 1 process with 20.0 GB of memory on a node with {'site': 'north'}"
     """
     parts = []
-    for request, count in list(demand.items())[:_LISTED]:
+    for request, count in demand.items():
         amounts = [_amount(name, amount) for name in RESOURCES if (amount := getattr(request.explicit, name))]
-        part = f"{count} process" if count == 1 else f"{count} processes"
+        part = counted(count, "process", "processes")
         if amounts:
             part += f" with {' and '.join(amounts)}" + ("" if count == 1 else " each")
         parts.append(part + (f" on a node with {dict(request.labels)}" if request.labels else ""))
-    return ", ".join(parts) + (", …" if len(demand) > _LISTED else "")
+    return abridged(parts, _LISTED)
 
 
 def _too_many(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] | None:

@@ -14,6 +14,7 @@ from ....games.fleet.game import as_arrays
 from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ....topology._support.machine_limits import usable_cpus
+from ....topology._support.phrases import error_text
 from ...storage.checkpoints import CheckpointError
 from ..arguments import fleet_usage
 from ..capabilities import MOST_MEASURED
@@ -155,7 +156,7 @@ class FleetRun:
             self._rng.bit_generator.state = state["rng"]
         except (LookupError, TypeError, ValueError) as error:
             raise CheckpointError(
-                f"the state does not belong to this fleet ({type(error).__name__}: {error!s:.200}); remove the "
+                f"the state does not belong to this fleet ({error_text(error):.200}); remove the "
                 "checkpoint to resume from the previous one"
             ) from error
 

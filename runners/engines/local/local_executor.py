@@ -13,6 +13,7 @@ from ....agents.metrics.view_table import ViewTable
 from ....agents.placement import Connection
 from ....agents.player_loops import PlayerLoop, begin_evaluation, begin_move
 from ....games import Game
+from ....topology._support.blocks import blocks_of
 from ..measurements import Measurements
 from ..published import PublishedBatches
 from .executor import OnDelivery, Sent
@@ -145,8 +146,8 @@ class LocalExecutor:
             return [self._publish(first, None, player)]
         loop = begin_move(0 if first or not names else self.nodes[names[0]].moves + 1, len(names))
         moves = []
-        for k in range(0, len(names), self._together):
-            moves += self._move_group([self.nodes[name] for name in names[k : k + self._together]], first, loop)
+        for group in blocks_of(names, self._together):
+            moves += self._move_group([self.nodes[name] for name in group], first, loop)
         return moves
 
     def _move_group(self, players: Sequence[Player], first: bool, loop: PlayerLoop) -> list[tuple[Hashable, Move]]:

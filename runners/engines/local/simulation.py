@@ -24,6 +24,7 @@ from ....agents.placement import Connection, Placements
 from ....games import Game
 from ....games.phases import present_game
 from ....topology import GraphSequence
+from ....topology._support.phrases import error_text
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
 from ..measurements import Measurements
@@ -255,7 +256,7 @@ class Simulation:
             self._restore(state)
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             raise CheckpointError(
-                f"the state does not belong to this game ({type(error).__name__}: {error!s:.200}); remove the "
+                f"the state does not belong to this game ({error_text(error):.200}); remove the "
                 "checkpoint to resume from the previous one"
             ) from error
 

@@ -11,7 +11,7 @@ from scipy.sparse import csr_array, diags_array
 
 from ....games import BoundaryError, FleetGame, Game, GameError, PlayerSpec, Prediction, predict
 from ....games.game import title_of
-from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, root_mean_square
 from ....games.theory.prediction import prompt_rate
 from ....games.theory.schedule import Schedule
 from ....games.training_weights import unreached_players
@@ -103,7 +103,7 @@ class Evidence:
     @property
     def floor(self) -> float | None:
         """The root mean square of the players' noise floors, or None if the floors or the errors are unknown."""
-        return None if self.floors is None or self.errors is None else float(np.sqrt((self.floors**2).mean()))
+        return None if self.floors is None or self.errors is None else root_mean_square(self.floors)
 
     @cached_property
     def squares(self) -> Array | None:

@@ -13,6 +13,7 @@ import numpy as np
 
 from ....games import FleetGame, Game, Prediction
 from ....games.theory.covariance import floor_limits
+from ....games.theory.equilibrium import root_mean_square
 from ....topology.graph import names_of
 from ..reference.costs import has_hostile
 from ..trace import Record
@@ -271,7 +272,7 @@ def _diverging(run: Evidence, significance: float) -> str | None:
         return None
     line = fit(times[late], 2 * np.log(size[late]))
     growth = line.slope * float(times[-1] - times[late][0])
-    last = float(np.sqrt((size[late][-max(1, int(late.sum()) // 4) :] ** 2).mean()))
+    last = root_mean_square(size[late][-max(1, int(late.sum()) // 4) :])
     significant = line.enough and line.slope > critical(significance, line.freedom) * line.slope_error
     if not (significant and growth > np.log(_GROWTH) and last > size[0]):
         return None

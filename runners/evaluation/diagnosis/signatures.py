@@ -7,6 +7,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.theory.equilibrium import root_mean_square
 from ....games.theory.schedule import Schedule, mode_rates
 from ....topology import listening_matrix, self_weights
 from ....topology.graph import names_of
@@ -122,7 +123,7 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
     best = int(np.argmax(gain * np.where(black_box, 1.01, 1.0)))  # a tie goes to a black box
     score = float(np.abs(delta[best]).max() / max(spread[best], 1e-300))
     limit = critical(significance / (2 * len(senders) * d), blocks - 1)
-    sender, off = int(senders[best]), float(np.sqrt((delta[best] ** 2).mean()))
+    sender, off = int(senders[best]), root_mean_square(delta[best])
     pushed = np.linalg.solve(np.eye(n) - w, candidates[best][:, None] * delta[best])
     blame = np.sqrt((pushed**2).mean(axis=1))
     span = float(run.times[-1] - run.times[half][0])

@@ -215,7 +215,7 @@ def _disagreements(by_metric: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     ):
         opposite = set(by_metric["log_likelihood"][likelihood])
         if names := [name for name in by_metric["accuracy"][accuracy] if name in opposite]:
-            yield f"For player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)}, {phrase}."
+            yield f"For {names_of(names)}, {phrase}."
 
 
 def _note(players: Mapping[str, Gains | None]) -> str | None:

@@ -13,7 +13,7 @@ from ....games import FleetGame, Game, PlayerSpec, Prediction, predict
 from ....games.adversaries import ATTACKS, Attack, Flooder, Poisoner
 from ....games.model_traits import tags_of
 from ....games.theory.costs import honest_players, predict_poisoned, predict_privacy
-from ....games.theory.equilibrium import NoClosedFormError
+from ....games.theory.equilibrium import NoClosedFormError, root_mean_square
 from ....topology import mixing_matrix
 from ....topology.graph import first_names, names_of
 from ..monitor import Monitor
@@ -95,13 +95,13 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
     figures: dict[str, Any] = dict.fromkeys(("players", "max", "rms", "predicted_shift_rms", "predicted_rms"))
     figures["players"] = int(counted.sum())
     if (errors := monitor.errors()) is not None and counted.any():
-        figures["max"], figures["rms"] = float(errors[counted].max()), float(np.sqrt((errors[counted] ** 2).mean()))
+        figures["max"], figures["rms"] = float(errors[counted].max()), root_mean_square(errors[counted])
     if len(game.players) > _MOST or monitor.reference.changing:
         return figures
     shares = monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
     with suppress(NoClosedFormError):
         shift = predict_poisoned(game, shares).errors[counted]
-        figures["predicted_shift_rms"] = float(np.sqrt((shift**2).mean()))
+        figures["predicted_shift_rms"] = root_mean_square(shift)
         if (floors := _floors(game, prediction, shares)) is not None:
             figures["predicted_rms"] = float(np.sqrt((shift**2 + floors[counted] ** 2).mean()))
     return figures

@@ -136,18 +136,22 @@ class Inputs:
         try:
             yield
         except Exception as error:
-            if len(error.args) == 1 and not reports(error, "places tried") and (hint := self.places_tried(str(error))):
+            if len(error.args) == 1 and (hint := self.places_tried(error, str(error))):
                 error.args = (Note(*error.args, hint),)
             raise
 
-    def places_tried(self, message: str) -> str:
+    def places_tried(self, error: Exception, message: str) -> str:
         """Returns a text that lists the searched folders, to be appended to an error about a missing input file.
 
         The result is an empty string if the message is not about a missing input.
         """
+        if reports(error, "places tried"):
+            return ""
         for one in self.entries:
-            mention = repr(one.name) if one.role == "model" else Path(one.name).name
-            named = mention in message or f"{one.key}: " in message
+            # Other libraries raise many of these errors, so only the name of the input identifies it. The name of a
+            # model may be that of the Hub, and is missing only if the model could not be loaded.
+            may_be_missing = one.role != "model" or reports(error, "not loadable")
+            named = (may_be_missing and Path(one.name).name in message) or f"{one.key}: " in message
             if one.folder is None and named and not is_absolute(one.name):
                 return Note(
                     f" (looked for {one.name} of {one.key} in {places_text(self.search.places(one.name))})",

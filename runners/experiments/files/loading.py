@@ -378,7 +378,7 @@ def _runner(content: dict[str, Any]) -> Any:
 
 def _invalid(error: ValidationError, source: str, inputs: Inputs) -> ExperimentError:
     message = "; ".join(_explain(e) for e in error.errors()[:5])
-    invalid = ExperimentError(Note(f"{source}: {message}", inputs.places_tried(message)))
+    invalid = ExperimentError(Note(f"{source}: {message}", inputs.places_tried(error, message)))
     sentences: dict[str, str] = {}
     for one in error.errors():  # A key that accepts several types has an error for each.
         sentences.setdefault(_key_of(one), _explain(one))

@@ -7,6 +7,7 @@ from typing import Final
 
 from matplotlib.ticker import MaxNLocator
 
+from ....topology._support.blocks import blocks_of
 from ...evaluation.answer.comparisons import MetricComparison
 from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
 from ...evaluation.quality.gain_summary import POPULATIONS
@@ -19,6 +20,8 @@ _PANEL_LINES: Final = 12
 """The number of players above which the chart is sorted, and divided into panels that stand side by side."""
 
 _MOST_PANELS: Final = 4
+
+_LEGEND: Final[dict[Training, str]] = {**PHRASES, "constant": "a constant answer"}
 
 _LOWEST_R2: Final = -1.0
 """R² has no lower bound, so one very poor model could hide all other differences. The axis ends here."""
@@ -105,7 +108,7 @@ def _chart(answer: Answer, comparison: MetricComparison) -> ScoreChart | None:
         f"For {POPULATIONS[comparison.rows]}",
         " ".join([_subject(comparison), *notes]),
         comparison.baseline,
-        {training: phrase.removeprefix("for ") for training, phrase in PHRASES.items() if training in drawn},
+        {training: phrase for training, phrase in _LEGEND.items() if training in drawn},
         axis.ticks(6 if len(lines) <= _PANEL_LINES else 4, _BEST.get(comparison.metric, math.inf)),
         _panels(lines),
     )
@@ -197,4 +200,4 @@ def _subject(comparison: MetricComparison) -> str:
 def _panels(lines: Sequence[ChartLine]) -> list[Sequence[ChartLine]]:
     count = min(_MOST_PANELS, math.ceil(len(lines) / _PANEL_LINES))
     length = math.ceil(len(lines) / count)
-    return [lines[start : start + length] for start in range(0, len(lines), length)]
+    return blocks_of(lines, length)

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ....games import Exchange, FleetGame, Game
+from ....topology._support.phrases import counted
 from ...evaluation.model_names import has_predictor, model_names
 from ...experiments.experiment import Experiment
 from ...experiments.sections.model.entries import own_message_sizes
@@ -34,7 +35,7 @@ def message_content(experiment: Experiment) -> str:
         sizes = {experiment.play.samples, *own_message_sizes(experiment.model)}
         if len(sizes) > 1:
             return f"{min(sizes):,} to {max(sizes):,} rows"
-        return f"{experiment.play.samples:,} row{'s' * (experiment.play.samples != 1)}"
+        return counted(experiment.play.samples, "row")
     return exchange.forwards or "parameters"
 
 

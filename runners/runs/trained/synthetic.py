@@ -18,6 +18,7 @@ from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column
 from ....games.metadata.texts import decode_texts
 from ....games.space import is_text
+from ....topology._support.phrases import first_names
 from ...storage.atomic import whole_folder
 from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
 from ...storage.file_names import readable
@@ -374,9 +375,8 @@ def _folder_names(names: Iterable[str]) -> dict[str, str]:
             folders[name] = f"{stem}-{number}"
         taken.add(folders[name])
     if changed:
-        pairs = ", ".join(f"{folders[name]} for {name[:80]!r}" for name in changed[:10])
-        more = f", and {len(changed) - 10} more" if len(changed) > 10 else ""
-        _LOG.warning("folders were renamed to be safe in a path: %s%s", pairs, more)
+        pairs = [f"{folders[name]} for {name[:80]!r}" for name in changed]
+        _LOG.warning("folders were renamed to be safe in a path: %s", first_names(pairs, 10))
     return folders
 
 

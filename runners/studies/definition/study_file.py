@@ -1,6 +1,5 @@
 """Study files: their schema, and how they are read and written."""
 
-import difflib
 import itertools
 import math
 from collections.abc import Container, Mapping
@@ -11,6 +10,7 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ....topology import UnknownNameError
+from ....topology._support.names import did_you_mean
 from ....topology._support.notes import has_kind
 from ..._compat.studies.old_study_keys import renewed_study
 from ..._compat.studies.stored_studies import as_study_was_stored
@@ -586,9 +586,8 @@ def explain_error(error: Any) -> str:
         sections = {"figures": FigureSection.model_fields, "tune": TuneSection.model_fields}
         inside = sections.get(error["loc"][0]) if len(error["loc"]) > 1 else None
         keys = STUDY_KEYS if inside is None else [field.alias or name for name, field in inside.items()]
-        near = difflib.get_close_matches(last, keys, n=1, cutoff=0.4)
-        if near:
-            return f"unknown key {key!r}; did you mean {near[0]!r}?"
+        if hint := did_you_mean(last, keys, cutoff=0.4):
+            return f"unknown key {key!r}; {hint}"
         hint = "keys of the experiment go under `set` and `vary`; " if last in Experiment.model_fields else ""
         return f"unknown key {key!r}; {hint}see docs/reference/study-keys.md for the keys"
     return invalid_value(key or "the study", error)

@@ -13,6 +13,7 @@ from ....agents.models.protocol import limit_process_threads
 from ....topology import trusting
 from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.names import script_definitions, using_definitions
+from ....topology._support.phrases import error_text
 from ...engines.cluster.cluster_state import survey
 from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.nodes import Node, Request
@@ -121,7 +122,7 @@ def _launcher(plans: Plans, measures: Mapping[str, Any], definitions: Mapping[st
         try:
             own_definitions, base, own_measures = pickle.loads(shared)
         except ImportError as error:  # If Ray unpickled the objects, its error would not identify the node.
-            return trial.failure(f"{type(error).__name__}: {error}") | {FAULTY_NODE: node_id}
+            return trial.failure(error_text(error)) | {FAULTY_NODE: node_id}
         with using_definitions(own_definitions):
             return play_trial(base, trial, own_measures, curves=curves, folder=folder, node_id=node_id)
 

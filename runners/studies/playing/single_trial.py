@@ -19,6 +19,7 @@ from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
 from ....topology._support.notes import has_kind, is_caused_by
+from ....topology._support.phrases import error_text
 from ...engines.cluster.errors import PlayerLostError, StartError
 from ...engines.published import PublishedBatches
 from ...evaluation.columns import REGRESSION_COLUMNS, examined_players
@@ -146,7 +147,7 @@ def play_trial(
     except StudyMetricError as error:
         return trial.failure(str(error)) | {STOP: error, FAULTY_NODE: node_id if _lacks_file(error) else None}
     except Exception as error:
-        row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
+        row |= {"outcome": FAILED, "error": error_text(error)}
         if isinstance(error, PlayerLostError | StartError) or type(error).__module__ == "ray.exceptions":
             optional[LOST] = True
         elif ROWS not in optional or _lacks_file(error):  # Only a prepared trial has its rows.

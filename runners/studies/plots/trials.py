@@ -69,7 +69,7 @@ def run_names(rows: Rows) -> str:
 def with_run_names(label: str, rows: Rows) -> str:
     """Returns the legend entry of a series. If its trials are compared runs, the entry names them."""
     names = run_names(rows)
-    if not names or names.partition(", ")[0] == label:
+    if not names or rows[0].get(RUN_NAME) == label:
         return names or label
     return f"{label}: {names}"
 

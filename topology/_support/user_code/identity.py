@@ -10,6 +10,7 @@ from pathlib import Path
 from types import CodeType
 from typing import Any, final
 
+from ..phrases import error_text
 from ..plugins import plugin_name
 from .ownership import installed_sources, source_file
 from .parts import parts_of
@@ -92,7 +93,7 @@ class _Traversal:
             try:
                 self._visit(value)
             except Exception as error:  # The user's objects and modules can raise anything.
-                self._doubt = self._doubt or f"{type(error).__name__}: {error!s:.200}"
+                self._doubt = self._doubt or f"{error_text(error):.200}"
                 self._write("opaque", id(value))
         source = hashlib.sha256("".join(sorted(self._sources.values())).encode())
         return CodeIdentity(self._hash.hexdigest()[:32], source.hexdigest()[:32], self._doubt)

@@ -9,6 +9,7 @@ from typing import final
 from torch import nn
 
 from .....topology._support.ignored import warn_caller
+from .....topology._support.phrases import error_text
 from .copying import copy_network
 
 
@@ -63,7 +64,7 @@ def _switch(module: nn.Module, training: bool) -> None:
             module.train(training)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
             warn_caller(
-                f"{type(module).__name__}.train(mode) failed ({type(error).__name__}: {error}), so the mode is set "
+                f"{type(module).__name__}.train(mode) failed ({error_text(error)}), so the mode is set "
                 "without it; if it is a training loop, give it another name",
                 UserWarning,
             )

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
+from .....topology._support.blocks import blocks_of
 from ...protocol import Array
 from ..coding import Codes
 from ..marginal import Marginal
@@ -68,8 +69,7 @@ class Copula:
             by_pattern.setdefault(missing[row].tobytes(), []).append(row)
         size = max(1, _CHUNK_VALUES // max(1, self.means.size))
         for rows in by_pattern.values():
-            for start in range(0, len(rows), size):
-                chunk = rows[start : start + size]
+            for chunk in blocks_of(rows, size):
                 result[chunk] = self._log_likelihoods(np.nan_to_num(z[chunk]), missing[chunk[0]])
         return result
 

@@ -10,7 +10,7 @@ from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset
 from ...readers.arrays.items import warn_of_numberings
 from ...spec import DataSpec
-from ..classes import class_names, with_classes
+from ..classes import classes_of, with_classes
 
 
 def with_same_numbers(datasets: Sequence[Dataset], spec: DataSpec) -> list[Dataset]:
@@ -103,7 +103,7 @@ def _words(dataset: Dataset) -> dict[str, int]:
     """Returns the label of each class of a data set whose labels are names, and otherwise nothing."""
     if dataset.label is None:
         return {}
-    names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+    names = classes_of(dataset, dataset.label)
     return {} if isinstance(names, int) else _by_position(names)
 
 

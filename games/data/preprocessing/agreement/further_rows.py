@@ -10,7 +10,7 @@ from ...errors import DatasetCorrupt, DataSpecError, abridged
 from ...reading_rules import DataRule
 from ...spec import DataSpec
 from ...values import batch_with_gaps
-from ..classes import class_names, with_classes, without_label
+from ..classes import classes_of, with_classes, without_label
 from ..matching import coded_like, with_known_words, with_number_types, with_same_words
 from ..targets import with_same_target
 from .class_numbers import named_like, numbered_like
@@ -43,7 +43,7 @@ def separate_rows_like(tests: Dataset, private: Dataset, spec: DataSpec, options
         _require_label(tests, label)
     tests = scaled_like(numbered_like(tests, private, spec), private, spec)
     if private.label is not None:
-        tests = with_classes(tests, label, class_names(private.columns, private.batch.space[label]))
+        tests = with_classes(tests, label, classes_of(private, label))
     elif tests.label is not None:
         raise DataSpecError(f"{tests.name} has labels for tests, but no player has any; give one of them labels")
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from ...dataset import Dataset
 from ...errors import DataSpecError, warn_misread
 from ...spec import OWN_FILES, DataSpec
-from ..classes import class_names, classes_in, is_integer_label, is_number, with_classes, with_integer_names
+from ..classes import classes_in, classes_of, is_integer_label, is_number, with_classes, with_integer_names
 
 
 def integer_classes(datasets: Sequence[Dataset], tests: Iterable[Dataset], spec: DataSpec) -> list[str]:
@@ -32,7 +32,7 @@ def has_integer_labels(datasets: Sequence[Dataset], spec: DataSpec) -> bool:
 
 def as_integers(dataset: Dataset) -> Dataset:
     """Returns a labelled data set whose generated labels are written as integers, if integers name its classes."""
-    names = class_names(dataset.columns, dataset.batch.space[str(dataset.label)])
+    names = classes_of(dataset, str(dataset.label))
     if isinstance(names, int) or not all(map(is_number, names)):
         return dataset
     return with_integer_names(dataset, map(int, names))
@@ -87,7 +87,7 @@ def _labels_in(dataset: Dataset) -> Iterable[str]:
         return ()
     if _is_numbered(dataset):
         return map(str, classes_in(dataset))
-    names = class_names(dataset.columns, dataset.batch.space[dataset.label])
+    names = classes_of(dataset, dataset.label)
     return map(str, range(names)) if isinstance(names, int) else names
 
 

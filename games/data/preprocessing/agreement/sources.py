@@ -6,7 +6,7 @@ from .....topology import require_name
 from ...dataset import Dataset
 from ...errors import abridged
 from ...spec import DataSpec, Source
-from ..classes import class_names, common_classes, with_classes
+from ..classes import classes_of, common_classes, with_classes
 from ..conversion import are_joined
 from ..matching import with_same_kinds, with_same_words
 from ..targets import with_same_target
@@ -68,7 +68,7 @@ def _found_classes(datasets: Sequence[Dataset], spec: DataSpec) -> Sequence[str]
     found = {}
     for title, one in zip(_titles(datasets), datasets, strict=True):
         if one.label is not None:
-            found[title] = class_names(one.columns, one.batch.space[label])
+            found[title] = classes_of(one, label)
     if found:
         return common_classes(found)
     if spec.classes is None and spec.preprocessing.at_players:

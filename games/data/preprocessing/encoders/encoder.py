@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import UnknownNameError
+from .....topology._support.phrases import error_text, first_names
 from .....topology._support.plugins import Reference, load_plugin, split_reference
 from .....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ....metadata.same_encoders import EncoderError
@@ -112,7 +113,7 @@ class Encoder:
         return repr((version("nashgossip"), own_version or self.identity))  # A network's version covers its options.
 
     def _features(self, decoded: list[Any], places: Sequence[str]) -> NDArray[np.float32]:
-        where = places[0] if len(places) == 1 else f"{places[0]} and {len(places) - 1} more"
+        where = first_names(places, 1)
         try:
             result = self.function(decoded)
             arrays = np.asarray(result.detach().cpu() if hasattr(result, "detach") else result, np.float32)
@@ -122,7 +123,7 @@ class Encoder:
             if len(decoded) > 1:  # finds the row that is to blame
                 for one, place in zip(decoded, places, strict=True):
                     self._features([one], [place])
-            message = f"the encoder {self.identity} fails on {where} ({type(error).__name__}: {error!s:.200})"
+            message = f"the encoder {self.identity} fails on {where} ({error_text(error):.200})"
             if self.is_users:
                 message += "; it gets a list of values, and must return an array with one row of features for each"
             raise EncoderError(message) from error
@@ -155,7 +156,7 @@ def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> En
         raise
     except Exception as error:  # importing the user's module may raise anything
         cause = error.__cause__ or error
-        raise EncoderError(f"the encoder {kind} cannot be loaded ({type(cause).__name__}: {cause!s:.300})") from error
+        raise EncoderError(f"the encoder {kind} cannot be loaded ({error_text(cause):.300})") from error
     if is_dataclass(function):  # so that an option with its default value does not change the identity
         options = {one.name: getattr(function, one.name) for one in fields(function) if one.init}
     texts = {name: json.dumps(value, sort_keys=True, default=str).strip('"') for name, value in options.items()}

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
+from .....topology._support.blocks import blocks_of
 from ...errors import is_whole, require_option
 from ...readers.media.audio import RATE
 
@@ -63,7 +64,7 @@ class LogMel:
     def _features(self, wave: NDArray[np.floating]) -> NDArray[np.float64]:
         padded = np.pad(wave - wave.mean(), (0, max(_WINDOW - len(wave), 0)))
         windows, taper = sliding_window_view(padded, _WINDOW)[::_HOP], np.hanning(_WINDOW)
-        spectra = (np.fft.rfft(windows[k : k + _AT_ONCE] * taper, _FFT) for k in range(0, len(windows), _AT_ONCE))
+        spectra = (np.fft.rfft(block * taper, _FFT) for block in blocks_of(windows, _AT_ONCE))
         power = np.concatenate([np.abs(spectrum) ** 2 @ self._filters for spectrum in spectra])
         loudness = power.sum(axis=1)
         audible = np.flatnonzero(loudness >= loudness.max() * 10 ** (-_SILENCE / 10))

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.phrases import error_text
 from ...coding import numbered_alike
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
@@ -102,9 +103,7 @@ def _stacked(items: Any) -> dict[str, NDArray[Any]]:
         try:
             row = {key: _array_of(value) for key, value in _by_name(next(stream)).items()}
         except Exception as error:  # the user's code may raise anything
-            raise DatasetCorrupt(
-                f"item {k} of {name} cannot be read ({type(error).__name__}: {error!s:.200})"
-            ) from error
+            raise DatasetCorrupt(f"item {k} of {name} cannot be read ({error_text(error):.200})") from error
         shapes = {key: value.shape for key, value in row.items()}
         if k and shapes != (first := {key: values[0].shape for key, values in columns.items()}):
             raise DatasetCorrupt(

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.notes import Note
+from .....topology._support.phrases import error_text
 from ....space import WHITE, Pixels, Space, Variable, batch_with_pixels
 from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
@@ -157,7 +158,7 @@ def read_pictures(
             raise DatasetCorrupt(f"{path} is too large an image; make it smaller ({error})") from None
         except Exception as error:  # Pillow raises many types of errors for damaged files
             raise DatasetCorrupt(
-                f"{path} is not a readable image, or is damaged ({type(error).__name__}: {error!s:.200}); "
+                f"{path} is not a readable image, or is damaged ({error_text(error):.200}); "
                 f"save it as PNG, or {'remove the row' if isinstance(file, bytes) else 'take it out of the folder'}"
             ) from error
         if k == 0:

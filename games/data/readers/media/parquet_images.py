@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.notes import Note
+from .....topology._support.phrases import error_text
 from ...class_count import require_few_classes
 from ...dataset import Dataset, label_column, owner_names, values_of
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
@@ -155,7 +156,7 @@ def _parsed_table(path: Path) -> Any:
         with stream:
             table = pq.ParquetFile(stream).read()
     except Exception as error:  # pyarrow has many errors for damaged files
-        raise DatasetCorrupt(f"{path} is not valid Parquet ({type(error).__name__}: {error!s:.200})") from error
+        raise DatasetCorrupt(f"{path} is not valid Parquet ({error_text(error):.200})") from error
     if not len(table):
         raise DatasetCorrupt(f"{path} holds no row, expected at least one")
     return table

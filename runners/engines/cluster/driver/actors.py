@@ -32,6 +32,7 @@ from .....agents.actors.synchronous import OutOfStepError
 from .....agents.actors.transport import LARGE
 from .....agents.garbage import allocating_in_bulk
 from .....agents.models.protocol import WaitingFor
+from .....topology._support.phrases import error_text
 from ....storage.checkpoints import CheckpointError
 from ..capacity import equal_share, start_limit
 from ..cluster_state import survey
@@ -395,7 +396,7 @@ class ActorPool:
                 raise Rollback from error
             if isinstance(cause, OSError | CheckpointError):
                 raise StoreError(
-                    f"the storage of {named(self.layout.players_of(index))} failed: {type(cause).__name__}: {cause}; "
+                    f"the storage of {named(self.layout.players_of(index))} failed: {error_text(cause)}; "
                     "free some space and make sure that all nodes can reach it, then continue with `nashgossip resume`"
                 ) from error
             raise

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from .....games.data.preprocessing.classes import class_names
+from .....games.data.preprocessing.classes import classes_of
 from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.phrases import Detail
@@ -38,7 +38,7 @@ def class_notes(experiment: Experiment, preprocessors: Sequence[Preprocessor]) -
     for one in preprocessors:
         label = one.template.label
         if label is not None and any(label in inference.variables for inference in one.inferred):
-            classes = class_names(one.template.columns, one.template.batch.space[label])
+            classes = classes_of(one.template, label)
             setting = Remedy("data.classes", classes)
             return [Note("classes to review: if those of the private rows are public knowledge, add ", setting)]
     return []

@@ -3,9 +3,8 @@
 from collections.abc import Sequence
 from typing import Any
 
-import numpy as np
-
 from .....agents.metrics.declaration import FRACTION, NON_NEGATIVE, Count, Declaration
+from .....games.theory.equilibrium import root_mean_square
 from ....evaluation.outcome import Outcome
 from ....evaluation.trace import aggregates_of
 from .declaration import fills, prediction_column
@@ -84,7 +83,7 @@ def measure_averaging(
         if gap is not None:
             now = float(closed_form.regrets(means).max())
         else:
-            now = float(np.sqrt((closed_form.errors(means) ** 2).mean()))
+            now = root_mean_square(closed_form.errors(means))
         if now <= limit:
             return rounds, rounds * size
         means = closed_form.best_response(means)

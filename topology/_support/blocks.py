@@ -1,0 +1,15 @@
+"""Divides a sequence into blocks, to bound the memory or the size of one step."""
+
+from typing import Any, TypeVar
+
+Sliceable = TypeVar("Sliceable")
+
+
+def blocks_of(items: Sliceable, size: int) -> list[Sliceable]:
+    """Returns consecutive slices of a list, an array or bytes. Only the last may have fewer than `size` items.
+
+    >>> blocks_of([1, 2, 3], 2)
+    [[1, 2], [3]]
+    """
+    sequence: Any = items
+    return [sequence[start : start + size] for start in range(0, len(sequence), size)]

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from .. import topology
-from ..topology.graph import names_of
+from ..topology._support.phrases import first_names
 from .adversaries import FreeRider, Poisoner, SignFlipper
 from .checks.balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError, naming_player
@@ -384,7 +384,10 @@ def sampling_warning(game: Game) -> str | None:
             players.setdefault("a commons" if spec.commons else model, []).append(str(player))
     if not players:
         return None
-    parts = [f"{model} ({names_of(names, _MOST_NAMED)})" for model, names in players.items()]
+    parts = [
+        f"{model} (player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)})"
+        for model, names in players.items()
+    ]
     return (
         f"gossip.sampling has no effect on {' and '.join(parts)}, whose rows stay independent; a model or family of "
         "your own opts in with the line `stratifies = True` in its class (docs/reference/methods.md#extensions)"

@@ -47,7 +47,7 @@ def least_squares(
             candidates, alike = rows[label] == c, published.select(published[label] == c)
             statistics = encoder.statistics(rows.select(candidates))
             score[candidates] = _coefficients(statistics, encoder.mean_statistics(alike))
-    return RowScores(score[: len(members)], score[len(members) :])
+    return RowScores(*np.split(score, [len(members)]))
 
 
 def _coefficients(statistics: Matrix, mean: Matrix) -> Matrix:

@@ -45,7 +45,7 @@ def mixture_ratio(
                 score[scored] -= _log_density(rows.select(scored), rows.select(reference), capacity, rng)
         except ValueError:  # no class has two different rows
             return None
-    return RowScores(score[: len(members)], score[len(members) :])
+    return RowScores(*np.split(score, [len(members)]))
 
 
 def uses_mixture(spec: PlayerSpec) -> bool:

@@ -49,7 +49,7 @@ def projected_least_squares(
             design = projection(candidates[classes == c] - centre)
             target = projection(sent[sent_classes == c].mean(axis=0) - centre)
             score[classes == c] = _coefficients(design, target)
-    return RowScores(score[: len(members)], score[len(members) :])
+    return RowScores(*np.split(score, [len(members)]))
 
 
 @dataclass(frozen=True, eq=False)

@@ -54,7 +54,7 @@ def mahalanobis(
     for c in np.unique(classes):
         alike = synthetic[synthetic_classes == c]
         score[classes == c] = -_mahalanobis_distances(rows[classes == c], alike if len(alike) > 1 else synthetic)
-    return RowScores(score[: len(members)], score[len(members) :])
+    return RowScores(*np.split(score, [len(members)]))
 
 
 def _mahalanobis_distances(rows: Matrix, sample: Matrix) -> Matrix:

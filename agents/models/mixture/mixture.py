@@ -144,7 +144,7 @@ class Mixture:
             joint[rows, k] = np.log(share)
             if x is not None and len(rows):
                 gaussian = component.gaussian(self.columns, seen)
-                for block in _blocks(rows):
+                for block in blocks_of(rows, _BLOCK):
                     joint[block, k] += gaussian.log_density(x[block])
         return joint
 
@@ -167,7 +167,7 @@ class Mixture:
             copied = np.zeros(len(given), bool)
             for k in np.unique(chosen[pending]) if wanted else ():
                 component = self.components[k]
-                for rows in _blocks(pending[chosen[pending] == k]):
+                for rows in blocks_of(pending[chosen[pending] == k], _BLOCK):
                     if x is None:
                         z = self._new_latent(component, len(rows), rng)
                     else:
@@ -265,7 +265,3 @@ def _hides_rows(component: Component, x: Matrix, identifies: NDArray[np.bool_]) 
         varies = component.codes[:, 0] != component.codes[:, -1]
         return bool(varies[identifies].sum() >= _FEWEST_VARYING)
     return len(x) > 2 or bool((x != x[0]).any())
-
-
-def _blocks(rows: Indices) -> list[Indices]:
-    return blocks_of(rows, _BLOCK)

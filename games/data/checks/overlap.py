@@ -42,10 +42,7 @@ def overlap_of_split(prepared: PreparedData) -> Iterator[Finding]:
     for name, share in _shared_keys(_training_rows(prepared), scored):
         if name == prepared.spec.partitioning.group:
             continue  # Players that read their own files cannot agree on the sides of a group.
-        yield Finding(
-            _on_shared_key(name, share, title, "keep each on one side with "),
-            group=name,
-        )
+        yield Finding(_on_shared_key(name, share, title, "keep each on one side with "), group=name)
     if share := _copied_share(prepared, scored):
         yield Finding(
             Note(

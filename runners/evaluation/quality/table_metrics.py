@@ -69,8 +69,8 @@ def pooled_tstr_auc(
     Source: Esteban, Hyland & Rätsch, *Real-valued (medical) time series generation with recurrent conditional GANs*,
     2017.
     """
-    others, samples = [k for k in range(len(fields)) if k != label], [generated, training, test]
-    X, categorical = _features([fields[k] for k in others], [cells.select(np.s_[:, others]) for cells in samples])
+    samples = [generated, training, test]
+    X, categorical = _features_without(label, fields, samples)
     codes = np.full(fields[label].categories, len(classes))
     codes[list(classes)] = np.arange(len(classes))
     y = [codes[cells.values[:, label].astype(np.int64)] for cells in samples]
@@ -83,9 +83,8 @@ def pooled_tstr_auc(
 
 def pooled_tstr_r2(fields: Sequence[Field], target: int, training: Cells, generated: Cells, test: Cells) -> Metric:
     """Returns the R² of TSTR for the numeric column `target`, which must vary in `test`; see `pooled_tstr_auc`."""
-    others = [k for k in range(len(fields)) if k != target]
     samples = [generated, training, test]
-    X, categorical = _features([fields[k] for k in others], [cells.select(np.s_[:, others]) for cells in samples])
+    X, categorical = _features_without(target, fields, samples)
     y = [cells.values[:, target] for cells in samples]
     errors = [_predict(X[k], y[k], X[2], categorical, None) - y[2] for k in range(2)]
     return Metric(*(float(1 - np.mean(error**2) / y[2].var()) for error in errors))
@@ -121,6 +120,12 @@ def nearest_is_training(fields: Sequence[Field], training: Sample, held_out: Sam
     chance = np.bincount(training.owners, minlength=owners.max() + 1)[owners] / np.bincount(owners)[owners]
     error = np.sqrt(weights**2 @ (chance * (1 - chance)))
     return Metric(float(weights[: training.size].sum()), float(weights @ chance), float(error))
+
+
+def _features_without(column: int, fields: Sequence[Field], samples: Sequence[Cells]) -> Any:
+    """Returns the `_features` of all columns but one."""
+    others = [k for k in range(len(fields)) if k != column]
+    return _features([fields[k] for k in others], [cells.select(np.s_[:, others]) for cells in samples])
 
 
 def _features(fields: Sequence[Field], samples: Sequence[Cells]) -> tuple[list[NDArray[np.float64]], NDArray[np.bool_]]:

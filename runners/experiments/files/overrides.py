@@ -46,11 +46,11 @@ def override(content: dict[str, Any], setting: str) -> None:
     """
     key, equals, value = setting.partition("=")
     if not equals:
-        raise ExperimentError(f"--set {setting!r} has no '='; expected key=value, such as play.moves=100")
+        raise ExperimentError(f"the setting {setting!r} has no '='; expected key=value, such as play.moves=100")
     try:
         put_key(content, key.strip(), read_yaml(value, key=key.strip()))
     except YamlError as error:
-        raise ExperimentError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
+        raise ExperimentError(f"the value of {setting!r:.200} is not YAML: {error}") from None
 
 
 def override_text(key: str, value: Any) -> str:

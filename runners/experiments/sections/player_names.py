@@ -1,9 +1,9 @@
 """Converts the names of players in an experiment to the nodes of its graph."""
 
-import difflib
 from collections.abc import Hashable, Iterable, Mapping
 from typing import Any, TypeVar
 
+from ....topology._support.names import did_you_mean
 from ....topology.formats.assembly import plain_name
 from ....topology.graph import name_some
 from .section import ExperimentError
@@ -27,9 +27,8 @@ def players_named(names: Iterable[str], players: Iterable[Hashable], key: str) -
     for name in names:
         node = exact[name] if name in exact else normalized.get(plain_name(name))
         if node is None:
-            near = difflib.get_close_matches(name, exact, n=1)
-            hint = f"; did you mean {near[0]!r}?" if near else ""
-            raise ExperimentError(f"{key} names player {name!r}; the players are {name_some(exact.values())}{hint}")
+            hint = did_you_mean(name, exact) or "correct the name"
+            raise ExperimentError(f"{key} names player {name!r}; the players are {name_some(exact.values())}; {hint}")
         nodes.append(node)
     return nodes
 

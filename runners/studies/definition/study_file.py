@@ -562,11 +562,13 @@ def apply_setting(tree: dict[str, Any], setting: str) -> None:
     """
     key, equals, text = setting.partition("=")
     if not equals:
-        raise StudyError(f"--set {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1")
+        raise StudyError(
+            f"the setting {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1"
+        )
     try:
         value = read_yaml(text, key=f"set.{key.strip()}")
     except YamlError as error:
-        raise StudyError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
+        raise StudyError(f"the value of {setting!r:.200} is not YAML: {error}") from None
     key = key.strip()
     first, _, rest = key.partition(".")
     if not is_study_key(key):

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from ....topology._support.phrases import counted
 from ...reports.numbers import MISSING, with_error
 
 
@@ -54,7 +55,7 @@ class Tuning:
     @property
     def caption(self) -> str:
         """The title of the table of candidates."""
-        seeds = "one seed" if self.seeds == 1 else f"{self.seeds} seeds"
+        seeds = counted(self.seeds, "seed")
         return f"Candidates on the validation rows, {seeds} each, chosen by {self.objective}"
 
     def cells(self) -> list[list[str]]:

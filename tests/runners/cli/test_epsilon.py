@@ -41,7 +41,7 @@ def read(file):
 def test_an_invalid_budget_is_refused(value):
     result = call("run", "rows.csv", f"--epsilon={value}")
     assert result.exit_code == 2
-    assert f"--epsilon is {value}," in result.stderr
+    assert f"epsilon is {value}," in result.stderr
     assert not Path("rows.yaml").exists()
 
 

@@ -100,8 +100,8 @@ def test_an_override_leaves_its_neighbours_alone() -> None:
             "network.compute.options or network.latency.options or defence.options or "
             "verifier.options; write one",
         ),
-        ("play.moves", "--set 'play.moves' has no '='; expected key=value, such as play.moves=100"),
-        ("play.moves=[1", "the value of --set 'play.moves=[1' is not YAML"),
+        ("play.moves", "'play.moves' has no '='; expected key=value, such as play.moves=100"),
+        ("play.moves=[1", "the value of 'play.moves=[1' is not YAML"),
     ],
 )
 def test_an_override_that_goes_nowhere_is_refused(setting: str, message: str) -> None:

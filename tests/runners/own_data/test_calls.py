@@ -14,8 +14,11 @@ from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.overrides import with_settings
 from nashgossip.runners.experiments.files.python_values import setting_texts
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.own_data.arguments import path_and_settings
+from nashgossip.runners.own_data.arguments import path_and_settings, tell_assumptions
 from nashgossip.runners.own_data.options import recipe_settings, with_options
+from nashgossip.topology._support.notes import Remedy
+
+from ...notes import remedies
 
 SITES = ["west", "north", "east"]
 QUICK = {"model.kind": "naive-bayes", "play.moves": 3, "play.samples": 100, "play.measure": 100}
@@ -165,6 +168,16 @@ def test_a_mixture_of_scikit_learn_plays_as_a_class(table):
     np.testing.assert_allclose(first_rows.groupby("kind")["u"].mean(), [0, 3, 6], atol=4 / np.sqrt(50))
 
 
+def test_remedies_are_worded_for_python(table, caplog):
+    with pytest.raises(ValueError, match=r"label=\.\.\.") as refusal:
+        ng.run_data(table, label="kind", player="kind")
+    assert remedies(refusal.value) == [Remedy("data.label"), Remedy("data.player")]
+    path, given = path_and_settings(table, "kind", None, None)
+    tell_assumptions(draft_experiment(path, given).notes)
+    assert 'settings={"data.player": None}' in caplog.text
+    assert "--" not in caplog.text
+
+
 def test_wrong_arguments_are_explained(table):
     with pytest.raises(TypeError, match="label is a Series"):
         ng.run_data(table, label=table["kind"])
@@ -178,7 +191,7 @@ def test_wrong_arguments_are_explained(table):
         ng.run_data(table, label="kinds")
     with pytest.raises(ValueError, match="both name 'kind'"):
         ng.run_data(table, label="kind", player="kind")
-    with pytest.raises(ValueError, match="In Python"):
+    with pytest.raises(ValueError, match="^epsilon is 0"):
         ng.run_data(table, label="kind", epsilon=0)
     with pytest.raises(ValueError, match="both graph and vary"):
         ng.study_data(table, graph=["ring"], vary={"topology": ["star"]})

@@ -56,11 +56,6 @@ def load_table(
     return dataset_of_cells(cells, label, **options)
 
 
-def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
-    """Loads several files as parts of one table, given the arguments of `load_table` for each."""
-    return datasets_of_cells([cells_of(one) for one in files], files)
-
-
 def cells_of(arguments: Mapping[str, Any]) -> Table:
     """Reads the raw cells of a file, given the arguments of `load_table`."""
     how = {key: arguments[key] for key in OF_FILES if key in arguments}

@@ -11,6 +11,9 @@ from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology._support.notes import Remedy, in_python
+
+from ....notes import remedies
 
 
 @pytest.fixture(autouse=True)
@@ -38,7 +41,7 @@ def findings_of(experiment):
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         found = prepare(experiment).findings
-    assert [str(one.message) for one in caught if one.category is DatasetWarning] == list(found)
+    assert [str(one.message) for one in caught if one.category is DatasetWarning] == list(map(in_python, found))
     return found
 
 
@@ -112,7 +115,7 @@ def test_patients_on_both_sides():
     frame = table().assign(patient_id=np.arange(300) // 5 + 1001)
     for data in ({}, {"test_share": 0}, {"drop": ["patient_id"]}):
         (found,) = findings(frame, **data)
-        assert "--group patient_id" in found
+        assert remedies(found) == [Remedy("data.group", "patient_id")]
     assert findings(frame, group="patient_id") == ()
     assert findings(frame.assign(patient_id=np.arange(300) + 1001)) == ()
     numbered_by_site = frame.assign(site=np.arange(300) // 100, patient_id=np.arange(300) % 100 + 1001)

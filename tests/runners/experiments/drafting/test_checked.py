@@ -8,12 +8,16 @@ import pytest
 from PIL import Image
 from typer.testing import CliRunner
 
+from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.games.data.readers.parsed_files import parsing_once
 from nashgossip.games.data.readers.tables import cells
 from nashgossip.runners import ExperimentError
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology._support.notes import Remedy
+
+from ....notes import remedies
 
 RNG = np.random.default_rng(0)
 TABLE = pd.DataFrame(RNG.normal(size=(120, 3)).round(3), columns=list("abc")).assign(label=RNG.choice(["x", "y"], 120))
@@ -41,8 +45,9 @@ def test_a_draft_keeps_groups_together_and_holds_rows_out_once(tmp_path, frame, 
 def test_a_draft_that_must_not_group_warns(tmp_path, setting):
     drafted = draft(tmp_path, VISITS, setting)
     assert drafted.content["data"].get("group") is None
-    with pytest.warns(UserWarning, match="--group patient_id"):
+    with pytest.warns(DatasetWarning) as caught:
         prepare(drafted.experiment())
+    assert remedies(caught[0].message) == [Remedy("data.group", "patient_id")]
 
 
 @pytest.mark.parametrize("setting", ["data.label=folder", "data.group=folder"])

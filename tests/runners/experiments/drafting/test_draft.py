@@ -199,7 +199,7 @@ def passed_over(draft):
         ("cardtrain.npz cardtest.npz", "trains on my data/cardtest.npz"),
         ("card.npz cardtest.npz", "trains on my data/cardtest.npz"),
         ("train.npz holdout.npz", "trains on my data/holdout.npz"),
-        ("crack/Imgs dent/Imgs intact/Images", "add --label folder"),
+        ("crack/Imgs dent/Imgs intact/Images", 'label="folder"'),
     ],
 )
 def test_doubtful_site_causes_a_warning(names, doubt):

@@ -1,7 +1,5 @@
 """A run names each column that it leaves out, and the remedy that it prints keeps the column."""
 
-import shlex
-
 import numpy as np
 import pandas as pd
 import pytest
@@ -9,6 +7,9 @@ import pytest
 from nashgossip.runners.experiments.data_view import data_lines
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology._support.notes import has_kind
+
+from ....notes import remedies
 
 POSTCODES = [f"z{95600 + 3 * (k % 41)}" for k in range(200)]
 
@@ -28,8 +29,8 @@ def described(folder, columns, settings=()):
 )
 def test_the_printed_settings_keep_the_column(tmp_path, name, cells):
     lines, before = described(tmp_path, {name: cells})
-    (note,) = [line for line in lines if line.startswith(f"{name}: left out")]
-    _, after = described(tmp_path, {name: cells}, shlex.split(note.partition("keep it with")[2])[1::2])
+    (note,) = [line for line in lines if has_kind(line, "left out") and line.about == name]
+    _, after = described(tmp_path, {name: cells}, [remedy.setting for remedy in remedies(note)])
     assert set(after) ^ set(before) == {name}
 
 
@@ -49,5 +50,5 @@ def test_the_printed_settings_keep_the_index_of_a_frame(tmp_path):
     def prepared(*settings):
         return prepare(draft_experiment(tmp_path / "t.parquet", ["data.label=price", *settings]).experiment())
 
-    (note,) = [line for line in prepared().notes if "index of a pandas frame" in line]
-    assert "depth" in prepared(*shlex.split(note.partition("keep it with")[2])[1::2]).game.space(0)
+    (note,) = [line for line in prepared().notes if has_kind(line, "left out")]
+    assert "depth" in prepared(*[remedy.setting for remedy in remedies(note)]).game.space(0)

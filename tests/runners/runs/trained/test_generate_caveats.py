@@ -1,5 +1,6 @@
 """Generated rows are what users share, so they come with the privacy caveats of their run."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -24,6 +25,11 @@ def test_inferred_categories_are_repeated_by_the_command_and_in_python():
     for source in ("run", outcome):
         assert categories in generate(source, rows=5).notes
         assert personal not in generate(source, rows=5).notes
+
+    summary = json.loads(Path("run/summary.json").read_text())
+    assert summary["privacy"].pop("not_covered_in_rows") == [categories]  # Version 0.8 did not store this list.
+    Path("run/summary.json").write_text(json.dumps(summary))
+    assert [note for note in generate("run", rows=5).notes if note in (categories, personal)] == [categories]
 
     Path("run/summary.json").unlink()
     assert "not yet listed" in " ".join(generate("run", rows=5).notes)

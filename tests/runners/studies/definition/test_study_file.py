@@ -161,9 +161,9 @@ def test_settings_go_to_the_study_or_to_its_experiment() -> None:
     assert study.settings["play.moves"] == 9
     measured = parse_study({**SMALL, "measure": ["graph"]}, settings=["measure.players={single: true}"])
     assert measured.measure == {"graph": {}, "players": {"single": True}}
-    with pytest.raises(StudyError, match="--set 'seeds' has no '='"):
+    with pytest.raises(StudyError, match="'seeds' has no '='"):
         parse_study(SMALL, settings=["seeds"])
-    with pytest.raises(StudyError, match="the value of --set 'seeds=\\[' is not YAML"):
+    with pytest.raises(StudyError, match="the value of 'seeds=\\[' is not YAML"):
         parse_study(SMALL, settings=["seeds=["])
 
 

@@ -67,7 +67,7 @@ def test_rows_that_do_not_sum_to_one():
 
 def test_many_culprits_are_counted():
     G = nx.DiGraph((j, (j + 1) % 12, {"alpha": 0.5}) for j in range(12))
-    with pytest.raises(RowSumError, match=r"players 0, 1, .*, 9 and 2 more sums to 0.5, .*, \.\.\., exp") as caught:
+    with pytest.raises(RowSumError, match=r"players 0, 1, .*, 9 and 2 more sums to 0.5, .*, …, exp") as caught:
         validate(G)
     assert caught.value.players == tuple(range(12))
 

@@ -27,8 +27,9 @@ def players_named(names: Iterable[str], players: Iterable[Hashable], key: str) -
     for name in names:
         node = exact[name] if name in exact else normalized.get(plain_name(name))
         if node is None:
-            hint = did_you_mean(name, exact) or "correct the name"
-            raise ExperimentError(f"{key} names player {name!r}; the players are {name_some(exact.values())}; {hint}")
+            message = f"{key} names player {name!r}; the players are {name_some(exact.values())}"
+            hint = did_you_mean(name, exact)
+            raise ExperimentError(f"{message}; {hint}" if hint else message)
         nodes.append(node)
     return nodes
 

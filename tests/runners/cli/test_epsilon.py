@@ -55,7 +55,7 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
     assert result.stderr.count("--set data.schema=rows-schema-2.yaml") == 1
     assert "columns x, label" in json.loads(result.stdout)["privacy"]["not_covered"][0]
     assert "releases.safetensors" in result.stderr
-    assert result.stderr.count("ε does not cover") == 1  # With --json, no answer states the caveats.
+    assert result.stderr.count("ε does not cover personal models") == 1  # With --json, no answer states the caveats.
 
 
 @pytest.mark.slow

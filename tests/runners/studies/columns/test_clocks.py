@@ -109,7 +109,7 @@ def test_compare_uses_an_axis_that_means_the_same_in_all_runs(runs, tmp_path, na
     [
         (("free", "rounds"), "simulated_time", "rounds: .* has none.*--runner virtual --set play.mode=synchronous"),
         (("free", "unitless"), "simulated_time", "in seconds in some of these runs and in arbitrary units in others"),
-        (("rounds", "free"), "seconds", "free: the axis is wall-clock time, which this run did not record"),
+        (("rounds", "free"), "seconds", "free: the axis is seconds, which this run did not record"),
     ],
 )
 def test_compare_refuses_an_axis_that_the_runs_do_not_share(runs, tmp_path, names, axis, message):

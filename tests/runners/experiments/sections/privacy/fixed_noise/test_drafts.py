@@ -103,14 +103,14 @@ def test_a_replaced_row_changes_no_message_of_a_draft(answers, source, rows, set
 def test_an_image_of_another_form_causes_a_question(source, column, shape, odd, option):
     assert drafted(source({}, images(*shape)))["options"] == {"colour": len(shape) == 3}
     path = source({column: png(uniform(*odd))}, images(*shape))
-    with pytest.raises(ExperimentError, match=f"--set data.options.{option}="):
+    with pytest.raises(ExperimentError, match=f"set data.options.{option}="):
         drafted(path)
     assert draft_experiment(path).content
 
 
 def test_the_budget_of_one_player_suffices_for_a_question_about_grey_images_in_colour():
     grey = np.array([png(np.dstack([pixels] * 3)) for pixels in uniform(N, 4, 4)], object)
-    with pytest.raises(ExperimentError, match=r"--set data\.options\.colour="):
+    with pytest.raises(ExperimentError, match=r"set data\.options\.colour="):
         draft_experiment(parquet_images({}, grey), ["privacy.players.0.epsilon=1"])
 
 

@@ -68,11 +68,13 @@ def _rescaled(dataset: Dataset, name: str, *, to_intensities: bool) -> Dataset:
     scale = Scale.of(values, intensities=to_intensities)
     variables = {v.name: v for v in dataset.batch.space}
     variables[name] = Variable(name, "real", values.shape[1:])
-    note = Note(f"{scale} in {dataset.name}, to match the other files", about=name)
     return replace(
         dataset,
         batch=Space(tuple(variables.values())).batch({**dataset.batch.arrays, name: values}),
-        notes=(*not_about(name, dataset.notes), note),
+        notes=(
+            *not_about(name, dataset.notes),
+            Note(f"{scale} in {dataset.name}, to match the other files", about=name),
+        ),
         coding=replace(dataset.coding, scales={**dataset.coding.scales, name: scale}),
     )
 

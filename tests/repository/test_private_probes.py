@@ -28,7 +28,7 @@ def probed(code):
 def test_no_private_attribute_is_probed_by_name():
     files = (file for layer in ("topology", "games", "agents", "runners") for file in (ROOT / layer).rglob("*.py"))
     names = {name for file in files if "_compat" not in file.parts for name in probed(file.read_text("utf-8"))}
-    assert names - OF_OTHER_LIBRARIES <= {"_fine_tuning_rate"}
+    assert names <= OF_OTHER_LIBRARIES
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,6 @@ EXCEPTIONS = {
     "games/data/readers/arrays/npz.py": "an error of NumPy",
     "runners/bench/run.py": "results.json stores a note as the text `task: sentence`",
     "runners/engines/cluster/session.py": "errors of Ray",
-    "runners/experiments/derived/notice.py": "the notice on derived settings has no kind yet",
 }
 
 

@@ -61,7 +61,7 @@ class DerivedSettings:
     def notes(self) -> list[str]:
         """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
         settings = self.assignments()
-        notes = [f"derived settings: {', '.join(settings)}"] if settings else []
+        notes = [f"derived settings: {', '.join(settings)}; a key that you give is not derived"] if settings else []
         if len(settings) > 3:  # These do not fit on a line.
             rest = f"{len(settings) - 2} more in the run's experiment.yaml"
             notes = [Detail(notes[0], f"derived settings: {', '.join(settings[:2])}, and {rest}")]

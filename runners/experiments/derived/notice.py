@@ -47,5 +47,4 @@ def without_notice() -> Iterator[None]:
 
 @cache
 def _log_once(note: str) -> None:
-    remedy = "; a key that you give is not derived" if note.startswith("derived settings") else ""
-    logging.getLogger(__name__).warning("%s%s", note, remedy)
+    logging.getLogger(__name__).warning("%s", note)

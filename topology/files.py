@@ -164,7 +164,10 @@ def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
     if isinstance(path, str | os.PathLike) and _known_suffix(Path(path)) != ".graphml":
         raise GraphFileError(f"cannot write {Path(path).name}, expected a name ending in .graphml or .graphml.gz")
     if not isinstance(G, nx.Graph) or G.is_multigraph():
-        raise GraphFileError(f"cannot write a {type(G).__name__}, expected a networkx.Graph or DiGraph")
+        raise GraphFileError(
+            f"cannot write a {type(G).__name__}, expected a networkx.Graph or DiGraph; nx.Graph(G) or nx.DiGraph(G) "
+            "merges parallel edges"
+        )
     twice = [name for name, count in Counter(map(str, G)).items() if count > 1]
     if twice:
         raise GraphFileError(f"several players are called {name_some(twice)} as text, expected one; rename them")

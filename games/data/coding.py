@@ -2,12 +2,15 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ..space import WHITE
+
+ColumnOrders: TypeAlias = Sequence[Sequence[str]]
+"""The names of the columns of each frame that stands for one array."""
 
 _FAR = 50
 """The ratio of typical values above which two arrays are taken to be on different scales."""
@@ -82,11 +85,13 @@ class Coding:
         classes: the label of each class name, if the source has numeric labels and publishes their names.
         scales: the scale of each array variable, by name.
         decimal: the decimal separator of a table, if its cells or its options show one.
+        orders: the names of the columns of the arrays that were frames, by which further frames are ordered.
     """
 
     classes: Mapping[str, int] = field(default_factory=dict)
     scales: Mapping[str, Scale] = field(default_factory=dict)
     decimal: str | None = None
+    orders: ColumnOrders = ()
 
 
 def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:

@@ -435,6 +435,4 @@ def as_table(frame: Any, name: str, rules: DataRules) -> Table:
         frame = pd.DataFrame(frame)
     frame = frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1)
     table = Table(name, frame, source_dtypes={column: dtype.name for column, dtype in frame.dtypes.items()})
-    if DataRule.STORED_TYPES in rules:
-        return with_types(table, from_file=False)
-    return table
+    return with_types(table, rules, from_file=False)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import groupby
+from itertools import groupby, starmap
 from os import PathLike
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,7 @@ from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
 from .preprocessing.matching import with_parts
 from .preprocessing.preprocessor import Preprocessor
+from .python_data import arrays_of_parts, frames_in, is_table, named_parts, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
 from .readers.arrays.npz import read_archive
 from .readers.media.folders import files_in
@@ -68,7 +69,7 @@ class NewRows:
         return self.preprocessor.source.options
 
     def read(self, inputs: Sequence[Any]) -> list[Rows]:
-        """Reads paths, frames and arrays. Consecutive files of one medium form one group, and each other input its own.
+        """Reads paths and data objects. Consecutive files of one medium form one group, and each other input its own.
 
         Raises:
             DatasetError: a file is missing or damaged, or has none of the variables.
@@ -124,19 +125,23 @@ class NewRows:
     def _content(self, item: Any, place: Path) -> Table | Dataset:
         if isinstance(item, Path):
             return self._arrays(read_archive(item), item) if item.suffix.lower() == ".npz" else self._cells(item)
-        if isinstance(item, Mapping):
-            return self._arrays(item, place)
-        if not len(item):
-            raise DatasetCorrupt("the input holds no row, expected at least one")
         name = self.variable or "x"
-        # As in `data.source`, a frame of features may stand for one array.
-        fits_array = name in self.space and self.space[name].shape == item.shape[1:]
-        if isinstance(item, np.ndarray) or (fits_array and not self._names_a_variable(item.columns)):
-            return self._arrays({name: item}, place)
-        return as_table(item, "the frame", self._rules)
+        own = self.preprocessor
+        parts = named_parts(item, own.spec.label, name=name, tabular=is_table(item) or own.source.kind == "table")
+        if any(np.shape(part)[:1] == (0,) for part in parts.values()):
+            raise DatasetCorrupt("the input holds no row, expected at least one")
+        if all(starmap(self._is_array, frames_in(parts).items())):
+            return self._arrays(parts, place)
+        return as_table(table_of_parts(parts, own.spec.label), "the frame", self._rules)
+
+    def _is_array(self, name: str, frame: Any) -> bool:
+        """Returns whether a frame stands for the array `name`, as a frame of numbers may in `data.source`."""
+        fits = name in self.space and self.space[name].shape == frame.shape[1:]
+        return fits and not self._names_a_variable(frame.columns)
 
     def _arrays(self, given: Mapping[str, Any], place: Path) -> Dataset:
-        arrays = {name: np.asarray(array) for name, array in given.items() if name in self.space}
+        known = {name: array for name, array in given.items() if name in self.space}
+        arrays = arrays_of_parts(known, self.preprocessor.template.coding.orders)
         if not arrays:
             raise no_variable(place, self.preprocessor.template)
         how = {key: self.options[key] for key in ("binarize", "channels_first") if key in self.options}

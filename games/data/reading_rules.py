@@ -46,6 +46,8 @@ class DataRule(StrEnum):
     """A column with only one number has exactly this number in generated rows."""
     NUMERIC_TARGETS = auto()
     """A label of a numeric kind is a target for regression. Experiments also infer this kind from its values."""
+    CATEGORY_TYPES = auto()
+    """With `stored_types`, repeated numbers in a column of the pandas type `category` are categories."""
 
     # Arrays and folders
     ARRAY_PARTS = auto()

@@ -3,7 +3,7 @@
 A "word" is a category label, and a "gap" is a missing value. `games.data` creates columns when it reads a table.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
@@ -15,6 +15,7 @@ from .dates import date_text
 
 _EXACT_DIGITS = 15  # float64 represents every whole number of this length
 _LARGEST_LOGARITHM = 700.0  # keeps exp() within the range of float64
+_OPTIONAL = ("dtype", "constant", "capitals", "source_dtype")  # stored only if they are set
 
 
 @dataclass(frozen=True)
@@ -44,8 +45,8 @@ class Column:
         dtype: the data type that is restored in Parquet files and workbooks, such as `boolean`; see `stored_types`.
         constant: the value of a constant numeric column, as text; empty if the column has several values.
         capitals: whether the names of months are written in capital letters.
-        source_dtype: the pandas data type of the column in a frame or a Parquet file, by which a scikit-learn pipeline
-            may select it. It affects no variable, and `as_json` omits it.
+        source_dtype: the pandas data type of the column in a frame or a Parquet file. It affects no variable;
+            see `source_types`.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
     >>> fever.cells([0.0, 1.23, 2.0], missing=[False, False, True])
@@ -76,6 +77,11 @@ class Column:
     constant: str = ""
     capitals: bool = False
     source_dtype: str = field(default="", kw_only=True, repr=False, compare=False)
+
+    @property
+    def has_plain_numbers(self) -> bool:
+        """Whether the numbers of a numeric column have no unit, and stand for neither dates nor durations."""
+        return self.date is None and self.pattern == "{}" and not self.dtype.startswith("duration")
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Converts values of a numeric variable to the table's scale, bounds and decimal places, `[n]`."""
@@ -136,12 +142,11 @@ class Column:
     def as_json(self) -> dict[str, Any]:
         """Returns the fields as a dictionary that can be written to JSON."""
         plain = {**asdict(self), "words": list(self.words), "note": str(self.note)}
-        del plain["source_dtype"]
         if self.most is None and not self.public:  # keeps the file readable by versions without schemas
             del plain["most"], plain["public"]
         if self.gap_variable is None:
             del plain["gap_variable"], plain["gap_texts"]
-        return {key: value for key, value in plain.items() if value or key not in ("dtype", "constant", "capitals")}
+        return {key: value for key, value in plain.items() if value or key not in _OPTIONAL}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Column":
@@ -152,6 +157,15 @@ class Column:
 def _exact(word: str) -> float:
     """Returns the number that a category label stands for. Whole numbers keep all their digits."""
     return int(word) if len(word) > _EXACT_DIGITS and word.lstrip("-").isdecimal() else float(word)
+
+
+def column_of(variable: Variable, columns: Iterable[Column]) -> Column:
+    """Returns the column of a variable. One without a column keeps its name, and its categories are numbered."""
+    for column in columns:
+        if column.variable == variable.name:
+            return column
+    words = tuple(map(str, range(variable.categories or 0)))
+    return Column(variable.name, variable.name, variable.kind, words, decimals=0)
 
 
 def with_units(variable: Variable, column: Column) -> Variable:

@@ -2,29 +2,33 @@
 
 import logging
 import os
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-
-from ...topology._support.extras import is_instance
+from ...games.data.python_data import is_pair, is_table
+from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...topology._support.notes import in_python
 from ..experiments.experiment import ExperimentError
-from ..experiments.files.item_files import data_file
-from ..experiments.files.python_values import setting_texts
+from ..experiments.files.item_files import Training, saved_rows, with_item_files
+from ..experiments.files.python_values import Settings, setting_texts
 from ..runs.progress import for_caller
 from ..storage.cache_references import with_cache_references
 from ..studies.definition.graph_choices import graph_settings
 
 
-def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) -> tuple[Path, list[str]]:
-    """Returns the path of the data, which is in the cache for an object, and the other arguments as `key=value`."""
+def path_and_settings(
+    data: Any, label: Hashable, player: Hashable, graph: Any, settings: Settings = ()
+) -> tuple[Path, list[str], list[str]]:
+    """Returns the path of the data, which is in the cache for an object, and the arguments and settings as `key=value`.
+
+    Test rows among the settings get the form of the data.
+    """
     keys = {} if graph is None else graph_settings(graph)
-    if isinstance(data, tuple | list) and len(data) == 2:
-        label = "label" if label is None else label
-        data = _labelled(data[0], data[1], str(label))
+    if is_pair(data) and label is None:
+        label = "label"
     for role, column in (("label", label), ("player", player)):
         if not isinstance(column, Hashable):
             raise TypeError(
@@ -33,12 +37,19 @@ def path_and_settings(data: Any, label: Hashable, player: Hashable, graph: Any) 
             )
         if column is not None:
             keys[f"data.{role}"] = str(column)
-    if not isinstance(data, str | os.PathLike):
-        return Path(_saved(data)), setting_texts({"name": "data", **keys})
-    path = Path(data).expanduser()
-    if not path.exists():
-        raise ExperimentError(f"there is no file or folder {data}; `run_experiment` plays built-in experiments")
-    return path, setting_texts(keys)
+    training = Training(keys.get("data.label"))
+    if isinstance(data, str | os.PathLike):
+        path = Path(data).expanduser()
+        if not path.exists():
+            raise ExperimentError(f"there is no file or folder {data}; `run_experiment` plays built-in experiments")
+        training = replace(training, source="table" if path.suffix.lower() in TABLE_SUFFIXES else None)
+    else:
+        saved, training = saved_rows(data, training, as_table=_is_joined(data))
+        path = Path(saved["file"])
+        keys["name"] = "data"
+    if isinstance(settings, Mapping):
+        settings = with_item_files(settings, training)
+    return path, setting_texts(keys), setting_texts(settings)
 
 
 def tell_assumptions(notes: Iterable[str]) -> None:
@@ -57,22 +68,8 @@ def explaining_options() -> Iterator[None]:
         raise
 
 
-def _labelled(x: Any, y: Any, label: str) -> Any:
-    if is_instance(x, "pandas", "DataFrame"):  # The rows match by position, as in scikit-learn.
-        return x.assign(**{label: np.asarray(y)})
-    return {"x": x, label: y}
-
-
-def _saved(data: Any) -> str:
-    if isinstance(data, dict) and data and all(is_instance(one, "pandas", "DataFrame") for one in data.values()):
-        raise ExperimentError(
-            "the data is a dictionary of tables, expected one; if they are sites, pass "
-            "pd.concat(tables, names=['site']).reset_index('site') with player='site'"
-        )
-    file = data_file(data)
-    if file is None:
-        raise TypeError(
-            f"the data is a {type(data).__name__}, expected a pandas frame, arrays (x, label), a dictionary of arrays, "
-            "a Dataset or a path"
-        )
-    return file
+def _is_joined(data: Any) -> bool:
+    """Returns whether the data is a table even if it holds only numbers. Beside arrays, a frame is one more array."""
+    if isinstance(data, dict):
+        return all(map(is_table, data.values()))
+    return is_table(data[0] if is_pair(data) else data)

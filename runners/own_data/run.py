@@ -7,7 +7,7 @@ from typing import Any
 
 from ...games.data.readers.parsed_files import parsing_once
 from ..experiments.drafting.draft import Draft, draft_experiment
-from ..experiments.files.python_values import Settings, setting_texts
+from ..experiments.files.python_values import Settings
 from ..running import finished, play_experiment, start_run
 from ..runs.progress import optional_display
 from ..runs.run import Run
@@ -34,9 +34,9 @@ def run_data(
     and writes `report.html` into its directory. A large game uses all cores through Ray, with the same results.
 
     Arguments:
-        data: a pandas frame, a pair `(x, label)`, a dictionary of arrays, a `Dataset` of torch or Hugging Face, or the
-            path of a file or folder. An object is saved in your cache; see docs/reference/methods.md#python-objects.
-            The index of a frame is ignored.
+        data: a frame of pandas, polars or Arrow, a pair `(x, label)`, a dictionary of arrays, a `Dataset` of torch or
+            Hugging Face, or the path of a file or folder. The index of a frame is ignored. An object is saved in your
+            cache; see docs/reference/methods.md#python-objects.
         label: the name of the column or array to predict, which holds classes or amounts.
         player: the name of the column or array with each row's site. If the data names no sites, its rows are divided
             among simulated ones.
@@ -61,8 +61,8 @@ def run_data(
     """
     with contextlib.ExitStack() as stack:
         with explaining_options(), parsing_once():
-            path, given = path_and_settings(data, label, player, graph)
-            draft = draft_experiment(path, with_options([*recipe_settings(epsilon), *given], setting_texts(settings)))
+            path, given, changes = path_and_settings(data, label, player, graph, settings)
+            draft = draft_experiment(path, with_options([*recipe_settings(epsilon), *given], changes))
             require_outside_data(draft, out)
             tell_assumptions(draft.notes)
             ready, run, _, without_budget = start_run(stack, draft, out)

@@ -64,9 +64,9 @@ def study_data(
     if isinstance(graph, Mapping | list | tuple) and not is_section:
         compared = graph
         graph = None
-    changes = setting_texts(settings) + setting_texts({f"vary.{key}": values for key, values in varied.items()})
     with explaining_options(), parsing_once():
-        path, given = path_and_settings(data, label, player, graph)
+        path, given, changes = path_and_settings(data, label, player, graph, settings)
+        changes += setting_texts({f"vary.{key}": values for key, values in varied.items()})
         given += recipe_settings(epsilon, secret=False)
         draft = draft_study(path, with_options(given, changes), graph_choices(compared))
         require_outside_data(draft.experiment, out)

@@ -7,14 +7,10 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.data.preprocessing.classes import is_integer_label
-from ....games.data.preprocessing.columns.columns import word_of
-from ....games.data.preprocessing.columns.stored_types import typed_frame
+from ....games.data.preprocessing.columns.source_types import categories_of, source_cells, with_number_type
 from ....games.metadata.columns import Column
 from ....games.metadata.grid import PRESENT
 from ..protocol import Array
-
-_TEXT_TYPES = ("object", "str", "string")
 
 
 @dataclass(frozen=True)
@@ -55,7 +51,7 @@ class Layout:
 
     def state(self) -> list[dict[str, Any]]:
         """Returns the columns as plain values."""
-        return [{**column.as_json(), "source_dtype": column.source_dtype} for column in self.columns]
+        return [column.as_json() for column in self.columns]
 
     @classmethod
     def from_state(cls, state: Sequence[dict[str, Any]]) -> "Layout":
@@ -103,9 +99,7 @@ def labels_of(space: Space, label: str, columns: Sequence[Column]) -> list[Any] 
     column = next((column for column in columns if column.variable == label), None)
     if column is None or len(column.words) != space[label].categories:
         return None
-    if is_integer_label(column):
-        return list(map(int, column.words))
-    return _categories(column)
+    return list(categories_of(column))
 
 
 def _values(column: Column, batch: Batch) -> Array:
@@ -124,54 +118,10 @@ def _series(column: Column, values: Array) -> Any:
 
     missing = np.isnan(values)
     known = np.where(missing, 0.0, values)
-    if column.words:
-        return _category_series(column, known.astype(np.int64), missing)
-    if column.date is not None or column.pattern != "{}" or column.dtype.startswith("duration"):
-        cells = pd.DataFrame({column.name: column.cells(known, missing)})
-        return typed_frame(cells, [replace(column, gap_texts=())], ".parquet")[column.name]
+    if column.words:  # Codes without a category become missing values. A single category has a variable with two.
+        return categories_of(column).reindex(np.where(missing, -1, known).astype(np.int64)).reset_index(drop=True)
+    if not column.has_plain_numbers:
+        return source_cells(column.cells(known, missing), replace(column, gap_texts=()))
     numbers = pd.Series(np.where(missing, np.nan, column.numbers(known)))
     are_whole = column.decimals == 0 or column.kind != "real"
-    return _with_number_type(numbers.astype(np.int64) if are_whole and not missing.any() else numbers, column)
-
-
-def _category_series(column: Column, codes: Any, missing: Any) -> Any:
-    import pandas as pd
-
-    categories = _categories(column)
-    missing = missing | (codes >= len(categories))  # A column with one category has a variable with two.
-    cells = pd.Series(pd.Categorical.from_codes(np.where(missing, -1, codes), categories))
-    if column.source_dtype == "category":
-        return cells
-    cells = cells.astype(object)
-    if column.source_dtype == "object":
-        return cells
-    if column.source_dtype == "string":
-        return cells.astype("string")
-    if isinstance(categories[0], str):  # The type must not depend on whether all cells are missing.
-        return cells.astype(pd.Series(categories).dtype)
-    return _with_number_type(cells.infer_objects(), column)
-
-
-def _categories(column: Column) -> list[Any]:
-    """Returns the categories of a column as strings, numbers or Booleans, as the user's table has them."""
-    is_boolean = set(column.words) <= {"False", "True"} and column.source_dtype not in _TEXT_TYPES
-    if is_boolean or column.dtype == "boolean":
-        return [word == "True" for word in column.words]
-    cells = column.cells(np.arange(len(column.words)))
-    return list(map(word_of, cells)) if column.dtype == "text" else cells
-
-
-def _with_number_type(cells: Any, column: Column) -> Any:
-    """Converts numbers to the data type of their source, if that is a type of numbers that can hold them."""
-    import pandas as pd
-
-    if not column.source_dtype.lower().startswith(("bool", "float", "int", "uint")):
-        return cells
-    dtype = pd.api.types.pandas_dtype(column.source_dtype)
-    if dtype.kind != "f" and (cells.dropna() % 1).any():  # Another player's file has fractions in this column.
-        return cells
-    if dtype.kind in "iu":
-        limits = np.iinfo(getattr(dtype, "numpy_dtype", dtype))  # Generated numbers may exceed those of the source.
-        cells = cells.clip(limits.min, limits.max) if limits.bits < 64 else cells
-    holds_missing = dtype.kind == "f" or not isinstance(dtype, np.dtype)
-    return cells.astype(dtype) if holds_missing or not cells.isna().any() else cells
+    return with_number_type(numbers.astype(np.int64) if are_whole and not missing.any() else numbers, column)

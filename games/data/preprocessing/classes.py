@@ -112,6 +112,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
         new = Column(label, label, "categorical", words, note=note, public=public)
         if old is not None:
             new = replace(new, public=old.public, gap_variable=old.gap_variable, gap_texts=old.gap_texts)
+            new = replace(new, source_dtype=old.source_dtype)
         if all(map(is_number, words)):
             new = replace(new, decimals=0, dtype=_INTEGER if old is not None and is_integer_label(old) else "")
         columns.insert(0 if old is None else dataset.columns.index(old), new)

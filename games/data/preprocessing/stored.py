@@ -50,6 +50,7 @@ def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
         "classes": dict(template.coding.classes),
         "pixels": _brightness(preprocessor),
         "decimal": template.coding.decimal,
+        "orders": template.coding.orders,
         "sheet": preprocessor.sheet,
         "inferred": [asdict(inference) for inference in preprocessor.inferred],
     }
@@ -70,7 +71,7 @@ def _template(entry: Mapping[str, Any]) -> Dataset:
     space = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in entry["variables"]))
     columns = tuple(map(Column.from_json, entry["columns"]))
     scales = {name: Scale(0.0, 1.0, typical, intensities=True) for name, typical in entry["pixels"].items()}
-    coding = Coding(entry["classes"], scales, entry["decimal"])
+    coding = Coding(entry["classes"], scales, entry["decimal"], entry.get("orders", ()))
     return Dataset(
         "the private rows",
         space.empty(),

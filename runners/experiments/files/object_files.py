@@ -16,7 +16,7 @@ from typing import Any
 
 import networkx as nx
 
-from ....games.data.readers.tables.hugging_face import frame_of, is_hugging_face
+from ....games.data.python_data import frame_of, has_columns, has_rows
 from ....topology import write_graph
 from ....topology._support.cache import cache_folder
 from ....topology._support.extras import is_instance
@@ -49,10 +49,10 @@ def with_object_files(value: Any, key: str) -> Any:
         return name if key.endswith(".kind") else {"kind": name}
     if _NAME_KEY.fullmatch(key) and (isfunction(value) or isclass(value)):
         return reference_to(value)["kind"]
-    if getattr(value, "ndim", 0) and _NETWORK_FILE_KEY.fullmatch(key) and not lists_files(value):
+    if has_rows(value) and _NETWORK_FILE_KEY.fullmatch(key) and not lists_files(value):
         return _csv_file(value)
     if _FILE_KEY.fullmatch(key) and has_columns(value):
-        return table_file(value)
+        return table_file(frame_of(value))
     if isinstance(value, Mapping):
         return {name: with_object_files(inner, f"{key}.{name}") for name, inner in value.items()}
     if isinstance(value, list | tuple):
@@ -60,16 +60,14 @@ def with_object_files(value: Any, key: str) -> Any:
     return value
 
 
-def has_columns(value: Any) -> bool:
-    """Returns whether a value is a pandas frame or a Hugging Face data set."""
-    return is_instance(value, "pandas", "DataFrame") or is_hugging_face(value)
-
-
-def table_file(table: Any) -> str:
-    """Saves a value that `has_columns` as Parquet, and returns the path."""
-    frame = frame_of(table) if is_hugging_face(table) else table
+def table_file(frame: Any) -> str:
+    """Saves a pandas frame as Parquet, and returns the path."""
+    frame = frame.rename(columns=str)
+    for name, dtype in frame.dtypes.items():
+        if dtype == "category" and dtype.categories.inferred_type == "interval":  # Parquet cannot hold bins of `cut`.
+            frame[name] = frame[name].cat.rename_categories(str)
     try:
-        content = frame.rename(columns=str).to_parquet(index=False)
+        content = frame.to_parquet(index=False)
     except (ValueError, TypeError, NotImplementedError) as error:
         raise ExperimentError(
             f"the table cannot be saved ({error!s:.200}); give each column its own name and values of one type"
@@ -87,7 +85,10 @@ def _csv_file(table: Any) -> str:
     """Saves a frame or an array of edges, events or times, or a matrix, and returns the path."""
     import pandas as pd
 
-    frame = pd.DataFrame(table.toarray() if hasattr(table, "toarray") else table)
+    cells = table.toarray() if hasattr(table, "toarray") else table
+    frame = pd.DataFrame(frame_of(cells) if has_columns(cells) else cells)
+    if frame.to_numpy().dtype == bool:  # A file has 0 and 1 for the links of a matrix.
+        frame = frame.astype(int)
     if len(frame) == len(frame.columns):  # Either axis of a matrix may name the players.
         if isinstance(frame.columns, pd.RangeIndex):
             frame = frame.set_axis(frame.index, axis="columns")

@@ -18,7 +18,7 @@ from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.errors import warn_misread
 from ....games.data.new_rows import NewRows, Rows
-from ....games.data.preprocessing.classes import class_names
+from ....games.data.preprocessing.columns.source_types import categories_of, source_cells
 from ....games.data.preprocessing.encoders.encoder import load_encoder
 from ....games.data.preprocessing.imputation import (
     ROW_MEAN,
@@ -26,8 +26,10 @@ from ....games.data.preprocessing.imputation import (
     cells_to_impute,
     imputation_notes,
 )
+from ....games.data.python_data import has_columns, is_data
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
+from ....games.metadata.columns import Column, column_of
 from ....games.metadata.same_encoders import EncoderError
 from ....games.model_hooks import HasLimits, implements
 from ....games.space import Units
@@ -35,7 +37,7 @@ from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.quality.gain_summary import CaresAbout
 from ...experiments.files.encoder_record import without_recorded_options
-from ...experiments.files.object_files import has_columns
+from ...experiments.files.object_files import lists_files
 from ...experiments.sections.data.preprocessors import template_of, unfitted_preprocessors
 from ...experiments.sections.model.personal import personal_sections
 from ...storage.stored import Stored
@@ -61,6 +63,7 @@ def classify(
     variable: str | None = None,
     with_class: bool = False,
     population: CaresAbout | None = None,
+    typed: bool = False,
 ) -> Any:
     """Labels new files with a player's personal model, or with its generative model if it has no personal one.
 
@@ -74,8 +77,8 @@ def classify(
 
     Arguments:
         run: a `Run`, its directory or its URL.
-        files: recordings, images, text files, folders of these, tables or `.npz` files. A pandas frame, a dictionary
-            of arrays or the array `x` may stand in place of a file.
+        files: recordings, images, text files, folders of these, tables or `.npz` files. Any object that `run_data`
+            takes may stand in place of a file. The columns of a frame are matched by name.
         player: the name of the player in the graph or in the table.
         variable: the variable that a recording, an image, a text file or a single array becomes, if several fit.
         with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
@@ -84,12 +87,13 @@ def classify(
         population: `own` if the rows come from the player's own population, or `all` for that of all players. The
             default is the run's `cares_about`, or else `all`. If the run cares about `own` but has no separate
             prediction for it, `all` is used with a warning. No privacy budget covers predictions for `own`.
+        typed: whether the labels, in the column `class` and as names of columns, have the type of the user's labels.
+            Otherwise they are strings. A target of dates or durations also gets its type, instead of a number of days.
 
     Returns:
         A pandas frame with the probability of each class, which has one column per class name. Its index names each
         file, or each row as `table.csv:1`. If `files` is a pandas frame, the result has its index.
         `frame.attrs["model"]` is `personal model` or `generator`, and `frame.attrs["population"]` is `own` or `all`.
-        Class names are strings, even for integer or Boolean labels, so compare them with `labels.astype(str)`.
         For a numeric target, the frame has one column with the predictions in the user's unit. Its name is
         `frame.attrs["target"]`, which is None for classes.
 
@@ -110,7 +114,7 @@ def classify(
 
     predicted = _classified if predictor.target is None else _predicted_values
     with seeded_globals(0):  # A user's model may draw random numbers while it predicts.
-        frame = pd.concat([predicted(predictor, rows) for rows in groups])
+        frame = pd.concat([predicted(predictor, rows, typed=typed) for rows in groups])
     if predictor.target is None and not with_class:
         frame = frame.iloc[:, 1:].copy()
     if isinstance(files, pd.DataFrame):
@@ -135,6 +139,11 @@ class _Predictor:
     target: str | None
     reader: NewRows
     population: CaresAbout = "all"
+
+    @property
+    def column(self) -> Column:
+        """The column of the label."""
+        return column_of(self.label, self.reader.preprocessor.template.columns)
 
 
 def _predictor(run: Stored, player: Hashable, variable: str | None, population: CaresAbout | None) -> _Predictor:
@@ -187,12 +196,12 @@ def _own_predictor(run: Run, predictor: _Predictor, *, required: bool) -> _Predi
 
 
 def _inputs_of(files: Any) -> list[Any]:
-    is_array = isinstance(files, np.ndarray) and files.dtype.kind in "biuf"  # An array of texts lists paths.
-    if is_array or has_columns(files) or isinstance(files, str | PathLike | Mapping):
+    is_one_object = is_data(files) and not isinstance(files, list) and not lists_files(files)
+    if is_one_object or isinstance(files, str | PathLike | Mapping):
         return [files]
     inputs = list(files)
     if not inputs or not all(has_columns(one) or isinstance(one, str | PathLike) for one in inputs):
-        raise ValueError(f"files is {inputs or 'empty'!s:.60}, expected paths, a frame, or a dictionary of arrays")
+        raise ValueError(f"files is {inputs or 'empty'!s:.60}, expected paths, a frame, an array or a Dataset")
     return inputs
 
 
@@ -255,7 +264,7 @@ def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], template: Data
             )
 
 
-def _classified(predictor: _Predictor, rows: Rows) -> Any:
+def _classified(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:
     """Returns a pandas frame with the predicted class, and the probability of each class."""
     import pandas as pd
 
@@ -266,17 +275,16 @@ def _classified(predictor: _Predictor, rows: Rows) -> Any:
         probabilities[alike] = predictor.model.class_probabilities(inputs)
         predicted[alike] = predicted_classes(predictor.model, inputs, probabilities[alike])
 
-    words = class_names(predictor.reader.preprocessor.template.columns, predictor.label)
-    classes = list(map(str, range(words)) if isinstance(words, int) else words)
+    classes = categories_of(predictor.column) if typed else pd.Series(predictor.column.words)
     # A label with a single name has a second class, which cannot be a result.
     shares = probabilities[:, : len(classes)]
     numbers = np.where(predicted < len(classes), predicted, shares.argmax(axis=1))
-    frame = pd.DataFrame(shares, names, classes)
-    frame.insert(0, "class", [classes[k] for k in numbers], allow_duplicates=True)
+    frame = pd.DataFrame(shares, names, classes.tolist())
+    frame.insert(0, "class", classes.array[numbers], allow_duplicates=True)
     return frame
 
 
-def _predicted_values(predictor: _Predictor, rows: Rows) -> Any:
+def _predicted_values(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:
     """Returns a pandas frame with the predictions in the user's unit."""
     import pandas as pd
 
@@ -287,6 +295,9 @@ def _predicted_values(predictor: _Predictor, rows: Rows) -> Any:
     limits = predictor.model._limits if implements(predictor.model, HasLimits) else None
     if limits is not None and limits[0] < limits[1] and (count := np.isin(values, limits).sum()):
         _LOG.warning("%d of the predictions were clipped, because they lie far outside the training targets", count)
+    column = predictor.column
+    if typed and column.dtype.startswith(("date", "time", "duration")):
+        return source_cells(column.cells(values), column).set_axis(names).to_frame(predictor.target)
     units = predictor.label.units or Units()
     return pd.DataFrame({predictor.target: values * units.deviation + units.mean}, names)
 

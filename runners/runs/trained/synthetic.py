@@ -12,10 +12,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
+from ....games.data.preprocessing.classes import is_number
 from ....games.data.preprocessing.columns.frames import table_of
+from ....games.data.preprocessing.columns.source_types import TEXT_TYPES, source_frame
 from ....games.data.preprocessing.columns.stored_types import typed_frame
 from ....games.data.sets.words import Alphabet
-from ....games.metadata.columns import Column
+from ....games.metadata.columns import Column, column_of
 from ....games.metadata.texts import decode_texts
 from ....games.space import is_text
 from ....topology._support.phrases import first_names
@@ -70,7 +72,7 @@ class Synthetic:
     label: str | None = None
     encoders: Mapping[str, str] = field(default_factory=dict)
 
-    def table(self) -> Any:
+    def table(self, *, typed: bool = False) -> Any:
         """Returns the rows as a pandas frame, with the columns, categories and units of the user's table.
 
         The rows of several players are concatenated, and a cell is empty if its player lacks the variable. If the
@@ -79,8 +81,18 @@ class Synthetic:
 
         A variable `x` with several values per row gets one column per value, named `x 0`, `x 1`, and so on. If the data
         already have a column with the name of an added column, the added column gets the prefix `generated_`.
+
+        Arguments:
+            typed: whether the columns get the data types of the user's table. Otherwise Booleans, dates and the names
+                of players are strings, and durations are numbers of days.
         """
-        return self._joined([self._frame(player, batch) for player, batch in self.batches.items()])
+        table = self._joined([self._frame(player, batch) for player, batch in self.batches.items()])
+        if not typed:
+            return table
+        has_text_names = any(c.kind == "player" and c.source_dtype in TEXT_TYPES for c in self.columns)
+        if self._owner is not None and all(map(is_number, self.batches)) and not has_text_names:
+            table[self._owner] = table[self._owner].astype(np.int64)
+        return source_frame(table, self.columns)
 
     def write(self, out: str | Path) -> Path:
         """Writes the rows to a table (`.csv`, `.tsv`, `.parquet`, `.xlsx`, `.jsonl`), to `.npz`, or to a folder.
@@ -316,9 +328,7 @@ class Synthetic:
         return None if name is None else space[name]
 
     def _class_names(self, label: Variable) -> list[str]:
-        numbers = list(range(label.categories or 0))
-        column = next((column for column in self.columns if column.variable == label.name), None)
-        return [str(cell) for cell in (numbers if column is None else column.cells(numbers))]
+        return list(map(str, column_of(label, self.columns).cells(range(label.categories or 0))))
 
 
 @final

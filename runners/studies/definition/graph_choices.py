@@ -1,11 +1,13 @@
 """Turns the graphs that `vary.topology` lists into the choices of a variant, which have short names."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import networkx as nx
 
+from ....games.data.python_data import has_rows
+from ...experiments.experiment import ExperimentError
 from ...experiments.files.python_values import plain_settings
 
 GRAPHS = "topology"
@@ -40,7 +42,12 @@ def _section(graph: Any) -> Mapping[str, Any]:
 
     if isinstance(graph, Mapping):
         return graph
-    is_object = isinstance(graph, nx.Graph) or hasattr(graph, "ndim")
+    is_object = isinstance(graph, nx.Graph) or has_rows(graph)
+    if not is_object and isinstance(graph, Collection) and not isinstance(graph, str):
+        raise ExperimentError(
+            f"the graph is a {type(graph).__name__}, expected a name, a file, a networkx graph, a frame or an array; "
+            "for a list of edges, pass networkx.Graph(edges)"
+        )
     return {"file": graph} if is_object or is_graph_file(str(graph)) else {"generator": graph}
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import networkx as nx
 
-from ....games.data.dataset import has_items
+from ....games.data.python_data import has_rows
 from ..._compat.default_models import with_implied_default
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import reloadable_content
@@ -70,7 +70,7 @@ def _holds_object(value: Any) -> bool:
         return any(_holds_object(inner) for key, inner in value.items() if key in _SECTION_KEYS or not is_section)
     if isinstance(value, list | tuple):
         return any(map(_holds_object, value))
-    return isinstance(value, nx.Graph) or has_items(value) or bool(getattr(value, "ndim", 0))
+    return isinstance(value, nx.Graph) or has_rows(value)
 
 
 def _name(value: Any) -> str:

@@ -40,8 +40,8 @@ def table():
 
 
 def prepared(data, label=None, player=None, graph=None, settings=()):
-    path, given = path_and_settings(data, label, player, graph)
-    return prepare(draft_experiment(path, [*given, *setting_texts(settings)]).experiment())
+    path, given, changes = path_and_settings(data, label, player, graph, settings)
+    return prepare(draft_experiment(path, [*given, *changes]).experiment())
 
 
 def test_a_frame_gives_scores_curves_rows_and_predictions(table, caplog):

@@ -31,7 +31,7 @@ class Table:
         lines: the line number of each row in its file, `[n]`; None if the format has no lines.
         notes: sentences on what was skipped or guessed while the file was read.
         units: the unit of each column by name, if a line below the header gives units.
-        codes: the columns that look numeric but are stored as text in a typed file format.
+        codes: the columns that look numeric but are stored as text or as categories in a typed source.
         types: the data type of each column by name, if the source is a typed file or a pandas frame; see
             `stored_types`.
         index: the columns that contain the index of a pandas frame.

@@ -104,7 +104,9 @@ class Conversion:
     def _take_owners(self, name: str) -> None:
         self.owners, self._owner_notes = _row_owners(self._table, self._cells.pop(name))
         note = Note("; ".join(["the owner of each row", *self._owner_notes]), about=name)
-        self.columns[name] = Column(name, None, "player", note=note)
+        self.columns[name] = Column(
+            name, None, "player", note=note, source_dtype=self._table.source_dtypes.get(name, "")
+        )
 
     def _require_few_classes(self) -> None:
         label = self._selection.label

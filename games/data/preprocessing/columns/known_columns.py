@@ -7,8 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....metadata.columns import Column
-from ....space import Variable
+from ....metadata.columns import Column, column_of
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
@@ -44,12 +43,11 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
     }
     conventions = conventions_of(readers.values(), options.get("day_first"))
     declared = {} if how["schema"] is None else {key_of(name): one for name, one in how["schema"].columns.items()}
-    columns = {column.variable: column for column in known.columns}
 
     parts = {}
     for name, reader in readers.items():
         variable = space[name]
-        column = columns.get(name) or _column_of_array(variable)
+        column = column_of(variable, known.columns)
         is_label = name == known.label
         if entry := declared.get(key_of(name)):
             # The game may have standardised a declared target, or reordered the categories.
@@ -74,11 +72,6 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
             states = gap_states(column.gap_texts, _texts(reader.column[missing]), missing)
             parts[gap] = Values(space[gap], states, np.zeros_like(missing))
     return parts
-
-
-def _column_of_array(variable: Variable) -> Column:
-    words = tuple(map(str, range(variable.categories or 0)))
-    return Column(variable.name, variable.name, variable.kind, words, decimals=0)
 
 
 def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool) -> NDArray[Any]:

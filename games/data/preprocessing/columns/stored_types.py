@@ -14,7 +14,9 @@ from typing import Any
 import numpy as np
 
 from ....metadata.columns import Column
+from ...reading_rules import DataRule, DataRules
 from .columns import Table, word_of
+from .identifiers import MOST_CATEGORIES
 
 _INFERRED = {
     **{name: name for name in ("boolean", "integer", "date", "time", "datetime")},
@@ -26,7 +28,7 @@ _INFERRED = {
 _EXCEL_LIMIT = 10**15
 
 
-def with_types(table: Table, *, from_file: bool) -> Table:
+def with_types(table: Table, rules: DataRules, *, from_file: bool) -> Table:
     """Returns the table with the data type of each column recorded in `Table.types`.
 
     Float32 values and very large integers are converted so that a later conversion to float64 does not change their
@@ -35,9 +37,15 @@ def with_types(table: Table, *, from_file: bool) -> Table:
     Arguments:
         table: the table, whose cells still have the data types of their source. Existing entries of its `types` are
             kept.
+        rules: the reading rules. Without `stored_types`, the table is returned as it is.
         from_file: whether the table comes from a typed file. The strings of such a file are kept as text even if they
             look like numbers.
     """
+    if DataRule.STORED_TYPES not in rules:
+        return table
+    if DataRule.CATEGORY_TYPES in rules:
+        declared = [name for name, dtype in table.source_dtypes.items() if dtype == "category"]
+        table = replace(table, codes=table.codes | {name for name in declared if _are_repeated(table.frame[name])})
     frame, types = table.frame.copy(deep=False), {}
     for name, cells in table.frame.items():
         types[name] = _type_of(cells, from_file=from_file)
@@ -47,6 +55,11 @@ def with_types(table: Table, *, from_file: bool) -> Table:
         elif cells.dtype.kind in "iu" and ((cells >= 2**53) | (cells <= -(2**53))).any():
             frame[name] = cells.astype(object)
     return replace(table, frame=frame, types={**types, **table.types})
+
+
+def _are_repeated(cells: Any) -> bool:
+    """Returns whether values are few enough for categories. Others would be omitted as identifiers."""
+    return bool(cells.dtype.kind not in "mM" and cells.nunique() <= min(cells.count() / 2, MOST_CATEGORIES))
 
 
 def _type_of(cells: Any, *, from_file: bool) -> str:
@@ -101,11 +114,12 @@ def typed_frame(frame: Any, columns: Sequence[Column], suffix: str) -> Any:
     typed = frame.copy(deep=False)
     for column in columns:
         if column.variable is not None and column.name in frame:
-            typed[column.name] = _typed(frame[column.name], column, suffix)
+            typed[column.name] = typed_cells(frame[column.name], column, suffix)
     return typed
 
 
-def _typed(cells: Any, column: Column, suffix: str) -> Any:
+def typed_cells(cells: Any, column: Column, suffix: str) -> Any:
+    """Converts one column; see `typed_frame`."""
     kind, _, detail = column.dtype.removesuffix("]").partition("[")
     if suffix in (".csv", ".tsv"):
         return _converted(cells, column, lambda _: column.constant) if column.constant else cells

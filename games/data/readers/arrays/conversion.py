@@ -13,7 +13,7 @@ from .....topology._support.notes import Note
 from ....metadata.columns import Column
 from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
 from ...class_count import require_few_classes
-from ...coding import Coding, Scale
+from ...coding import Coding, ColumnOrders, Scale
 from ...dataset import Dataset, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option
 from ...origin import Origin
@@ -48,6 +48,7 @@ def dataset_of_arrays(
     signed: bool = True,
     signed_labels: bool = False,
     numeric_label: bool = False,
+    orders: ColumnOrders = (),
 ) -> Dataset:
     """Converts arrays, `[n, *shape]` each, to a data set; see `load_npz` for the rules and the options.
 
@@ -56,6 +57,7 @@ def dataset_of_arrays(
         rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
             The array `player` covers only these rows, unless it is the label.
         signed: whether integers may be negative.
+        orders: see `Coding`.
     """
     _check_options(label, classes, binarize, channels_first)
     arrays = _with_flat_roles(path, arrays, label, player)
@@ -90,7 +92,7 @@ def dataset_of_arrays(
                 f"{path}: {player!r} has {len(owners):,} owners for {len(batch):,} rows, expected as many"
             )
     notes, columns = _described(encoded, batch, stored_shapes)
-    coding = _coding_of(encoded, batch)
+    coding = Coding(scales=_scales_of(encoded, batch), orders=orders)
     dataset = Dataset(
         path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins, target=target
     )
@@ -259,8 +261,8 @@ def _described(
     return tuple(notes), tuple(columns)
 
 
-def _coding_of(encoded: Sequence[_EncodedArray], batch: Batch) -> Coding:
-    """Records the scale of each variable that has several real values or counts in a row."""
+def _scales_of(encoded: Sequence[_EncodedArray], batch: Batch) -> dict[str, Scale]:
+    """Returns the scale of each variable that has several real values or counts in a row."""
     scales = {}
     for array in encoded:
         variable = array.data.variable
@@ -268,7 +270,7 @@ def _coding_of(encoded: Sequence[_EncodedArray], batch: Batch) -> Coding:
             scales[variable.name] = Scale.of_bytes(array.data.values)
         elif variable.shape and variable.kind in ("real", "count"):
             scales[variable.name] = Scale.of(batch[variable.name])
-    return Coding(scales=scales)
+    return scales
 
 
 def _missing_cells(arrays: _Arrays, rows: slice) -> dict[str, NDArray[np.bool_]]:

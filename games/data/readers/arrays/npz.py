@@ -1,5 +1,6 @@
 """Loads a user's arrays from a `.npz` file as a data set."""
 
+import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -22,6 +23,9 @@ _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "va
 """Maps each word that marks a part in the name of an array to the name of the part."""
 
 _Arrays = dict[str, NDArray[Any]]
+
+COLUMN_ORDERS = "nashgossip.column_orders"
+"""The member in which an archive of a program's frames has their `Coding.orders`, as JSON. It is no variable."""
 
 
 def load_npz(
@@ -80,6 +84,8 @@ def load_npz(
     options["signed"] = DataRule.INTEGER_ARRAYS in rules
     options["signed_labels"] = signed_labels
     options["numeric_label"] = numeric_label
+    with np.load(path) as archive:
+        options["orders"] = json.loads(str(archive.get(COLUMN_ORDERS, [])))
     parts = parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:
@@ -214,6 +220,7 @@ def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:
             f"{path} is not an archive of plain arrays from numpy.savez, or"
             f" is damaged ({type(error).__name__}: {error})"
         ) from error
+    arrays.pop(COLUMN_ORDERS, None)
     if not arrays:
         raise DatasetCorrupt(f"{path} holds no array, expected at least one")
     return arrays

@@ -18,7 +18,7 @@ from ...errors import (
 from ...preprocessing.columns.columns import Table, are_codes
 from ...preprocessing.columns.number_cells import number_in
 from ...preprocessing.columns.stored_types import with_types
-from ...reading_rules import ALL_DATA_RULES, DataRule
+from ...reading_rules import DataRule
 from ..parsed_files import parsed
 from .binary_formats import read_labelled, read_parquet, read_workbook
 from .delimited import read_delimited
@@ -81,10 +81,7 @@ def _parsed_cells(where: Path, how: Mapping[str, Any]) -> Table:
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
     if _READERS[suffix] is read_delimited:
         return table
-    table = replace(table, codes=_codes(table.frame))
-    if DataRule.STORED_TYPES in how.get("rules", ALL_DATA_RULES):
-        return with_types(table, from_file=True)
-    return table
+    return with_types(replace(table, codes=_codes(table.frame)), content.rules, from_file=True)
 
 
 def parse_cells(

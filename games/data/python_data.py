@@ -1,0 +1,199 @@
+"""Converts the data of a Python program to a table or to named arrays, for training, tests and predictions alike.
+
+`named_parts` takes any supported object apart. The caller knows whether its rows are a table, and passes the parts to
+`table_of_parts` or to `arrays_of_parts`.
+"""
+
+import logging
+from collections.abc import Mapping
+from typing import Any, TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...topology._support.extras import is_instance
+from .coding import ColumnOrders
+from .dataset import has_items
+from .errors import DataSpecError, abridged
+from .readers.arrays.items import arrays_of_items
+from .readers.strings import array_of_cells
+from .readers.tables import hugging_face
+
+Parts: TypeAlias = Mapping[str, Any]
+"""Pandas frames, and values that numpy takes for arrays, by name."""
+
+_SEVERAL = (
+    "to join a dictionary of the sites' tables, pass pd.concat(tables, names=['site']).reset_index('site') with "
+    "player='site'; test rows go into the setting data.test"
+)
+
+
+def is_data(value: Any) -> bool:
+    """Returns whether a value holds rows, as opposed to a name, a path, a list of these, or options."""
+    if isinstance(value, Mapping):
+        are_options = "file" in value and getattr(value["file"], "ndim", 0) != 1
+        return not are_options and any(map(has_rows, value.values()))
+    if is_pair(value):
+        return any(map(has_rows, value)) or all(isinstance(part, list) for part in value)
+    return has_rows(value)
+
+
+def is_pair(value: Any) -> bool:
+    """Returns whether a value has the form `(x, label)`."""
+    return isinstance(value, tuple | list) and len(value) == 2
+
+
+def has_rows(value: Any) -> bool:
+    """Returns whether a value is an array, a tensor, a frame or a `Dataset`."""
+    return bool(getattr(value, "ndim", 0)) or has_columns(value) or has_items(value)
+
+
+def has_columns(value: Any) -> bool:
+    """Returns whether a value is a Hugging Face data set, or a frame of pandas or of a package that exports Arrow."""
+    exports_columns = hasattr(value, "__arrow_c_stream__") and hasattr(type(value), "columns")
+    return exports_columns or _is_frame(value) or hugging_face.is_hugging_face(value)
+
+
+def is_table(value: Any) -> bool:
+    """Returns whether a value `has_columns`, unless it is a Hugging Face data set with arrays or images in them."""
+    return hugging_face.is_tabular(value) if hugging_face.is_hugging_face(value) else has_columns(value)
+
+
+def frame_of(table: Any) -> Any:
+    """Converts a value that `has_columns` to a pandas frame with the same types."""
+    if _is_frame(table):
+        return table
+    if hugging_face.is_hugging_face(table):
+        return hugging_face.frame_of(table)
+    import pyarrow as pa
+
+    return pa.table(table).to_pandas(integer_object_nulls=True)
+
+
+def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False) -> Parts:
+    """Returns the frames and arrays in a frame, an array, a tensor, a `Dataset`, or a pair or a dictionary of these.
+
+    Arguments:
+        label: the name of the second part of a pair.
+        name: the name of its first part, and of a single frame or array.
+        tabular: whether a Hugging Face data set is one frame, instead of an array for each column.
+
+    Raises:
+        TypeError: the data has another type.
+        DataSpecError: it consists of several data sets.
+        DatasetCorrupt: an item of a `Dataset` cannot be read.
+    """
+    if has_columns(data) and (tabular or not hugging_face.is_hugging_face(data)):
+        return {name: frame_of(data)}
+    if is_instance(data, "datasets", "DatasetDict"):
+        raise DataSpecError(f"the data has the splits {', '.join(map(str, data))}; give one, as in dataset['train']")
+    if has_items(data):
+        return arrays_of_items(data)
+    if is_pair(data):
+        data = {name: data[0], label: data[1]}
+    elif has_rows(data):
+        data = {name: data}
+    if not isinstance(data, Mapping):
+        raise TypeError(
+            f"the data is a {type(data).__name__}, expected a path, a frame, an array, a Dataset, a pair (x, label) or "
+            f"a dictionary of arrays; {_SEVERAL}"
+        )
+    parts = {str(key): frame_of(part) if is_table(part) else part for key, part in data.items()}
+    for key, part in parts.items():
+        if key != name and has_items(part) and not hasattr(part, "ndim"):
+            raise DataSpecError(f"{key!r} of the data is a {type(part).__name__}, expected an array; {_SEVERAL}")
+    return parts
+
+
+def frames_in(parts: Parts) -> Parts:
+    """Returns the parts that are frames."""
+    return {name: part for name, part in parts.items() if _is_frame(part)}
+
+
+def needs_table(parts: Parts, label: str) -> bool:
+    """Returns whether some frame holds more than plain numbers, and all parts can be joined to keep its types."""
+    frames = frames_in(parts)
+    are_typed = any(not _holds_numbers(frame) for name, frame in frames.items() if name != label)
+    return are_typed and all(name in frames or _is_column(part) for name, part in parts.items())
+
+
+def table_of_parts(parts: Parts, label: str) -> Any:
+    """Joins frames and single columns to a pandas frame. As in scikit-learn, their rows match by position.
+
+    Raises:
+        DataSpecError: the parts differ in length, frames share a column, or an array has several values in a row.
+    """
+    import pandas as pd
+
+    table = pd.DataFrame()
+    for name, part in parts.items():
+        if len(table.columns) and len(part) != len(table):
+            raise DataSpecError(f"{name!r} has {len(part):,} rows, expected {len(table):,} as in the rest of the data")
+        is_label_frame = name == label and len(parts) > 1 and _is_column(part)
+        if _is_frame(part) and not is_label_frame:
+            if shared := list(map(str, table.columns.intersection(part.columns))):
+                raise DataSpecError(f"several frames have the columns {abridged(shared, 6)}, expected one; {_SEVERAL}")
+            table = pd.concat([table, part.reset_index(drop=True)], axis=1)
+            continue
+        cells = part.array if isinstance(part, pd.Series) else _array_of(part)
+        if not _is_column(cells):
+            raise DataSpecError(
+                f"{name!r} has the shape {cells.shape}, but the rows are a table; pass a frame, which names its columns"
+            )
+        table[name] = cells[:, 0] if cells.ndim > 1 else cells
+    return table
+
+
+def arrays_of_parts(parts: Parts, orders: ColumnOrders = ()) -> dict[str, NDArray[Any]]:
+    """Converts each part to an array. A frame gets the order of columns that the training rows have in `orders`.
+
+    Raises:
+        DataSpecError: a part holds something other than numbers or strings.
+    """
+    arrays = {}
+    for name, part in parts.items():
+        array = _array_of(_in_order(part, orders) if orders and _is_frame(part) else part)
+        if array.dtype == object:  # pandas holds strings in this way
+            if others := {type(cell).__name__ for cell in array.flat if not isinstance(cell, str)}:
+                raise DataSpecError(
+                    f"the array {name!r} of the data holds objects ({abridged(sorted(others), 3)}), expected a dense "
+                    "array of only numbers or only strings"
+                )
+            array = array_of_cells(list(array.flat), f"the array {name!r} of the data").reshape(array.shape)
+        arrays[name] = array
+    return arrays
+
+
+def column_orders(parts: Parts) -> ColumnOrders:
+    """Returns the names of the columns of each frame."""
+    return [list(map(str, frame)) for frame in frames_in(parts).values()]
+
+
+def _in_order(frame: Any, orders: ColumnOrders) -> Any:
+    names = list(map(str, frame))
+    if names in orders:
+        return frame
+    for order in orders:
+        if sorted(order) == sorted(names):
+            return frame.set_axis(names, axis=1)[order]
+    # This is no Python warning, because released programs may treat those as errors.
+    logging.getLogger(__name__).warning(
+        "the columns %s are matched by position, because the training rows have other names", abridged(names, 6)
+    )
+    return frame
+
+
+def _holds_numbers(frame: Any) -> bool:
+    return frame.to_numpy().dtype.kind in "biuf" and "category" not in list(frame.dtypes)
+
+
+def _is_column(part: Any) -> bool:
+    return np.shape(part)[1:] in ((), (1,))
+
+
+def _is_frame(value: Any) -> bool:
+    return is_instance(value, "pandas", "DataFrame")
+
+
+def _array_of(value: Any) -> NDArray[Any]:
+    return np.asarray(value.detach().cpu() if hasattr(value, "detach") else value)

@@ -1,6 +1,6 @@
 """The `Dataset` class, and the functions with which loaders build one."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from html import escape
@@ -376,6 +376,17 @@ def values_of(dataset: Dataset) -> list[Values]:
     gaps = np.zeros((len(dataset), len(space.names)), bool) if dataset.gaps is None else dataset.gaps
     arrays = dataset.batch.compact
     return [Values(v, arrays[v.name], gaps[:, k]) for k, v in enumerate(space)]
+
+
+def values_by_name(dataset: Dataset) -> dict[str, Values]:
+    """Returns the result of `values_of` by the names of the variables."""
+    return {part.variable.name: part for part in values_of(dataset)}
+
+
+def with_values(dataset: Dataset, parts: Iterable[Values], **changes: Any) -> Dataset:
+    """Returns a data set that has these variables in place of its own, and other fields as in `changes`."""
+    batch, gaps = batch_with_gaps(list(parts))
+    return replace(dataset, batch=batch, gaps=gaps, **changes)
 
 
 def label_column(words: Sequence[str], called: str) -> Column:

@@ -13,6 +13,7 @@ from ...topology import require_name
 from ..space import Space, is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
+from .mappings import only
 from .preprocessing.agreement.further_rows import no_variable
 from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
@@ -109,7 +110,7 @@ class NewRows:
         """Transforms a table or arrays like the test rows of a separate source, which may lack variables."""
         place = item if isinstance(item, Path) else Path("input")
         own = self.preprocessor
-        options = {key: self.options[key] for key in _CELL_OPTIONS if key in self.options} | {"file": place}
+        options = only(self.options, _CELL_OPTIONS) | {"file": place}
         rules = self._rules | {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS}
         source = Source(kind="table", options=options, encoders=own.source.encoders)
         spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, rules=rules, separate=True, noise=0.0))
@@ -140,11 +141,10 @@ class NewRows:
         return fits and not self._names_a_variable(frame.columns)
 
     def _arrays(self, given: Mapping[str, Any], place: Path) -> Dataset:
-        known = {name: array for name, array in given.items() if name in self.space}
-        arrays = arrays_of_parts(known, self.preprocessor.template.coding.orders)
+        arrays = arrays_of_parts(only(given, self.space.names), self.preprocessor.template.coding.orders)
         if not arrays:
             raise no_variable(place, self.preprocessor.template)
-        how = {key: self.options[key] for key in ("binarize", "channels_first") if key in self.options}
+        how = only(self.options, ("binarize", "channels_first"))
         # An array cannot hold recordings or texts, so such a variable already holds their features.
         encoded = {name: one.identity for name, one in self.encoders.items() if one.takes in ("audio", "text")}
         return replace(dataset_of_arrays(place, arrays, **how), name=place.name, encoders=encoded)

@@ -18,6 +18,7 @@ from .errors import DataSpecError, abridged
 from .readers.arrays.items import arrays_of_items
 from .readers.strings import array_of_cells
 from .readers.tables import hugging_face
+from .values import as_array
 
 Parts: TypeAlias = Mapping[str, Any]
 """Pandas frames, and values that numpy takes for arrays, by name."""
@@ -135,7 +136,7 @@ def table_of_parts(parts: Parts, label: str) -> Any:
                 raise DataSpecError(f"several frames have the columns {abridged(shared, 6)}, expected one; {_SEVERAL}")
             table = pd.concat([table, part.reset_index(drop=True)], axis=1)
             continue
-        cells = part.array if isinstance(part, pd.Series) else _array_of(part)
+        cells = part.array if isinstance(part, pd.Series) else as_array(part)
         if not _is_column(cells):
             raise DataSpecError(
                 f"{name!r} has the shape {cells.shape}, but the rows are a table; pass a frame, which names its columns"
@@ -152,7 +153,7 @@ def arrays_of_parts(parts: Parts, orders: ColumnOrders = ()) -> dict[str, NDArra
     """
     arrays = {}
     for name, part in parts.items():
-        array = _array_of(_in_order(part, orders) if orders and _is_frame(part) else part)
+        array = as_array(_in_order(part, orders) if orders and _is_frame(part) else part)
         if array.dtype == object:  # pandas holds strings in this way
             if others := {type(cell).__name__ for cell in array.flat if not isinstance(cell, str)}:
                 raise DataSpecError(
@@ -193,7 +194,3 @@ def _is_column(part: Any) -> bool:
 
 def _is_frame(value: Any) -> bool:
     return is_instance(value, "pandas", "DataFrame")
-
-
-def _array_of(value: Any) -> NDArray[Any]:
-    return np.asarray(value.detach().cpu() if hasattr(value, "detach") else value)

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, TypeAlias
 
+from .mappings import without
 from .reading_rules import ALL_DATA_RULES, DataRules
 
 OWN_FILES = ("audio", "images", "npz", "table", "text")
@@ -207,4 +208,4 @@ class DataSpec:
         """Returns the fields of `preprocessing` and `partitioning` as plain values, as they are printed and stored."""
         fields = asdict(self.preprocessing) | vars(self.partitioning)
         written_elsewhere = ("rules", "split_options", "given")
-        return {name: value for name, value in fields.items() if name not in written_elsewhere}
+        return without(fields, *written_elsewhere)

@@ -21,6 +21,11 @@ class Values(NamedTuple):
     missing: NDArray[np.bool_]
 
 
+def as_array(value: Any) -> NDArray[Any]:
+    """Converts any input of `numpy.asarray`, or a tensor that has a gradient or is on another device."""
+    return np.asarray(value.detach().cpu() if hasattr(value, "detach") else value)
+
+
 def batch_with_gaps(parts: Sequence[Values], pixels: Collection[str] = ()) -> tuple[Batch, NDArray[np.bool_] | None]:
     """Combines the data of several variables, and returns a batch and its mask of missing values.
 

@@ -1,15 +1,14 @@
 """Joins the test rows that `data.test_share` takes from the players' separate files."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...space import Space, Variable
-from ..dataset import Dataset, values_of
+from ..dataset import Dataset, values_by_name, with_values
 from ..preprocessing.noise import unbounded
-from ..values import Values, batch_with_gaps
+from ..values import Values
 
 
 def common_tests(private: Sequence[Dataset], tests: Sequence[Dataset]) -> list[Dataset | None]:
@@ -38,18 +37,17 @@ def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset:
         values = np.concatenate([piece.values for piece in pieces])
         missing = np.concatenate([piece.missing for piece in pieces])
         parts.append(Values(pieces[0].variable, values, missing))
-    batch, gaps = batch_with_gaps(parts)
     incomplete = [name for name in space.names if any(name in rows.missing_cells for rows in tests)]
     cells = {name: np.concatenate([_missing_cells(rows, name) for rows in tests]) for name in incomplete}
     names = dict.fromkeys(name for rows in tests for name in rows.row_keys)
     keys = {name: np.concatenate([_row_keys(rows, name) for rows in tests]) for name in names}
     title = ", ".join(dict.fromkeys(rows.name for rows in tests))
-    return replace(like, name=title, batch=batch, gaps=gaps, owners=None, missing_cells=cells, row_keys=keys)
+    return with_values(like, parts, name=title, owners=None, missing_cells=cells, row_keys=keys)
 
 
 def _values_over(space: Space, dataset: Dataset) -> list[Values]:
     """Returns the data of each variable. A missing-value indicator that the data set lacks is missing in all rows."""
-    own = {part.variable.name: part for part in values_of(dataset)}
+    own = values_by_name(dataset)
     parts = []
     for variable in space:
         if _has(dataset, variable):

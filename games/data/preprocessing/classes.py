@@ -11,11 +11,12 @@ from numpy.typing import NDArray
 from ....topology._support.notes import Note, as_note, not_about
 from ...metadata.columns import Column
 from ...space import Space, Variable, batch_with_pixels
-from ..dataset import Dataset, values_of
+from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged
+from ..mappings import by_position
 from ..origin import Origin
 from ..spec import DataSpec
-from ..values import Values, batch_with_gaps
+from ..values import Values
 from .columns.columns import alike, listed
 from .schemas.declared_rules import recoded_rules
 
@@ -99,7 +100,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
             own = () if all(map(is_number, words)) else words
         rows, present = integer_codes(dataset.batch[label], ~known)
         found = [own[k] if k < len(own) else str(k) for k in present]
-        numbers = {word: k for k, word in enumerate(words)}
+        numbers = by_position(words)
         if unknown := [word for word in found if word not in numbers]:
             raise DatasetCorrupt(
                 f"{dataset.name} has the {label} {abridged(unknown, 6)}, expected one of {abridged(words, 12)}; spell "
@@ -116,8 +117,7 @@ def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, 
         if all(map(is_number, words)):
             new = replace(new, decimals=0, dtype=_INTEGER if old is not None and is_integer_label(old) else "")
         columns.insert(0 if old is None else dataset.columns.index(old), new)
-    batch, gaps = batch_with_gaps(parts)
-    return replace(dataset, batch=batch, label=label, gaps=gaps, notes=(note, *notes), columns=tuple(columns))
+    return with_values(dataset, parts, label=label, notes=(note, *notes), columns=tuple(columns))
 
 
 def with_integer_names(dataset: Dataset, values: Iterable[int]) -> Dataset:
@@ -153,13 +153,10 @@ def without_label(dataset: Dataset) -> Dataset:
     parts = [part for part in values_of(dataset) if label not in (part.variable.name, part.variable.gap_of)]
     if not parts:
         raise DatasetCorrupt(f"{dataset.name} has nothing but its {label} to learn from")
-    batch, gaps = batch_with_gaps(parts)
     notes = not_about(label, dataset.notes)
     columns = tuple(column for column in dataset.columns if column.variable != label)
     coding = replace(dataset.coding, classes={})
-    return replace(
-        dataset, batch=batch, label=None, target=None, gaps=gaps, notes=notes, columns=columns, coding=coding
-    )
+    return with_values(dataset, parts, label=None, target=None, notes=notes, columns=columns, coding=coding)
 
 
 def without_class(dataset: Dataset, name: str) -> Dataset:
@@ -196,12 +193,11 @@ def _without_number(dataset: Dataset, label: str, number: int) -> Dataset:
     """Marks the label `number` as missing, if the classes have no names."""
     if not isinstance(classes_of(dataset, label), int):
         return dataset
-    parts = {part.variable.name: part for part in values_of(dataset)}
+    parts = values_by_name(dataset)
     variable, values, missing = parts[label]
     missing = missing | (values == number)
     parts[label] = Values(variable, np.where(missing, 0, values), missing)
-    batch, gaps = batch_with_gaps(list(parts.values()))
-    return replace(dataset, batch=batch, gaps=gaps)
+    return with_values(dataset, parts.values())
 
 
 def renamed(dataset: Dataset, old: str, new: str) -> Dataset:

@@ -9,6 +9,7 @@ from typing import Any
 from ....topology._support.notes import Note
 from ..dataset import Dataset
 from ..errors import DataSpecError
+from ..mappings import without
 from ..readers.groups import column_keys, repeated_identifiers
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders
@@ -59,7 +60,7 @@ def converted(raw: RawData, spec: DataSpec) -> Dataset:
 
 def _of_table(table: Table, source: Source, spec: DataSpec) -> Dataset:
     arguments = _without_group(arguments_of(source, spec), [table], spec)
-    options = {key: value for key, value in arguments.items() if key not in OF_FILES}
+    options = without(arguments, *OF_FILES)
     if spec.preprocessing.separate:
         load = partial(dataset_of_paired, table, Path(arguments["file"]).parent, encoders=encoders_of(source, spec))
         dataset = with_optional_label(load, options, source, spec)

@@ -15,9 +15,9 @@ from numpy.typing import NDArray
 
 from ....topology._support.notes import Note, as_note
 from ...space import Batch
-from ..dataset import Dataset, values_of
+from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..spec import Preprocessing
-from ..values import Values, batch_with_gaps
+from ..values import Values
 from .columns.columns import missing_count, real_values
 
 Masks: TypeAlias = Mapping[str, NDArray[np.bool_]]
@@ -33,13 +33,12 @@ def with_row_means(dataset: Dataset, how: Preprocessing) -> Dataset:
         return dataset
     if dataset.gaps is None:  # A user's loader has filled the cells itself.
         return replace(dataset, missing_cells={})
-    parts = {part.variable.name: part for part in values_of(dataset)}
+    parts = values_by_name(dataset)
     notes = dataset.notes
     for name, mask in masks.items():
         parts[name] = _with_row_means(parts[name], mask)
         notes = tuple(_note(parts[name], mask) if as_note(old).about == name else old for old in notes)
-    batch, gaps = batch_with_gaps(list(parts.values()))
-    return replace(dataset, batch=batch, gaps=gaps, notes=notes)
+    return with_values(dataset, parts.values(), notes=notes)
 
 
 def cells_to_impute(dataset: Dataset, how: Preprocessing) -> Masks:

@@ -8,9 +8,10 @@ import numpy as np
 
 from ....topology._support.notes import Note
 from ...space import COUNTS, INTEGERS, BatchError, Space, Variable, batch_with_pixels, holds_integers
-from ..dataset import Dataset, values_of
+from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
-from ..values import Values, batch_with_gaps
+from ..mappings import only
+from ..values import Values
 from .columns.columns import Table
 from .columns.known_columns import table_like
 from .schemas.declared_rules import recoded_rules
@@ -65,7 +66,7 @@ def coded_like(rows: Dataset, private: Dataset, options: Mapping[str, Any] | Non
 
     if lacking := [v.name for v in private.batch.space if (v.gap_of or v.name) not in rows.batch.space]:
         raise DatasetCorrupt(f"the test rows of {rows.name!r} lack {abridged(lacking, 6)}; name the arrays alike")
-    parts = {part.variable.name: part for part in values_of(rows) if part.variable.name in private.batch.space}
+    parts = only(values_by_name(rows), private.batch.space.names)
     own = {column.variable: column for column in rows.columns if column.variable in parts}
     known = {column.variable: column for column in private.columns}
     cells = {}
@@ -96,12 +97,11 @@ def with_parts(rows: Dataset, parts: Mapping[str, Values], space: Space) -> Data
         DatasetCorrupt: values have another shape, type or range.
     """
     try:
-        batch, gaps = batch_with_gaps([parts[v.name]._replace(variable=v) for v in space if v.name in parts])
+        return with_values(rows, [parts[v.name]._replace(variable=v) for v in space if v.name in parts])
     except BatchError as error:
         raise DatasetCorrupt(
             f"{rows.name} does not fit the private rows: {error}; save both alike, or set the option classes or size"
         ) from error
-    return replace(rows, batch=batch, gaps=gaps)
 
 
 def with_number_types(tests: Dataset, private: Space) -> Dataset:

@@ -9,11 +9,11 @@ from numpy.typing import NDArray
 from ....topology._support.notes import Note, as_note
 from ...metadata.columns import Column, with_units
 from ...space import Units, Variable
-from ..dataset import Dataset, values_of
+from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DataSpecError, abridged
 from ..origin import Origin
 from ..spec import DataSpec
-from ..values import Values, batch_with_gaps
+from ..values import Values
 from .classes import renamed
 from .columns.encoding import standardised
 from .columns.number_cells import decimals_of, number_in
@@ -99,13 +99,12 @@ def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Datase
         raise DataSpecError(f"{name} of {dataset.name} is in {own.unit}, expected {column.unit}; convert it")
 
     values = np.nan_to_num((target_numbers(dataset) - column.mean) / column.deviation)
-    parts = {part.variable.name: part for part in values_of(dataset)}
+    parts = values_by_name(dataset)
     parts[name] = Values(variable, values.astype(variable.dtype), ~dataset.labelled)
-    batch, gaps = batch_with_gaps(list(parts.values()))
     note = as_note(own.note).without("not standardised")
     columns = {one.name: one for one in dataset.columns}
     columns[name] = replace(
         column, note=note, constant="", gaps=own.gaps, gap_variable=own.gap_variable, gap_texts=own.gap_texts
     )
     notes = (note, *(one for one in dataset.notes if one != own.note))
-    return replace(dataset, batch=batch, gaps=gaps, target=name, columns=tuple(columns.values()), notes=notes)
+    return with_values(dataset, parts.values(), target=name, columns=tuple(columns.values()), notes=notes)

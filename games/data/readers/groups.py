@@ -9,12 +9,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.notes import not_about
-from ..dataset import Dataset, values_of
+from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import Table, key_of, word_of, words_of
 from ..preprocessing.columns.identifiers import names_individuals
 from ..spec import ALL_FEATURES, DataSpec, Source
-from ..values import batch_with_gaps
 from .arrays.npz import array_named, read_archive
 from .media.parquet_images import read_parquet_table
 from .options import PARQUET_IMAGES, arguments_of, loader_of
@@ -81,7 +80,7 @@ def repeated_identifiers(table: Table, dataset: Dataset, *, any_repeat: bool) ->
 
 
 def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
-    parts = {part.variable.name: part for part in values_of(dataset)} if group in dataset.batch.space else {}
+    parts = values_by_name(dataset) if group in dataset.batch.space else {}
     if not parts:
         return dataset
     variable, values, missing = parts.pop(group)
@@ -93,10 +92,10 @@ def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
     words = next((column.words for column in dataset.columns if column.variable == group), ())
     keys = np.array([words[value] if words else word_of(value) for value in values.ravel().tolist()], object)
     keys[missing] = ""
-    batch, gaps = batch_with_gaps([part for part in parts.values() if part.variable.gap_of != group])
+    kept = [part for part in parts.values() if part.variable.gap_of != group]
     notes = not_about(group, dataset.notes)
     columns = tuple(column for column in dataset.columns if column.variable != group)
-    return replace(dataset, batch=batch, gaps=gaps, notes=notes, columns=columns, row_keys={group: keys})
+    return with_values(dataset, kept, notes=notes, columns=columns, row_keys={group: keys})
 
 
 def _images_with_group(dataset: Dataset, file: Path, group: str) -> Dataset:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
+from ..mappings import without
 from ..preprocessing.columns.columns import Table, key_of
 from ..spec import FOLDER, DataSpec, Source
 from .arrays.npz import array_named, read_archive
@@ -36,7 +37,7 @@ def _are_plain_tables(sources: Sequence[Source], spec: DataSpec) -> bool:
         has_label = any(key_of(name) == label and cells.notna().any() for name, cells in table.frame.items())
         if not has_label or any(medium_of_paths(cells) for _, cells in table.frame.items()):
             return False
-        options = {key: value for key, value in source.options.items() if key not in OF_FILES}
+        options = without(source.options, *OF_FILES)
         layouts.append((options, source.rules, set(map(key_of, table.frame.columns))))
     return all(layout == layouts[0] for layout in layouts)
 

@@ -9,6 +9,7 @@ from typing import Any
 from ....topology import UnknownNameError, require_name
 from ..dataset import Dataset
 from ..errors import DataSpecError, EmptyLabel
+from ..mappings import without
 from ..preprocessing.classes import without_placeholder
 from ..preprocessing.columns.columns import Table
 from ..sets.registry import DATA_SETS, DECLARABLE, load_dataset
@@ -68,7 +69,7 @@ def with_optional_label(
     """Calls the loader of a separate source. The result has no label if the file lacks it, or has it in no row."""
     arguments = dict(arguments)
     label = arguments.pop("label", None) or spec.label
-    unlabelled = {key: value for key, value in arguments.items() if key != "classes"}
+    unlabelled = without(arguments, "classes")
     try:
         return load(**arguments, label=label)
     except UnknownNameError:

@@ -15,6 +15,7 @@ from ....topology._support.extras import missing_extra
 from ...space import Space, Variable
 from ..dataset import Dataset
 from ..errors import DatasetNotFound, DatasetOptionError, require_option
+from ..mappings import by_position
 
 SERBIAN_LATIN = "abvgdđežzijklǉmnǌoprstćufhcčǆš"
 """Gaj's Latin alphabet, in the order of the Cyrillic alphabet. `ǉ, ǌ, ǆ` stand for the digraphs lj, nj and dž."""
@@ -102,7 +103,7 @@ class Alphabet:
         Raises:
             WordError: a letter is not in the alphabet, or a word has more than `length` letters.
         """
-        places = {letter: k for k, letter in enumerate(self.letters)}
+        places = by_position(self.letters)
         rows = np.full((len(words), length), self.end, np.int32)
         for row, word in zip(rows, words, strict=True):
             if len(word) > length:

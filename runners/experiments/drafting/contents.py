@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.data.mappings import only
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.readers.arrays.npz import parts_in, read_archive
 from ....games.data.readers.media.folders import files_in
@@ -75,8 +76,7 @@ def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None
 
 
 def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
-    how = {key: options[key] for key in _CELL_OPTIONS if key in options}
-    frame = read_cells(file, **how, **width_options(options)).frame
+    frame = read_cells(file, **only(options, _CELL_OPTIONS), **width_options(options)).frame
     columns = {}
     paths = {}
     values = {}

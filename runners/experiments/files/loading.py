@@ -12,6 +12,7 @@ from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 
+from ....games.data.mappings import only, without
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
 from ....topology._support.notes import Note
@@ -189,7 +190,7 @@ def _has(content: Mapping[str, Any], section: str, key: str) -> bool:
 
 def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str] | None) -> Experiment:
     search = _search_in(content, source)
-    content = {key: value for key, value in content.items() if key != SEARCH}
+    content = without(content, SEARCH)
     format_1 = is_whole_of_format_1(content)
     content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
     settings = settings or []
@@ -276,7 +277,7 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
     ignored.
     """
     unused = {key for key in ENGINE_KEYS if not runner_uses(str(runner), key) and (network or key != "network")}
-    kept = {key: value for key, value in content.items() if key not in unused}
+    kept = without(content, *unused)
     if isinstance(kept.get("play"), dict):
         kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
     return kept
@@ -288,7 +289,7 @@ def _with_simulation_of(content: dict[str, Any], kept: dict[str, Any]) -> dict[s
     if "network" in content:
         restored["network"] = content["network"]
     if isinstance(play := content.get("play"), dict):
-        restored["play"] = kept["play"] | {name: play[name] for name in _SIMULATED_TIMES if name in play}
+        restored["play"] = kept["play"] | only(play, _SIMULATED_TIMES)
     return restored
 
 
@@ -362,7 +363,7 @@ def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
     dotted = [key for key in content if isinstance(key, str) and "." in key]
     if not dotted:
         return content
-    nested = copy.deepcopy({key: value for key, value in content.items() if key not in dotted})
+    nested = copy.deepcopy(without(content, *dotted))
     for key in dotted:
         section, _, rest = key.partition(".")
         if isinstance(nested.get(section), dict) and rest in nested[section]:

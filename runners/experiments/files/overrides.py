@@ -10,6 +10,7 @@ from typing import Any, get_type_hints
 import yaml
 from pydantic import BaseModel
 
+from ....games.data.mappings import only
 from ....topology._support.units import is_quantity
 from ..._compat.old_keys import renewed_settings
 from ..._compat.rule_versions import VERSION_KEYS
@@ -61,7 +62,7 @@ def override_text(key: str, value: Any) -> str:
 
 def given_by(settings: Sequence[str], content: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the nested keys that settings give. Of the experiment's mapping, only the variants are used."""
-    return with_settings({key: content[key] for key in ("variants", "chosen") if key in content}, settings)
+    return with_settings(only(content, ("variants", "chosen")), settings)
 
 
 def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:

@@ -4,6 +4,7 @@ import warnings
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
 
+from ....games.data.mappings import without
 from ....topology import UnknownNameError
 from ..experiment import Experiment, ExperimentError
 from ..sections.topology.keys import TopologySection
@@ -51,7 +52,7 @@ def with_replaced_graph(section: Any, former: Any, given: Any, former_experiment
 
 
 def _without(section: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
-    return {name: value for name, value in section.items() if name not in names}
+    return without(section, *names)
 
 
 def _signature(generator: str, arguments: Mapping[str, Any]) -> tuple[set[str], bool]:

@@ -13,7 +13,7 @@ from ....games import Batch, Space, Variable
 from ....games.data.errors import abridged
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.preprocessing.columns.number_cells import number_in
-from ....games.metadata.columns import Column
+from ....games.metadata.columns import Column, column_of
 from ....games.metadata.dates import EPOCH
 from ....games.metadata.grid import EMPTY
 from ....topology import require_name
@@ -40,7 +40,7 @@ def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Se
     variables = {variable.name: variable for space in spaces for variable in space if not variable.shape}
     by_name = {column.name: column for column in columns if column.variable in variables or column.kind == "player"}
     if not columns:
-        by_name = {name: _plain_column(variable) for name, variable in variables.items()}
+        by_name = {name: column_of(variable, ()) for name, variable in variables.items()}
     values: dict[str, float] = {}
     for name, cell in given.items():
         require_name("column", name, by_name)
@@ -87,11 +87,6 @@ def _by_rejection(model: GenerativeModel, values: Mapping[str, Any], n: int, rng
         if found + 2 < _RAREST * tried:
             raise ValueError(f"the model {'too rarely' if found else 'never'} generates such rows")
     return Batch.concatenate(parts).select(slice(n))
-
-
-def _plain_column(variable: Variable) -> Column:
-    words = tuple(map(str, range(variable.categories or 0)))
-    return Column(variable.name, variable.name, variable.kind, words=words)
 
 
 def _value(column: Column, variable: Variable, text: str) -> float:

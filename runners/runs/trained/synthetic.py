@@ -89,7 +89,7 @@ class Synthetic:
         table = self._joined([self._frame(player, batch) for player, batch in self.batches.items()])
         if not typed:
             return table
-        has_text_names = any(c.kind == "player" and c.source_dtype in TEXT_TYPES for c in self.columns)
+        has_text_names = self._player_column.source_dtype in TEXT_TYPES
         if self._owner is not None and all(map(is_number, self.batches)) and not has_text_names:
             table[self._owner] = table[self._owner].astype(np.int64)
         return source_frame(table, self.columns)
@@ -213,10 +213,12 @@ class Synthetic:
     @cached_property
     def _owner(self) -> str | None:
         """The column that names the player of each row, or None if it is not needed."""
-        owner = next((column.name for column in self.columns if column.kind == "player"), None)
-        if owner is None and len(self.batches) > 1:
-            owner = "player"
-        return None if owner is None else self._added(owner)
+        is_needed = len(self.batches) > 1 or self._player_column in self.columns
+        return self._added(self._player_column.name) if is_needed else None
+
+    @cached_property
+    def _player_column(self) -> Column:
+        return next((column for column in self.columns if column.kind == "player"), Column("player", None, "player"))
 
     @cached_property
     def _data_names(self) -> frozenset[str]:
@@ -257,7 +259,7 @@ class Synthetic:
             raise GenerationError(str(error)) from None
         if len(self.batches) == 1:
             return arrays
-        name = next((column.name for column in self.columns if column.kind == "player"), "player")
+        name = self._player_column.name
         while any(array.name == name for array in arrays):
             name = f"generated_{name}"
         dtype = np.array(list(self.batches)).dtype

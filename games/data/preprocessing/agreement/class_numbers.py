@@ -8,6 +8,7 @@ from ....metadata.columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset
+from ...mappings import by_position
 from ...readers.arrays.items import warn_of_numberings
 from ...spec import DataSpec
 from ..classes import classes_of, with_classes
@@ -74,7 +75,7 @@ def _union(numberings: Sequence[Mapping[str, int]]) -> Mapping[str, int]:
     if numbered_alike(numberings):
         return merged
     longest = max(numberings, key=len)
-    return longest if len(longest) == len(merged) else _by_position(sorted(merged))
+    return longest if len(longest) == len(merged) else by_position(sorted(merged))
 
 
 def _renumbered(dataset: Dataset, numbering: Mapping[str, int], categories: int | None = None) -> Dataset:
@@ -94,7 +95,7 @@ def _renumbered(dataset: Dataset, numbering: Mapping[str, int], categories: int 
 
 def _named(dataset: Dataset, names: Sequence[str]) -> Dataset:
     """Returns a data set whose label has these public names in place of the source's numbers."""
-    dataset = _renumbered(dataset, _by_position(names), len(names))
+    dataset = _renumbered(dataset, by_position(names), len(names))
     column = Column(str(dataset.label), dataset.label, "categorical", tuple(names), public=True)
     return replace(dataset, columns=(column, *dataset.columns), coding=replace(dataset.coding, classes={}))
 
@@ -104,8 +105,4 @@ def _words(dataset: Dataset) -> dict[str, int]:
     if dataset.label is None:
         return {}
     names = classes_of(dataset, dataset.label)
-    return {} if isinstance(names, int) else _by_position(names)
-
-
-def _by_position(names: Sequence[str]) -> dict[str, int]:
-    return {name: k for k, name in enumerate(names)}
+    return {} if isinstance(names, int) else by_position(names)

@@ -1,15 +1,14 @@
 """Matches further rows that were converted on their own, such as test rows, to the private rows of a source."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import replace
 from typing import Any
 
 from ....metadata.same_encoders import require_same_encoders
-from ...dataset import Dataset, values_of
+from ...dataset import Dataset, values_by_name, with_values
 from ...errors import DatasetCorrupt, DataSpecError, abridged
+from ...mappings import only
 from ...reading_rules import DataRule
 from ...spec import DataSpec
-from ...values import batch_with_gaps
 from ..classes import classes_of, with_classes, without_label
 from ..matching import coded_like, with_known_words, with_number_types, with_same_words
 from ..targets import with_same_target
@@ -89,11 +88,11 @@ def no_variable(place: object, private: Dataset) -> DatasetCorrupt:
 
 def restricted(dataset: Dataset, names: Collection[str]) -> Dataset:
     """Returns a data set with only the named variables."""
-    batch, gaps = batch_with_gaps([part for part in values_of(dataset) if part.variable.name in names])
+    parts = only(values_by_name(dataset), names)
     columns = tuple(column for column in dataset.columns if column.variable in names)
     label = dataset.label if dataset.label in names else None
     target = dataset.target if dataset.target in names else None
-    return replace(dataset, batch=batch, label=label, target=target, gaps=gaps, columns=columns)
+    return with_values(dataset, parts.values(), label=label, target=target, columns=columns)
 
 
 def _require_label(tests: Dataset, label: str) -> None:

@@ -18,6 +18,7 @@ from .....topology._support.notes import Note
 from .....topology._support.phrases import counted
 from ....metadata.columns import Column
 from ...errors import numbered
+from ...mappings import by_position
 from .number_cells import PLAIN_NUMBER, decimals_of
 
 
@@ -102,7 +103,7 @@ def words_of(column: Any) -> Words:
             words = [word if word.lstrip("-").isdecimal() else word_of(float(word)) for word in words]
             decimals = decimals_of(np.array(sorted(numbers)))
     ordered = sorted({word for word in words if word}, key=float if decimals is not None else str)
-    numbered = {word: k for k, word in enumerate(ordered)}
+    numbered = by_position(ordered)
     rows = np.full(len(column), -1, np.int64)
     rows[filled] = np.array([numbered.get(word, -1) for word in words], np.int64)[codes]
     return Words(rows, tuple(ordered), decimals)

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ....metadata.columns import Column, column_of
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
+from ...mappings import by_position
 from ...readers.tables.table import reading_options
 from ...reading_rules import DataRule
 from ...values import Values
@@ -76,7 +77,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
 
 def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool) -> NDArray[Any]:
     """Returns the category of each cell, or NaN if it has none."""
-    numbering = {word: k for k, word in enumerate(column.words)}
+    numbering = by_position(column.words)
     for text in set(texts) - numbering.keys():
         if column.decimals is not None and (number := number_in(text)):  # 2.0 and 2 kg are the category 2.
             numbering[text] = numbering.get(word_of(number.value), -1)

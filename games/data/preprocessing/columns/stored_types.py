@@ -85,7 +85,7 @@ def typed_column(column: Column, cells: Any, dtype: str) -> Column:
 
     The metadata is unchanged if that data type cannot represent the values that are generated for the column.
     """
-    numeric = column.decimals is not None and column.date is None and column.pattern == "{}"
+    numeric = column.decimals is not None and column.has_plain_numbers
     fits = {
         "boolean": bool(column.words) and set(column.words) <= {"False", "True"},
         "integer": column.date is not None,

@@ -16,6 +16,7 @@ from .....topology._support.plugins import Reference, load_plugin, split_referen
 from .....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ....metadata.same_encoders import EncoderError
 from ...readers.media.values import RawValues
+from ...values import as_array
 from .feature_cache import FeatureCache
 from .log_mel import LogMel
 from .patches import Patches
@@ -115,8 +116,7 @@ class Encoder:
     def _features(self, decoded: list[Any], places: Sequence[str]) -> NDArray[np.float32]:
         where = first_names(places, 1)
         try:
-            result = self.function(decoded)
-            arrays = np.asarray(result.detach().cpu() if hasattr(result, "detach") else result, np.float32)
+            arrays = np.asarray(as_array(self.function(decoded)), np.float32)
         except EncoderError:
             raise
         except Exception as error:  # the user's code may raise anything

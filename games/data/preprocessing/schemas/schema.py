@@ -15,6 +15,7 @@ from .....topology._support.time_zones import split_zone, utc_offset
 from ....metadata.columns import Column
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
+from ...mappings import by_position
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from ..columns.columns import clean, key_of, left_out, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES
@@ -327,7 +328,7 @@ def _reader(column: Column, decimal: str | None) -> Callable[[str], float]:
             return earlier if column.least is None or earlier >= column.least else value  # the bounds give the century
         return value
 
-    exact = {word: k for k, word in enumerate(column.words)}
+    exact = by_position(column.words)
     folded = {key_of(word): k for word, k in reversed(exact.items())}
     by_value = {} if column.decimals is None else {float(word): k for word, k in exact.items()}
 

@@ -14,6 +14,7 @@ from .....topology._support.phrases import error_text
 from ...coding import numbered_alike
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
+from ...values import as_array
 from ..amounts import has_fractions
 from ..tables.hugging_face import UNLABELLED, class_names, is_hugging_face, unlabelled_columns
 from .conversion import dataset_of_arrays
@@ -164,11 +165,9 @@ def _by_name(item: Any) -> dict[str, Any]:
 
 
 def _array_of(value: Any) -> NDArray[Any]:
-    if hasattr(value, "detach"):
-        value = value.detach().cpu().numpy()
-    elif hasattr(value, "getpalette") and value.mode == "P":  # its pixels are indices of colours
+    if hasattr(value, "getpalette") and value.mode == "P":  # its pixels are indices of colours
         value = value.convert("RGB")
-    array = np.array(value)  # a copy, because the data set may reuse its buffer
+    array = as_array(value).copy()  # The data set may reuse its buffer.
     if array.dtype.kind not in "biufUS":
         raise ValueError(f"it holds a {type(value).__name__}, expected tensors, arrays, images, numbers or strings")
     return array

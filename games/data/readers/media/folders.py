@@ -13,6 +13,7 @@ from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound
+from ...mappings import by_position
 from ...preprocessing.encoders.encoder import Encoder
 from ...spec import FOLDER
 from ...values import Values, batch_with_gaps
@@ -63,7 +64,7 @@ def load_folder(
     values, note, identities = converted(variable, raw, (encoders or {}).get(variable))
     parts, notes, columns = [values], [note], list[Any]()
     if classes:
-        numbers = {name: k for k, name in enumerate(classes)}
+        numbers = by_position(classes)
         labels = np.array([numbers.get(folder, -1) for folder in folders], np.int32)
         label = Variable("label", "categorical", categories=max(len(classes), 2))
         parts.insert(0, Values(label, np.maximum(labels, 0), labels < 0))

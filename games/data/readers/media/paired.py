@@ -12,11 +12,12 @@ from .....topology._support.notes import Note, as_note, not_about
 from ....metadata.columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES
-from ...dataset import Dataset, dataset_of, values_of
+from ...dataset import Dataset, dataset_of, values_by_name, values_of, with_values
 from ...errors import DatasetCorrupt, is_whole, require_option
+from ...mappings import without
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
-from ...values import Values, batch_with_gaps
+from ...values import Values
 from ..tables.table import OF_FILES, cells_of
 from .images import check_image_options, medium_of_paths
 from .values import Medium, RawValues
@@ -29,8 +30,7 @@ _FILLER = "\x01filler"
 def load_paired_table(file: str | Path, label: str | None = None, **options: Any) -> Dataset:
     """Loads a table whose columns may hold paths or texts; see `load_table` and `dataset_of_paired`."""
     table = cells_of({"file": file, **options})
-    others = {key: value for key, value in options.items() if key not in OF_FILES}
-    return dataset_of_paired(table, Path(file).parent, label, **others)
+    return dataset_of_paired(table, Path(file).parent, label, **without(options, *OF_FILES))
 
 
 def dataset_of_paired(
@@ -86,13 +86,10 @@ def dataset_of_paired(
         identities |= own
     if not parts:
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {'; '.join(notes)}")
-    batch, gaps = batch_with_gaps(parts)
     described = tuple(column for column in dataset.columns if column.name != _FILLER)
     scales = {name: INTENSITIES for name in media if media[name] == "image" and binarize is None}
     coding = replace(dataset.coding, scales=scales)
-    return replace(
-        dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=described, encoders=identities, coding=coding
-    )
+    return with_values(dataset, parts, notes=tuple(notes), columns=described, encoders=identities, coding=coding)
 
 
 def media_columns(table: Table, names: Collection[str], encoders: Mapping[str, Encoder | None]) -> dict[str, Medium]:
@@ -121,7 +118,7 @@ def column_values(table: Table, name: str, medium: Medium, folder: Path) -> tupl
 
 def _in_own_units(dataset: Dataset, asked: Collection[str]) -> Dataset:
     """Undoes the standardisation of the undeclared columns. Counts become real values unless they are in `asked`."""
-    parts = {part.variable.name: part for part in values_of(dataset)}
+    parts = values_by_name(dataset)
     columns, notes = list(dataset.columns), list(dataset.notes)
     for k, column in enumerate(columns):
         counted = column.kind == "count" and column.name not in asked
@@ -138,5 +135,4 @@ def _in_own_units(dataset: Dataset, asked: Collection[str]) -> Dataset:
         parts[column.name] = Values(
             plain if variable.units is None else with_units(plain, columns[k]), numbers, missing
         )
-    batch, gaps = batch_with_gaps(list(parts.values()))
-    return replace(dataset, batch=batch, gaps=gaps, notes=tuple(notes), columns=tuple(columns))
+    return with_values(dataset, parts.values(), notes=tuple(notes), columns=tuple(columns))

@@ -17,11 +17,10 @@ from .....topology import require_name
 from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
 from ...class_count import require_few_classes
-from ...dataset import Dataset, label_column, owner_names, values_of
+from ...dataset import Dataset, label_column, owner_names, values_of, with_values
 from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names, without_label
-from ...values import batch_with_gaps
 from ..arrays.conversion import dataset_of_arrays
 from ..parsed_files import parsed
 from ..strings import array_of_cells
@@ -212,9 +211,8 @@ def _with_target(images: Dataset, path: Path, table: Any, column: str) -> Datase
         raise DatasetCorrupt(f"column {column!r} of {path} holds classes, expected numbers for a numeric target")
     name = "label" if column in images.batch.space else column
     target = dataset_of_arrays(path, {name: numbers}, name, numeric_label=True)
-    batch, gaps = batch_with_gaps([*values_of(target), *values_of(images)])
     notes = (*target.notes, *images.notes)
-    return replace(images, batch=batch, gaps=gaps, notes=notes, origins=target.origins, target=name)
+    return with_values(images, values_of(target) + values_of(images), notes=notes, origins=target.origins, target=name)
 
 
 class _Labels(NamedTuple):

@@ -11,10 +11,10 @@ from .....topology._support.notes import Note, not_about
 from ....metadata.same_encoders import EncoderError
 from ....metadata.texts import decode_texts, encode_texts, text_variable
 from ....space import Pixels, Variable, is_text
-from ...dataset import Dataset, values_of
+from ...dataset import Dataset, values_by_name, with_values
 from ...preprocessing.columns.columns import missing_count
 from ...preprocessing.encoders.encoder import Encoder, load_encoder
-from ...values import Values, batch_with_gaps
+from ...values import Values
 from .images import read_pictures
 from .values import RawValues
 
@@ -68,18 +68,16 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
     Raises:
         EncoderError: an encoder fails, or is meant for the label.
     """
-    parts = {part.variable.name: part for part in values_of(dataset)}
+    parts = values_by_name(dataset)
     for name, (variable, array, missing) in parts.items():
         if (encoder := encoders.get(name)) is None or name in dataset.encoders:
             continue
         if name == dataset.predicted:
             raise EncoderError(f"{name} is the label of {dataset.name}, which cannot have an encoder; leave it out")
         parts[name], note, identities = converted(name, _raw(dataset.name, variable, array, missing), encoder, missing)
-        batch, gaps = batch_with_gaps(list(parts.values()))
-        dataset = replace(
+        dataset = with_values(
             dataset,
-            batch=batch,
-            gaps=gaps,
+            parts.values(),
             notes=(*not_about(name, dataset.notes), note),
             columns=tuple(column for column in dataset.columns if column.variable != name),
             encoders={**dataset.encoders, **identities},

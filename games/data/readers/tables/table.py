@@ -11,6 +11,7 @@ import numpy as np
 
 from ...dataset import Dataset, dataset_of, with_lacking_columns
 from ...errors import DatasetCorrupt, DatasetOptionError, warn_misread
+from ...mappings import only, without
 from ...origin import Origin
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.schemas.schema import Schema
@@ -58,8 +59,7 @@ def load_table(
 
 def cells_of(arguments: Mapping[str, Any]) -> Table:
     """Reads the raw cells of a file, given the arguments of `load_table`."""
-    how = {key: arguments[key] for key in OF_FILES if key in arguments}
-    return read_cells(**how, **width_options(arguments), **reading_options(arguments))
+    return read_cells(**only(arguments, OF_FILES), **width_options(arguments), **reading_options(arguments))
 
 
 def dataset_of_cells(cells: Table, label: str | None = None, **options: Any) -> Dataset:
@@ -110,7 +110,7 @@ def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 def _common_options(files: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     """Returns the options for interpreting the columns, after checking that all files have the same."""
-    options = [{key: one[key] for key in one if key not in (*OF_FILES, "label", "player", "blind")} for one in files]
+    options = [without(one, *OF_FILES, "label", "player", "blind") for one in files]
     if all(one == options[0] for one in options):
         return options[0]
     rules = [set(one.pop("rules", ALL_DATA_RULES)) for one in options]

@@ -6,6 +6,7 @@ In this module, `own` is the group's entry in `data.players`.
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, TypeVar
 
+from .....games.data.mappings import without
 from .....games.data.readers.tables.cells import TABLE_SUFFIXES
 from .....games.data.spec import OWN_FILES
 from ...experiment import Experiment, ExperimentError
@@ -33,7 +34,7 @@ def entries_of(key: str, section: Mapping[str, T], players: Sequence[Hashable]) 
     Returns a pair for each player: the dotted key of the entry that applies, and the value of that entry.
     """
     names = [str(player) for player in players]
-    own = by_player({name: value for name, value in section.items() if name != "default"}, names, key)
+    own = by_player(without(section, "default"), names, key)
     default = (f"{key}.default", section.get("default"))
     return [(f"{key}.{name}", own[name]) if name in own else default for name in names]
 
@@ -60,7 +61,7 @@ def options_of(experiment: Experiment, own: Mapping[str, Any]) -> dict[str, Any]
     """Returns the options of a group's loader. `data.options` applies only to groups with the source `data.source`."""
     section = experiment.data
     common = section.source_options if own.get("source", section.source) == section.source else {}
-    return {**common, **{key: value for key, value in own.items() if key not in PLAYER_KEYS}}
+    return {**common, **without(own, *PLAYER_KEYS)}
 
 
 def is_table(experiment: Experiment, own: Mapping[str, Any]) -> bool:

@@ -3,6 +3,7 @@
 from pathlib import Path
 from typing import Any
 
+from .....games.data.mappings import only, without
 from .....games.data.spec import OWN_FILES
 from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
@@ -36,14 +37,14 @@ def entry_of_tests(experiment: Experiment, own: dict[str, Any]) -> dict[str, Any
     if test.get("source", source) != source:
         kept = ("encoders", "variable") if test["source"] not in ("table", "npz") else ("encoders",)
         pixels = ("size", "binarize", "colour") if {source, test["source"]} == {"images", "table"} else ()
-        return {**{key: own[key] for key in (*kept, *pixels) if key in own}, **test}
+        return only(own, (*kept, *pixels)) | test
 
     if not reads_separately(experiment):
         if source not in OWN_FILES:
             return {**own, **test}
         if is_table(experiment, own):
             of_own_file = ("label", "header", "encoding", "sheet") if "file" in test else ()
-            return {key: value for key, value in own.items() if key not in of_own_file} | test
+            return without(own, *of_own_file) | test
 
     options = {key: value for key, value in own.items() if key != "test" and (key != "label" or value is not None)}
     is_folder_of_media = source in ("audio", "images") and not str(test.get("file")).lower().endswith(".parquet")
@@ -87,7 +88,7 @@ def _require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[
                 "data.test names a part, but only .npz files and built-in data sets have parts; name another `file`, "
                 "or use data.test_share"
             )
-        test = {key: value for key, value in test.items() if key != "file"}
+        test = without(test, "file")
     elif ":" in source or source == "sib200":  # their validation rows are not among the training rows
         overlapping = []
     part = private.get("part", "train" if source in ("fsdd", "sib200") else "all")

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games import fleet
+from .....games.data.mappings import without
 from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.reading_rules import DataRule, DataRules
 from .....games.data.sets.registry import DECLARABLE
@@ -434,7 +435,7 @@ class DataSection(_WithSchema):
                 source, options = split_reference("data source", own["source"])
                 own = {**options, **own, "source": source}
             if isinstance(own, dict) and isinstance(own.get("options"), dict):
-                own = {**own["options"], **{key: one for key, one in own.items() if key != "options"}}
+                own = {**own["options"], **without(own, "options")}
             players[name] = own
         mixed = "source" not in value and any(isinstance(own, dict) and "source" in own for own in players.values())
         return {**value, "players": players, **({"source": "mixed"} if mixed else {})}

@@ -14,6 +14,7 @@ from .....games.data.checks.finding import Finding
 from .....games.data.checks.findings import findings_of_tests
 from .....games.data.errors import DataSpecError, warn_misread
 from .....games.data.evaluation_rows import player_tests, remote_player_tests, source_tests
+from .....games.data.mappings import only
 from .....games.data.partition.parts import without_tests
 from .....games.data.pipeline import PreparedData, prepare_data, preprocess
 from .....games.data.readers.parsed_files import parsing_once
@@ -93,7 +94,7 @@ def rows_to_deal(experiment: Experiment, players: Sequence[Hashable]) -> Dataset
 def lexicon_of(experiment: Experiment) -> Lexicon:
     """Reads the word lists of an experiment with `data.source: words`."""
     options = experiment.data.options
-    return Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")})
+    return Lexicon.read(options["languages"], **only(options, ("length", "top")))
 
 
 def warn_of(findings: Iterable[Finding]) -> None:

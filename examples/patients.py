@@ -54,4 +54,4 @@ figure = ng.draw_convergence(run)
 # %%
 # A clinic's synthetic patients have the columns, categories and missing values of the table.
 
-print(ng.generate(run, "clinic 0", rows=8).table())
+print(ng.generate(run, "clinic 0", rows=8).table(typed=True))

@@ -68,7 +68,9 @@ def frame_of(table: Any) -> Any:
         return hugging_face.frame_of(table)
     import pyarrow as pa
 
-    return pa.table(table).to_pandas(integer_object_nulls=True)
+    frame = pa.table(table).to_pandas(integer_object_nulls=True)
+    # Integers and Booleans with missing values have become objects, and get the nullable types of pandas.
+    return frame.assign(**frame.loc[:, frame.dtypes == "object"].convert_dtypes())
 
 
 def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False) -> Parts:
@@ -130,8 +132,9 @@ def table_of_parts(parts: Parts, label: str) -> Any:
     for name, part in parts.items():
         if len(table.columns) and len(part) != len(table):
             raise DataSpecError(f"{name!r} has {len(part):,} rows, expected {len(table):,} as in the rest of the data")
-        is_label_frame = name == label and len(parts) > 1 and _is_column(part)
-        if _is_frame(part) and not is_label_frame:
+        if _is_frame(part) and name == label and len(parts) > 1 and _is_column(part):
+            part = part.iloc[:, 0]
+        if _is_frame(part):
             if shared := list(map(str, table.columns.intersection(part.columns))):
                 raise DataSpecError(f"several frames have the columns {abridged(shared, 6)}, expected one; {_SEVERAL}")
             table = pd.concat([table, part.reset_index(drop=True)], axis=1)

@@ -78,11 +78,6 @@ class Column:
     capitals: bool = False
     source_dtype: str = field(default="", kw_only=True, repr=False, compare=False)
 
-    @property
-    def has_plain_numbers(self) -> bool:
-        """Whether the numbers of a numeric column have no unit, and stand for neither dates nor durations."""
-        return self.date is None and self.pattern == "{}" and not self.dtype.startswith("duration")
-
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Converts values of a numeric variable to the table's scale, bounds and decimal places, `[n]`."""
         numbers = np.asarray(values, np.float64)
@@ -168,6 +163,18 @@ def column_of(variable: Variable, columns: Iterable[Column]) -> Column:
     return Column(variable.name, variable.name, variable.kind, words, decimals=0)
 
 
+def has_plain_numbers(column: Column) -> bool:
+    """Returns whether the numbers of a numeric column have no unit, and stand for neither dates nor durations."""
+    return column.date is None and column.pattern == "{}" and not column.dtype.startswith("duration")
+
+
+def on_scale(column: Column, numbers: Any) -> Any:
+    """Converts numbers in the unit of the table to the values of a column's variable."""
+    if column.offset is not None:
+        numbers = np.log(numbers + column.offset)
+    return (numbers - column.mean) / column.deviation
+
+
 def with_units(variable: Variable, column: Column) -> Variable:
     """Returns a copy of a numeric variable that records the resolution, scale and bounds of its column as `Units`.
 
@@ -181,9 +188,7 @@ def with_units(variable: Variable, column: Column) -> Variable:
     def scaled(bound: float | None) -> float | None:
         if bound is None or (column.offset is not None and column.most is None):
             return None
-        return (
-            float((bound if column.offset is None else np.log(bound + column.offset)) - column.mean) / column.deviation
-        )
+        return float(on_scale(column, bound))
 
     unit = "date" if column.date else column.unit
     return replace(

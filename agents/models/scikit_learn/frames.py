@@ -8,7 +8,7 @@ import numpy as np
 
 from ....games import Batch, Space
 from ....games.data.preprocessing.columns.source_types import categories_of, source_cells, with_number_type
-from ....games.metadata.columns import Column
+from ....games.metadata.columns import Column, column_of, has_plain_numbers
 from ....games.metadata.grid import PRESENT
 from ..protocol import Array
 
@@ -96,8 +96,8 @@ def layouts_of(space: Space, label: str, columns: Sequence[Column], *, by_positi
 
 def labels_of(space: Space, label: str, columns: Sequence[Column]) -> list[Any] | None:
     """Returns the user's label of each class, or None if the classes are only numbered."""
-    column = next((column for column in columns if column.variable == label), None)
-    if column is None or len(column.words) != space[label].categories:
+    column = column_of(space[label], columns)
+    if column not in columns or len(column.words) != space[label].categories:
         return None
     return list(categories_of(column))
 
@@ -120,7 +120,7 @@ def _series(column: Column, values: Array) -> Any:
     known = np.where(missing, 0.0, values)
     if column.words:  # Codes without a category become missing values. A single category has a variable with two.
         return categories_of(column).reindex(np.where(missing, -1, known).astype(np.int64)).reset_index(drop=True)
-    if not column.has_plain_numbers:
+    if not has_plain_numbers(column):
         return source_cells(column.cells(known, missing), replace(column, gap_texts=()))
     numbers = pd.Series(np.where(missing, np.nan, column.numbers(known)))
     are_whole = column.decimals == 0 or column.kind != "real"

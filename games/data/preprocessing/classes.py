@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.notes import Note, as_note, not_about
-from ...metadata.columns import Column
+from ...metadata.columns import Column, column_of
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged
@@ -124,9 +124,11 @@ def with_integer_names(dataset: Dataset, values: Iterable[int]) -> Dataset:
     """Returns a data set in which class k is named by the k-th of the integers `values`."""
     label = str(dataset.label)
     words = tuple(map(str, values))
-    columns = [replace(c, words=words, dtype=_INTEGER) if c.variable == label else c for c in dataset.columns]
-    if all(column.variable != label for column in columns):
-        columns.insert(0, Column(label, label, "categorical", words, dtype=_INTEGER))
+    old = column_of(dataset.batch.space[label], dataset.columns)
+    new = replace(old, words=words, dtype=_INTEGER, source_dtype="int64")
+    columns = [new if column is old else column for column in dataset.columns]
+    if new not in columns:
+        columns.insert(0, new)
     return with_classes(replace(dataset, columns=tuple(columns)), label, words)
 
 

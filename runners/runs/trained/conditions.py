@@ -13,7 +13,7 @@ from ....games import Batch, Space, Variable
 from ....games.data.errors import abridged
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.preprocessing.columns.number_cells import number_in
-from ....games.metadata.columns import Column, column_of
+from ....games.metadata.columns import Column, column_of, on_scale
 from ....games.metadata.dates import EPOCH
 from ....games.metadata.grid import EMPTY
 from ....topology import require_name
@@ -104,7 +104,7 @@ def _value(column: Column, variable: Variable, text: str) -> float:
         raise GenerationError(f"{column.name} is {text}, which is below all values that the models have seen")
     if variable.kind == "count":
         return int(number)
-    return ((number if column.offset is None else math.log(number + column.offset)) - column.mean) / column.deviation
+    return float(on_scale(column, number))
 
 
 def _number(text: str) -> float | None:

@@ -3,6 +3,7 @@
 import networkx as nx
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 from matplotlib.text import Text
 from sklearn.mixture import GaussianMixture
@@ -102,8 +103,27 @@ def test_arrays_and_pairs_are_data(table):
     assert {spec.owner for spec in prepared(arrays, "kind", "site").game.specs.values()} == set(SITES)
 
 
+@pytest.mark.parametrize("in_file", [False, True])
+def test_a_pair_of_test_rows_gets_the_form_of_the_data(table, in_file):
+    table = table.drop(columns="site").assign(band=pd.cut(table["v"], 3))
+    table.to_csv("table.csv", index=False)
+    pair = table.drop(columns="kind"), table["kind"]
+    _, _, (setting,) = path_and_settings("table.csv" if in_file else pair, "kind", None, None, {"data.test": pair})
+    tests = pd.read_parquet(with_settings({}, [setting])["data"]["test"]["file"])
+    assert tests[list(table)].astype(str).equals(table.astype(str))
+
+
 @pytest.mark.parametrize(
-    "form", [nx.Graph, nx.to_pandas_edgelist, nx.to_pandas_adjacency, nx.to_numpy_array, nx.adjacency_matrix]
+    "form",
+    [
+        nx.Graph,
+        nx.to_pandas_edgelist,
+        nx.to_pandas_adjacency,
+        nx.to_numpy_array,
+        nx.adjacency_matrix,
+        lambda G: nx.to_numpy_array(G, dtype=bool),
+        lambda G: pa.table(nx.to_pandas_edgelist(G)),
+    ],
 )
 def test_a_frame_or_an_array_is_a_graph(table, form):
     game = prepared(table, "kind", "site", form(nx.path_graph(SITES))).game
@@ -187,6 +207,9 @@ def test_wrong_arguments_are_explained(table):
         ng.run_data("demo")
     with pytest.raises(ValueError, match=r"pd\.concat"):
         ng.run_data(dict(iter(table.groupby("site"))), label="kind")
+    for graph, remedy in (([(0, 1)], r"Graph\(edges\)"), (nx.MultiGraph([(0, 1)]), r"Graph\(G\)")):
+        with pytest.raises(ValueError, match=remedy):
+            ng.run_data(table, label="kind", graph=graph)
     with pytest.raises(ValueError, match="'kinds'"):
         ng.run_data(table, label="kinds")
     with pytest.raises(ValueError, match="both name 'kind'"):

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....metadata.columns import Column, column_of
+from ....metadata.columns import Column, column_of, on_scale
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...mappings import by_position
@@ -151,10 +151,8 @@ def _whole(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArra
 def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:
     """Converts numbers to the values of a column's variable. Those outside its range become NaN."""
     values = numbers if column.most is None else np.clip(numbers, column.least, column.most)
-    if column.offset is not None:
-        with np.errstate(divide="ignore", invalid="ignore"):
-            values = np.log(values + column.offset)
-    values = (values - column.mean) / column.deviation
+    with np.errstate(divide="ignore", invalid="ignore"):
+        values = on_scale(column, values)
     valid = np.isfinite(values)
     if column.kind == "binary":
         valid &= np.isin(values, (0, 1))

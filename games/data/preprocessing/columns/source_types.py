@@ -39,9 +39,10 @@ def source_cells(cells: Any, column: Column) -> Any:
     if column.words and set(column.words) <= {"False", "True"} and column.source_dtype not in TEXT_TYPES:
         column = replace(column, dtype="boolean")
     cells = typed_cells(pd.Series(cells), column, ".parquet")
-    if column.words and column.source_dtype in ("category", *TEXT_TYPES):
-        # Before pandas 3, the type `str` would turn missing values into words.
-        return cells.astype(pd.Series([""]).dtype if column.source_dtype == "str" else column.source_dtype)
+    if cells.dtype == "string":  # The usual type of texts depends on the version of pandas.
+        cells = cells.astype(pd.Series([""]).dtype)
+    if column.words and column.source_dtype in ("category", "object", "string"):
+        return cells.astype(column.source_dtype)
     return with_number_type(cells, column) if cells.dtype.kind in "biuf" else cells
 
 

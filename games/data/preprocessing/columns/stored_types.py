@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 
-from ....metadata.columns import Column
+from ....metadata.columns import Column, has_plain_numbers
 from ...reading_rules import DataRule, DataRules
 from .columns import Table, word_of
 from .identifiers import MOST_CATEGORIES
@@ -85,7 +85,7 @@ def typed_column(column: Column, cells: Any, dtype: str) -> Column:
 
     The metadata is unchanged if that data type cannot represent the values that are generated for the column.
     """
-    numeric = column.decimals is not None and column.has_plain_numbers
+    numeric = column.decimals is not None and has_plain_numbers(column)
     fits = {
         "boolean": bool(column.words) and set(column.words) <= {"False", "True"},
         "integer": column.date is not None,

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from .....topology import require_name
 from .....topology._support.notes import Note
 from .....topology._support.time_zones import split_zone, utc_offset
-from ....metadata.columns import Column
+from ....metadata.columns import Column, on_scale
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
 from ...mappings import by_position
@@ -95,11 +95,7 @@ class DeclaredColumn:
         return np.where(gaps, 0.0, self._scaled(numbers)), gaps, note
 
     def _scaled(self, numbers: NDArray[np.float64]) -> NDArray[np.float64]:
-        column = self.column
-        if column.kind != "real":
-            return np.round(numbers)
-        numbers = numbers if column.offset is None else np.log(numbers + column.offset)
-        return (numbers - column.mean) / column.deviation
+        return on_scale(self.column, numbers) if self.column.kind == "real" else np.round(numbers)
 
 
 @dataclass(frozen=True)

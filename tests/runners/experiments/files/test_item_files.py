@@ -59,6 +59,20 @@ def test_test_rows_are_a_setting_of_their_own(key):
         )
 
 
+def test_a_frame_of_numbers_is_an_array_unless_a_key_names_a_column():
+    frame = pd.DataFrame({"u": [0.5, 1.5], "site": [0, 1]})
+    assert plain_settings({"data.source": frame})["data.source"] == "npz"
+    assert plain_settings({"data.source": frame, "data.player": "site"})["data.source"] == "table"
+    assert plain_settings({"data": {"source": frame, "player": "site"}})["data"]["source"] == "table"
+
+
+def test_test_rows_get_the_order_of_a_frame_that_is_an_array():
+    x = pd.DataFrame({"u": [0.5, 1.5], "v": [2.5, 3.5]})
+    keys = plain_settings({"data.source": (x, [0, 1]), "data.test": (x[["v", "u"]], [0, 1])})
+    with np.load(keys["data.test"]["file"]) as archive:
+        np.testing.assert_array_equal(archive["x"], x)
+
+
 def test_an_array_holds_measured_times():
     settings = {"play.runner": "virtual", "network.compute": {"kind": "trace", "file": np.array([1.0, 3.0])}}
     np.savetxt("times.csv", [1.0, 3.0])

@@ -222,6 +222,8 @@ def test_a_frame_may_stand_for_one_array():
     x = HOUSES[["area", "visits"]]
     run = played("pair", {"source": (x, HOUSES["y"].to_numpy(str)), "label": "label"})
     np.testing.assert_array_equal(predict(run, x, player=0), predict(run, x.to_numpy(), player=0))
+    for reordered in (x.iloc[:, ::-1], {"x": x.iloc[:, ::-1]}, (x.iloc[:, ::-1], HOUSES["y"])):
+        np.testing.assert_array_equal(predict(run, reordered, player=0), predict(run, x, player=0))
     with pytest.warns(DatasetWarning, match="but player 0 generates"):
         predict(run, 1000 * x, player=0)
 

@@ -66,11 +66,12 @@ def frame_of(table: Any) -> Any:
         return table
     if hugging_face.is_hugging_face(table):
         return hugging_face.frame_of(table)
+    import pandas as pd
     import pyarrow as pa
 
     frame = pa.table(table).to_pandas(integer_object_nulls=True)
     # Integers and Booleans with missing values have become objects, and get the nullable types of pandas.
-    return frame.assign(**frame.loc[:, frame.dtypes == "object"].convert_dtypes())
+    return frame.assign(**{name: pd.array(cells.to_numpy()) for name, cells in frame.items() if cells.dtype == object})
 
 
 def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False) -> Parts:

@@ -100,7 +100,8 @@ def _value(column: Column, variable: Variable, text: str) -> float:
     if number is None or (variable.kind == "count" and (number < 0 or number % 1)):
         expected = "a date such as 2024-01-31" if column.date else "a count" if variable.kind == "count" else "a number"
         raise GenerationError(f"{column.name} is {text!r}, expected {expected}")
-    if number < max(-math.inf if column.least is None else column.least, -(column.offset or math.inf)):
+    has_no_logarithm = column.offset is not None and number <= -column.offset
+    if has_no_logarithm or (column.least is not None and number < column.least):
         raise GenerationError(f"{column.name} is {text}, which is below all values that the models have seen")
     if variable.kind == "count":
         return int(number)

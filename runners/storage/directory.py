@@ -42,7 +42,9 @@ the scores of a numeric target and of a constant answer, and table models may ha
 In format 8, black-box players and their records hold embeddings, and single players may have their own message size.
 The folder `personal` holds what predictions for the own population need.
 In format 9, the state of a network holds the scales of its variables, and the attributes that training has changed.
-Runs record hashes of the user's code in `code.json`, and the trials of a study identify their rows.
+Runs record hashes of the user's code in `code.json`, and the trials of a study identify their rows. Experiments have
+`after_play`, the state of a synthesizer says whether it standardises, and columns keep the data type of their source.
+Preprocessors hold the column names of frames that stand for arrays, and the summary has `privacy.not_covered_in_rows`.
 """
 
 REQUESTS = "requests"

@@ -7,8 +7,6 @@ from os import PathLike
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-
 from ...topology import require_name
 from ..space import Space, is_text
 from .dataset import Dataset, as_table, values_of
@@ -19,7 +17,7 @@ from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
 from .preprocessing.matching import with_parts
 from .preprocessing.preprocessor import Preprocessor
-from .python_data import arrays_of_parts, frames_in, is_table, named_parts, table_of_parts
+from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
 from .readers.arrays.npz import read_archive
 from .readers.media.folders import files_in
@@ -29,6 +27,7 @@ from .readers.media.values import Medium, RawValues
 from .readers.options import table_options
 from .readers.sources import RawData
 from .readers.tables.cells import TABLE_SUFFIXES, read_cells
+from .readers.tables.hugging_face import class_names, is_hugging_face
 from .readers.tables.statistical_files import STATISTICAL_SUFFIXES
 from .readers.tables.table import reading_options
 from .readers.texts import read_text
@@ -128,12 +127,23 @@ class NewRows:
             return self._arrays(read_archive(item), item) if item.suffix.lower() == ".npz" else self._cells(item)
         name = self.variable or "x"
         own = self.preprocessor
-        parts = named_parts(item, own.spec.label, name=name, tabular=is_table(item) or own.source.kind == "table")
-        if any(np.shape(part)[:1] == (0,) for part in parts.values()):
+        is_tabular = own.source.kind == "table"
+        if isinstance(item, Mapping) and not is_tabular:
+            return self._arrays(named_parts(only(item, self.space.names), own.spec.label), place)
+        if is_hugging_face(item) and self._knows_class_numbers(item):
+            item = as_table(item, "the frame", self._rules).frame
+        parts = named_parts(item, own.spec.label, name=name, tabular=is_tabular or is_table(item))
+        if any(has_rows(part) and not len(part) for part in parts.values()):
             raise DatasetCorrupt("the input holds no row, expected at least one")
         if all(starmap(self._is_array, frames_in(parts).items())):
             return self._arrays(parts, place)
         return as_table(table_of_parts(parts, own.spec.label), "the frame", self._rules)
+
+    def _knows_class_numbers(self, dataset: Any) -> bool:
+        """Returns whether the run has read a `ClassLabel` feature as numbers, as a Parquet file holds it."""
+        names = class_names(dataset)
+        features = [one for one in self.preprocessor.template.columns if one.variable and one.name in names]
+        return any(set(one.words).isdisjoint(names[one.name]) for one in features)
 
     def _is_array(self, name: str, frame: Any) -> bool:
         """Returns whether a frame stands for the array `name`, as a frame of numbers may in `data.source`."""

@@ -115,9 +115,9 @@ def frames_in(parts: Parts) -> Parts:
 
 
 def needs_table(parts: Parts, label: str) -> bool:
-    """Returns whether some frame holds more than plain numbers, and all parts can be joined to keep its types."""
+    """Returns whether an array cannot represent some frame, and all parts can be joined to keep its types."""
     frames = frames_in(parts)
-    are_typed = any(not _holds_numbers(frame) for name, frame in frames.items() if name != label)
+    are_typed = any(not _fits_array(frame) for name, frame in frames.items() if name != label)
     return are_typed and all(name in frames or _is_column(part) for name, part in parts.items())
 
 
@@ -140,7 +140,7 @@ def table_of_parts(parts: Parts, label: str) -> Any:
                 raise DataSpecError(f"several frames have the columns {abridged(shared, 6)}, expected one; {_SEVERAL}")
             table = pd.concat([table, part.reset_index(drop=True)], axis=1)
             continue
-        cells = part.array if isinstance(part, pd.Series) else as_array(part)
+        cells = part.array if isinstance(part, pd.Series) and (name != label or _holds_codes(part)) else as_array(part)
         if not _is_column(cells):
             raise DataSpecError(
                 f"{name!r} has the shape {cells.shape}, but the rows are a table; pass a frame, which names its columns"
@@ -188,8 +188,17 @@ def _in_order(frame: Any, orders: ColumnOrders) -> Any:
     return frame
 
 
-def _holds_numbers(frame: Any) -> bool:
-    return frame.to_numpy().dtype.kind in "biuf" and "category" not in list(frame.dtypes)
+def _fits_array(frame: Any) -> bool:
+    """Returns whether a frame holds only plain numbers, or only strings."""
+    cells = frame.to_numpy()
+    if cells.dtype.kind in "biuf":
+        return "category" not in list(frame.dtypes)
+    return all(isinstance(cell, str) for cell in cells.flat)
+
+
+def _holds_codes(series: Any) -> bool:
+    """Returns whether a series has numeric categories. Any other label is saved as an array, as studies expect."""
+    return bool(series.dtype == "category" and series.cat.categories.dtype.kind in "iuf")
 
 
 def _is_column(part: Any) -> bool:

@@ -89,6 +89,8 @@ class DataRule(StrEnum):
     """Players may send all variables in their model's option `variables`, even those that their rows lack."""
     MODEL_TAGS = auto()
     """The user's own models get the variables that their classes declare or inherit."""
+    STANDARDISED_COUNTS = auto()
+    """A class with `fit` and `sample` receives standardised counts."""
     DERIVED_SETTINGS = auto()
     """Settings that an experiment leaves out follow from its models, its data and its graph."""
     DERIVED_WITHIN_BUDGETS = auto()

@@ -137,6 +137,8 @@ class Column:
     def as_json(self) -> dict[str, Any]:
         """Returns the fields as a dictionary that can be written to JSON."""
         plain = {**asdict(self), "words": list(self.words), "note": str(self.note)}
+        if self.public:  # A single missing cell can change the type of a column.
+            del plain["source_dtype"]
         if self.most is None and not self.public:  # keeps the file readable by versions without schemas
             del plain["most"], plain["public"]
         if self.gap_variable is None:

@@ -51,7 +51,7 @@ class Layout:
 
     def state(self) -> list[dict[str, Any]]:
         """Returns the columns as plain values."""
-        return [column.as_json() for column in self.columns]
+        return [{**column.as_json(), "source_dtype": column.source_dtype} for column in self.columns]
 
     @classmethod
     def from_state(cls, state: Sequence[dict[str, Any]]) -> "Layout":

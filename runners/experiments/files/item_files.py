@@ -94,14 +94,14 @@ def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
     label = keys.get("label", training.label)
     if is_joined:
         is_text = set(rows) - {label} == {"text"}  # A table would drop free text, and keep only the label.
-        keys |= {"source": "text" if is_text else "table", "file": table_file(rows)}
+        keys = {"source": "text" if is_text else "table", "file": table_file(rows), **keys}
         return keys, replace(training, source="table")
 
     classes = class_numbers(data, rows[label]) if label in rows else None
     if classes is not None and training.classes is not None:
         rows[label] = _numbered_like(rows[label], classes, training.classes)
-    orders = column_orders(parts)
-    keys |= {"source": "npz", "file": _archive(data, rows, orders)}
+    orders = training.orders or column_orders(parts)  # Test rows have been put in the order of the training rows.
+    keys = {"source": "npz", "file": _archive(data, rows, orders), **keys}
     return keys, replace(training, label=label, source="npz", orders=orders, classes=classes)
 
 
@@ -181,13 +181,14 @@ def _numbered_like(labels: Any, own: Mapping[str, int], classes: Mapping[str, in
 def _archive(given: Any, arrays: dict[str, Any], orders: ColumnOrders) -> str:
     """Writes the arrays of the object `given` to a file that is named after their content, and returns its path."""
     title = type(given).__name__ if has_items(given) else "arrays"
-    members = {**arrays, COLUMN_ORDERS: np.array(json.dumps(orders))} if orders else arrays
     checksum = hashlib.sha256()
-    for name, array in members.items():
+    for name, array in arrays.items():
         checksum.update(repr((name, array.dtype.str, array.shape)).encode())
         checksum.update(np.ascontiguousarray(array).view(np.uint8).data)
     path = cache_folder("datasets") / f"{title}-{checksum.hexdigest()[:16]}.npz"
     if not path.is_file():
         with private_file(path) as file:
-            np.savez(file, **members)
+            np.savez(file, **arrays)
+    with private_file(path.with_suffix(COLUMN_ORDERS)) as file:  # The same values may have had other names before.
+        file.write(json.dumps(orders).encode())
     return str(path)

@@ -1,5 +1,6 @@
 """A synthesizer receives standardised numbers unless it models counts, and its samples come back in their units."""
 
+import networkx as nx
 import numpy as np
 import pandas as pd
 import pytest
@@ -7,7 +8,9 @@ import pytest
 import nashgossip as ng
 from nashgossip.agents import Source, SynthesizerModel, check_model
 from nashgossip.games import Space, Variable
+from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.games.space import COUNTS, Units
+from nashgossip.runners import build_game
 
 AGE = Variable("age", "count")
 TABLE = Space((AGE, Variable("weight", "real", units=Units(0.1, 80.0, 12.0)), Variable("ill", "binary")))
@@ -140,3 +143,25 @@ def test_a_class_in_an_experiment_gets_standardised_ages(as_arrays, tmp_path):
     made = ng.generate(run, "0", rows=N).table().drop(columns="label").iloc[:, 0].astype(float)
     assert Normal.seen.drop(columns="label").iloc[:, 0].std(ddof=0) == pytest.approx(1)
     assert made.mean() == pytest.approx(ages.mean(), abs=ages.std())
+
+
+def test_a_pickle_of_a_released_version_generates():
+    rows = patients()
+    model = trained(Normal, rows)
+    released = {**vars(model), "_fitted": Normal()}
+    del released["_standardise"]
+    restored = object.__new__(SynthesizerModel)
+    restored.__setstate__(released)
+    assert_alike(restored.generate(N, np.random.default_rng(1))["age"], rows["age"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [{"kind": Normal}, {"kind": "synthesizer", "options": {"make": Normal}}])
+@pytest.mark.parametrize("left_out", [set(), {DataRule.STANDARDISED_COUNTS}])
+def test_an_experiment_of_a_released_version_keeps_unscaled_counts(model, left_out):
+    rules = sorted(map(str, ALL_DATA_RULES - left_out))
+    data = {"source": pd.DataFrame({"age": patients()["age"], "y": patients()["ill"]}), "label": "y"}
+    keys = {"data": {**data, "reading_rules": rules}, "topology": nx.path_graph(2), "model": model}
+    spec = build_game(ng.runners.load_experiment(keys)).specs[0]
+    spec.model().learn([Source(spec.parts[0], 1.0, own=True)], np.random.default_rng(0))
+    assert (Normal.seen["age"].min() > 0) == bool(left_out)

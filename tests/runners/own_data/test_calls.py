@@ -192,7 +192,7 @@ def test_remedies_are_worded_for_python(table, caplog):
     with pytest.raises(ValueError, match=r"label=\.\.\.") as refusal:
         ng.run_data(table, label="kind", player="kind")
     assert remedies(refusal.value) == [Remedy("data.label"), Remedy("data.player")]
-    path, given = path_and_settings(table, "kind", None, None)
+    path, given, _ = path_and_settings(table, "kind", None, None)
     tell_assumptions(draft_experiment(path, given).notes)
     assert 'settings={"data.player": None}' in caplog.text
     assert "--" not in caplog.text

@@ -17,11 +17,11 @@ TEXT_TYPES = ("object", "str", "string")
 
 
 def source_frame(frame: Any, columns: Sequence[Column]) -> Any:
-    """Converts the result of `table_of`."""
+    """Converts the result of `table_of`. A column of a reviewed schema gets its type from the schema alone."""
     typed = {}
     for column in columns:
         if column.variable is not None and column.name in frame:
-            cells = source_cells(frame[column.name], column)
+            cells = source_cells(frame[column.name], replace(column, source_dtype="") if column.public else column)
             is_category = cells.dtype == "category"  # It also has the categories that these rows lack.
             typed[column.name] = cells.astype(categories_of(column).dtype) if is_category else cells
     return frame.assign(**typed)

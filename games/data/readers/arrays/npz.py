@@ -1,6 +1,5 @@
 """Loads a user's arrays from a `.npz` file as a data set."""
 
-import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -12,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.json_text import load_json
 from .....topology._support.notes import Note
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
@@ -24,8 +24,11 @@ _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "va
 
 _Arrays = dict[str, NDArray[Any]]
 
-COLUMN_ORDERS = "nashgossip.column_orders"
-"""The member in which an archive of a program's frames has their `Coding.orders`, as JSON. It is no variable."""
+COLUMN_ORDERS = ".columns.json"
+"""The suffix of the file beside an archive of a program's frames that holds their `Coding.orders`.
+
+It is a file of its own, because studies and stored runs identify their data by the content of the archive.
+"""
 
 
 def load_npz(
@@ -84,8 +87,8 @@ def load_npz(
     options["signed"] = DataRule.INTEGER_ARRAYS in rules
     options["signed_labels"] = signed_labels
     options["numeric_label"] = numeric_label
-    with np.load(path) as archive:
-        options["orders"] = json.loads(str(archive.get(COLUMN_ORDERS, [])))
+    if path.with_suffix(COLUMN_ORDERS).is_file():
+        options["orders"] = load_json(path.with_suffix(COLUMN_ORDERS), list)
     parts = parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
     if not parts:
         if part is not None:
@@ -220,7 +223,6 @@ def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:
             f"{path} is not an archive of plain arrays from numpy.savez, or"
             f" is damaged ({type(error).__name__}: {error})"
         ) from error
-    arrays.pop(COLUMN_ORDERS, None)
     if not arrays:
         raise DatasetCorrupt(f"{path} holds no array, expected at least one")
     return arrays

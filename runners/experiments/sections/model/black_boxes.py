@@ -156,7 +156,7 @@ def _models_label(kind: ModelKind, options: Mapping[str, Any]) -> bool:
 
 def _arguments(kind: ModelKind, options: Mapping[str, Any], seed: int) -> dict[str, Any]:
     """Returns the arguments of a model that do not depend on the data."""
-    arguments = {name: value for name, value in options.items() if name != "variables"}
+    arguments = {name: value for name, value in {**kind.defaults, **options}.items() if name != "variables"}
     if "step" in arguments and kind.takes_step_size:
         arguments["step"] = _step_size(arguments["step"], kind.name)
     if kind.takes_seed:

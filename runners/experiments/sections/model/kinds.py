@@ -1,7 +1,7 @@
 """Finds the class that an experiment names as a model kind, and reads how it is called."""
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from inspect import Parameter, isfunction, signature
 from typing import Any, TypeAlias, get_args
@@ -30,6 +30,7 @@ class ModelKind:
         declared: whether a declaration covers its constructor. If not, all parameters are options, and their values
             are passed on unchanged.
         lacks_inherited_label: whether a base class declares the label, but this class does not inherit that tag.
+        defaults: the arguments that the model gets unless its options give them.
     """
 
     name: str
@@ -37,6 +38,7 @@ class ModelKind:
     tags: ModelTags
     declared: bool
     lacks_inherited_label: bool = False
+    defaults: Mapping[str, Any] = field(default_factory=dict)
 
     @cached_property
     def build(self) -> Any:
@@ -199,8 +201,8 @@ def _load(name: str, options: Collection[str]) -> Any:
 def _synthesizer_factory(make: Any) -> Any:
     """Returns the factory function for a class with `fit(frame)` and `sample(n)`, which takes the other options."""
 
-    def build(space: Space, *, rows: int = 1000, **options: Any) -> Any:
-        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows, standardise=True)
+    def build(space: Space, *, rows: int = 1000, _standardise: bool = True, **options: Any) -> Any:
+        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows, standardise=_standardise)
 
     vars(build)["model_tags"] = ModelTags(label=True, few_exchanges=True)
     return build

@@ -1,11 +1,12 @@
 """Looks up the model kinds of an experiment, without building a model."""
 
 from contextlib import suppress
+from functools import partial
 
 from .....games.data.reading_rules import DataRule
 from .....games.model_traits import ModelTags
 from .....topology import UnknownNameError
-from ...._compat.model_kinds import find_released_kind
+from ...._compat.model_kinds import find_released_kind, find_unscaled_kind
 from ...experiment import Experiment, ExperimentError
 from .entries import generators_of
 from .kinds import KindFinder, find_kind
@@ -13,7 +14,9 @@ from .kinds import KindFinder, find_kind
 
 def kind_finder(experiment: Experiment) -> KindFinder:
     """Returns the function that finds the experiment's kinds. A stored run keeps the models that it began with."""
-    return find_kind if DataRule.MODEL_TAGS in experiment.data.rules else find_released_kind
+    rules = experiment.data.rules
+    find = find_kind if DataRule.MODEL_TAGS in rules else find_released_kind
+    return find if DataRule.STANDARDISED_COUNTS in rules else partial(find_unscaled_kind, find)
 
 
 def kind_tags(experiment: Experiment, name: str) -> ModelTags:

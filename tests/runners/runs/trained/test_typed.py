@@ -1,12 +1,14 @@
 """With `typed=True`, predictions and generated rows have the user's types. Without it, they have the released ones."""
 
 import warnings
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
 
 from nashgossip import generate, predict, run_experiment
+from nashgossip.runners.experiments.files.item_files import with_item_files
 
 K = np.arange(60) % 2
 X = pd.DataFrame({"u": 20.0 * K + np.arange(60) / 60, "v": np.arange(60) % 7 / 2})
@@ -68,3 +70,38 @@ def test_a_target_has_its_type_and_the_same_values(target):
     assert typed.dtype.kind == target.dtype.kind
     unit = pd.Timedelta(days=1) if target.dtype.kind == "m" else 1
     np.testing.assert_allclose(typed / unit, predict(run, X, player=0)["y"], atol=1 / 1440)
+
+
+@pytest.mark.slow
+def test_one_missing_cell_changes_no_type_of_a_declared_column(tmp_path):
+    kinds = {"kind": "categorical", "categories": [0, 1]}
+    schema = {"columns": {"k": {**kinds, "fill": 0}, "y": kinds}}
+    found = []
+    for first in (0, None):
+        run = played(pd.DataFrame({"k": [first, *K[1:].tolist()], "y": K}), schema=schema, split={"kind": "iid"})
+        found.append((generate(run, 0, rows=9).table(typed=True).dtypes["k"], Path(run, "columns.json").read_text()))
+        Path(run).rename(tmp_path / str(first))
+    assert found[0] == found[1]
+
+
+@pytest.mark.slow
+def test_class_labels_are_numbers_for_a_run_on_their_parquet_file():
+    datasets = pytest.importorskip("datasets")
+    rows = datasets.Dataset.from_dict({"colour": K, "y": K})
+    rows = rows.cast_column("colour", datasets.ClassLabel(names=["red", "blue"]))
+    rows.to_parquet("rows.parquet")
+    run = played("table", file="rows.parquet", split={"kind": "iid"})
+    assert list(predict(run, rows, player=0, with_class=True, typed=True)["class"]) == list(K)
+
+
+@pytest.mark.slow
+def test_predict_ignores_the_other_entries_of_a_dictionary():
+    run = played((X, K))
+    others = {"ids": pd.DataFrame({"id": range(60)}), "tokens": [[1] * (1 + k) for k in K]}
+    assert list(predict(run, {"x": X[["v", "u"]], **others}, player=0).to_numpy().argmax(axis=1)) == list(K)
+
+
+def test_column_names_leave_the_archive_as_it_was_released():
+    named, plain = (with_item_files({"data": {"source": (x, K)}})["data"] for x in (X, X.to_numpy()))
+    assert named == plain
+    assert list(named) == ["source", "file", "label"]  # Their order is part of the identity of a study's trials.

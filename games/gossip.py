@@ -63,9 +63,9 @@ _REPLACE = Memory(window=1)
 """The default memory, which all players share."""
 
 
-def _key(description: str, label: str | None = None) -> dict[str, Any]:
-    """Returns the metadata of a field: its description in the table of experiment keys, and its label in figures."""
-    return {"key": {"description": description, "label": label}}
+def _key(description: str, label: str | None = None, unit: str = "") -> dict[str, Any]:
+    """Returns the metadata of a field: its description in the table of experiment keys, and its label and unit in figures."""
+    return {"key": {"description": description, "label": label, "unit": unit}}
 
 
 @dataclass(frozen=True)
@@ -111,7 +111,7 @@ class Gossip:
 
     style: Literal["push", "pull", "push-pull"] = field(default="push", metadata=_key("`push`, `pull` or `push-pull`."))
     fan_out: int | None = field(
-        default=None, metadata=_key("The number of peers of an exchange (all).", "fan-out (peers per exchange)")
+        default=None, metadata=_key("The number of peers of an exchange (all).", "fan-out", "peers per exchange")
     )
     order: str | Mapping[str, Any] | Callable[..., Any] = field(
         default="random",
@@ -121,7 +121,7 @@ class Gossip:
         ),
     )
     every: int | None = field(
-        default=1, metadata=_key("Moves between exchanges; null exchanges only once.", "exchange interval (moves)")
+        default=1, metadata=_key("Moves between exchanges; null exchanges only once.", "exchange interval", "moves")
     )
     fresh: bool = field(
         default=False,

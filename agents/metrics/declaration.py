@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
+from string import Template
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
 import numpy as np
@@ -37,6 +38,28 @@ AGGREGATES: Final[Mapping[str, Aggregate]] = {
 """The aggregates by the suffix of their names."""
 
 
+class Heading(NamedTuple):
+    """The parts of a table heading or an axis label, which are joined only when it is shown.
+
+    Arguments:
+        name: the name of the quantity.
+        unit: the unit, or another remark that follows in parentheses.
+        is_prediction: whether the values are those that theory predicts for the quantity.
+
+    >>> print(Heading("distance", "RMS", is_prediction=True))
+    predicted distance (RMS)
+    """
+
+    name: str
+    unit: str = ""
+    is_prediction: bool = False
+
+    def __str__(self) -> str:
+        """Joins the parts."""
+        name = f"predicted {self.name}" if self.is_prediction else self.name
+        return f"{name} ({self.unit})" if self.unit else name
+
+
 @dataclass(frozen=True)
 class Declaration:
     """The name, title, unit, type, range and aggregation of one metric.
@@ -50,7 +73,7 @@ class Declaration:
 
     Arguments:
         name: the name of its column or key. A dotted name `a.b` means key `b` in section `a` of a JSON file.
-        meaning: a description in a few words, without the unit.
+        meaning: a description in a few words, without the unit. It may have the placeholders of `filled_in`.
         unit: the unit of its value; empty for a plain number.
         kind: the type of its value.
         limits: the range of its values. Plots do not extend confidence intervals beyond it.
@@ -58,10 +81,12 @@ class Declaration:
             players. Each adds the key `NAME.KEY` to the summary, and the column `NAME_KEY` to every study.
         heading: its heading in the tables of a run. The default is `title`.
         short: its heading in the tables of a study, if that differs. For a metric of a player, it heads the mean.
+        short_unit: the unit that follows `short`.
         terminal: for a metric of a player, its heading and its legend in the terminal's table of players.
         clock: `duration` for a simulated time, `progress` for a value of the run's `time`, or `rate` for a slope per
             unit of `time`. The unit of such a metric depends on the run.
         predicts: the name of the measured study column, if this metric is theory's prediction of it.
+        is_theory: whether the title puts the word `predicted` before the `meaning`.
         percent: whether the tables and figures of a study show this fraction in per cent.
 
     >>> Declaration("regret", "regret", unit="nats", limits=NON_NEGATIVE).aggregated("max").title
@@ -77,9 +102,11 @@ class Declaration:
     aggregates: tuple[str, ...] = ()
     heading: str = ""
     short: str = ""
+    short_unit: str = ""
     terminal: tuple[str, str] | None = None
     clock: Literal["duration", "progress", "rate"] | None = None
     predicts: str | None = None
+    is_theory: bool = False
     percent: bool = False
 
     def __post_init__(self) -> None:
@@ -88,7 +115,7 @@ class Declaration:
     @property
     def title(self) -> str:
         """The description of the metric, followed by its unit in parentheses if it has a unit."""
-        return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
+        return str(Heading(filled_in(self.meaning), self.unit, self.is_theory))
 
     @property
     def single(self) -> bool:
@@ -100,5 +127,16 @@ class Declaration:
         low, high = self.limits
         if key == "sum":
             low, high = (0.0 if low >= 0 else -math.inf), math.inf
-        meaning = f"{AGGREGATES[key].word} {self.meaning}"
+        meaning = f"{AGGREGATES[key].word} {Heading(self.meaning, is_prediction=self.is_theory)}"
         return Declaration(f"{self.name}.{key}", meaning, unit=self.unit, limits=(low, high), percent=self.percent)
+
+
+def filled_in(template: str, reference: str = "equilibrium", size: str = "bytes") -> str:
+    """Fills in the placeholders of a declared text.
+
+    `$reference` is the point from which distances are measured. `$size` is the word for an amount of bytes.
+
+    >>> filled_in("distance to the $reference", "long-run mean")
+    'distance to the long-run mean'
+    """
+    return Template(template).safe_substitute(reference=reference, size=size)

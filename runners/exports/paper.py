@@ -23,7 +23,7 @@ from ..storage.paths import RunPath, run_path
 from ..storage.stored import Stored
 from ..studies.columns.clock_columns import RATES, clocks_of
 from ..studies.columns.notes import as_sentence, rows_of_gains
-from ..studies.columns.titles import axis_title, column_title, reference_of
+from ..studies.columns.titles import Titles, reference_of
 from ..studies.figures import draw_figure
 from ..studies.page import along_axis
 from ..studies.plots.printing import PAGE, fit_for_print
@@ -112,11 +112,11 @@ def _of_study(study: Study) -> _Material:
     names = dict.fromkeys([*keys, *results[:_FIRST_RESULTS], *texts.method_columns, *results])
     shown = [name for name in names if any(row.get(name) is not None for row in texts.points)]
     words = pd.DataFrame([[texts.cell(row, name) for name in shown] for row in texts.points], columns=shown)
-    clocks, reference = clocks_of(texts.trials), reference_of(texts.trials)
-    # The measured and the predicted slope share the label of their axis, but need different headings.
-    heads = {name: (column_title if name in RATES else axis_title)(name, clocks, reference) for name in shown}
+    titles = Titles(clocks_of(texts.trials), reference_of(texts.trials), size="traffic")
+    heads = {}
     for name in shown:
-        heads[name] = texts.heading(name, heads[name])
+        # The measured and the predicted slope share the label of their axis, but need different headings.
+        heads[name] = texts.heading(name, titles.column(name) if name in RATES else titles.axis(name))
         if rows := rows_of_gains([name], texts.trials):
             heads[name] += f" on {' or '.join(rows)}"
     excerpt = fitting_columns(words.rename(columns=heads), PAGE, at_least=len(keys) + 1)

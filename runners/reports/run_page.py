@@ -15,6 +15,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.declaration import filled_in
 from ...games import Exchange, Gossip
 from ...games.game import titles_of
 from ...games.personal import ENSEMBLE
@@ -381,7 +382,7 @@ _STEPS = 65_534
 """The number of steps between the smallest and the largest 16-bit code of a value; see `_packed`."""
 
 _CURVES = ("error_rms", "nash_gap", "amplitude")
-_OF_PLAYERS = {"regret": "regret (nats)", "error": "distance to the equilibrium"}
+_OF_PLAYERS = {"regret": "regret (nats)", "error": "distance to the $reference"}
 
 
 def chosen_records(view: Run, drawing: Drawing | None = None) -> NDArray[np.int64]:
@@ -422,7 +423,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         for name, label in _OF_PLAYERS.items():
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
-                measures[name] = {"label": label.replace("equilibrium", _reference(view)), **_packed(values)}
+                measures[name] = {"label": filled_in(label, _reference(view)), **_packed(values)}
     rule = view.experiment.alpha.rule
     learned = rule is not None and split_reference("weighting rule", rule)[0] == "learned"
     if drawing is not None and drawing.influence is not None and (learned or view.frame("weights").empty):

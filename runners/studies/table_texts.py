@@ -1,18 +1,19 @@
 """The headings, cells and notes that the tables of a study share in the terminal, in the report and in a paper."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Any, final
 
+from ...agents.metrics.declaration import Heading
 from ...topology.graph import first_names
 from ..evaluation.wording import outcome_label, term_notes
 from ..reports.numbers import MISSING, size_text
 from .columns.alone import alone_column
-from .columns.clock_columns import clocks_of
 from .columns.declarations import DECLARED
 from .columns.method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .columns.notes import column_notes
-from .columns.titles import column_title, distance_units, reference_of
+from .columns.titles import Titles
 from .columns.units import Unit, unit_of
 from .results import Rows, Study, mean_words, rows_by, successful_trials
 from .variation import full_keys
@@ -38,9 +39,7 @@ class TableTexts:
         self.trials = successful_trials(study)
         by_point = rows_by(self.trials, "point")
         self.points = [point | _names_of(by_point[(point["point"],)]) for point in study.points.to_pylist()]
-        self._clocks = clocks_of(self.trials)
-        self._reference = reference_of(self.trials)
-        self._is_mmd = distance_units(self.trials) == {"MMD"}
+        self._titles = Titles.of(self.trials)
         self._units: dict[str, Unit | None] = {}
 
     def unit(self, name: str) -> Unit | None:
@@ -52,16 +51,14 @@ class TableTexts:
 
     def title(self, name: str) -> str:
         """Returns the heading of a column for its stored values. A varied key is its own heading."""
-        if name in self._study.varied:
-            return name
-        title = column_title(name, self._clocks, self._reference)
-        return title.replace("(RMS)", "(MMD)") if self._is_mmd else title
+        return name if name in self._study.varied else str(self._titles.column(name))
 
-    def heading(self, name: str, title: str = "") -> str:
+    def heading(self, name: str, title: Heading | None = None) -> str:
         """Returns the heading of a column for its cells. `title` replaces the default title."""
         unit = self.unit(name)
-        title = title or self.title(name)
-        return title if unit is None else unit.title(title)
+        if unit is None:
+            return str(title or self.title(name))
+        return unit.title(title or replace(self._titles, size="traffic").column(name))
 
     def cell(self, row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
         """Formats a value of a point or a trial; see `mean_words`."""

@@ -7,6 +7,7 @@ from rich.cells import cell_len
 from rich.console import Group
 from rich.table import Table
 
+from ....agents.metrics.declaration import filled_in
 from ....agents.metrics.gains import Gain
 from ....agents.metrics.measures import own_metrics
 from ...evaluation.amounts import amount_text, number
@@ -75,7 +76,7 @@ def player_table(outcome: Outcome, width: int) -> Group:
         if (room := room - _width({head: cells})) < 0:
             break
         figures[head] = cells
-        meanings.append(f"{head}: {meaning.replace('to the equilibrium', f'to the {reference}')}")
+        meanings.append(f"{head}: {filled_in(meaning, reference)}")
     if not (figures or shares):
         return Group()
     table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 1, 0, 0))

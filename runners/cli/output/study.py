@@ -14,7 +14,7 @@ from ...reports.numbers import number_text
 from ...studies.columns.clock_columns import clocks_of, incomparable_columns
 from ...studies.columns.column_checks import CONTEXT_COLUMNS
 from ...studies.columns.notes import derived_notes
-from ...studies.columns.titles import column_title
+from ...studies.columns.titles import Titles
 from ...studies.ranking.budgets import WITHIN, budgets_of
 from ...studies.ranking.claims import FINDING_HEADS, finding_cells, findings_note
 from ...studies.ranking.objective import setting_text
@@ -246,8 +246,9 @@ def _study_columns(study: Study, texts: TableTexts) -> list[str]:
         names.append("trials")
     names += dict.fromkeys([*leading_columns(study), *graph_columns(study), *texts.method_columns])
     incomparable = incomparable_columns(clocks_of(successful_trials(study)))
+    title = Titles().column
     for name in _further_columns(study):
-        if name not in incomparable and column_title(name) not in map(column_title, names):
+        if name not in incomparable and title(name) not in map(title, names):
             names.append(name)
     return names
 

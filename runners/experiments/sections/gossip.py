@@ -28,6 +28,6 @@ _CONDITIONS = {
 
 GOSSIP_KEYS = {
     **{one.name: Key(conditions=_CONDITIONS.get(one.name, ()), **one.metadata["key"]) for one in fields(Gossip)},
-    "memory.window": Key(label="memory (messages per neighbour)"),
-    "memory.budget": Key(label="memory (rows per neighbour)"),
+    "memory.window": Key(label="memory", unit="messages per neighbour"),
+    "memory.budget": Key(label="memory", unit="rows per neighbour"),
 }

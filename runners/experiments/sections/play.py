@@ -31,7 +31,8 @@ class PlaySection(Section):
         100,
         "Rows per message. For the mixture and trees they are [derived](commands.md#derived-settings), "
         "together with `gossip.balanced` and `gossip.encoding`.",
-        label="message size (rows)",
+        label="message size",
+        unit="rows",
         ge=1,
         le=MAX_ROWS,
     )
@@ -52,14 +53,16 @@ class PlaySection(Section):
     deadline: float | None = key(
         None,
         "The simulated time after which a round continues without stragglers.",
-        label="deadline of a round ({time})",
+        label="deadline of a round",
+        unit="{time}",
         gt=0,
         allow_inf_nan=False,
     )
     time_limit: float | None = key(
         None,
         "The simulated time after which the run ends, even if it has not made `play.moves` moves.",
-        label="time limit ({time})",
+        label="time limit",
+        unit="{time}",
         gt=0,
         allow_inf_nan=False,
     )
@@ -78,7 +81,8 @@ class PlaySection(Section):
     rate: float | None = key(
         20.0,
         "Moves per second of each player's Poisson clock on `ray` in real time; null means no pauses.",
-        label="move rate (moves per player and s)",
+        label="move rate",
+        unit="moves per player and s",
         gt=0,
         allow_inf_nan=False,
     )
@@ -93,7 +97,8 @@ class PlaySection(Section):
     patience: float = key(
         600.0,
         "On `ray`, the run fails if a move takes more than this many seconds.",
-        label="time limit of a move (s)",
+        label="time limit of a move",
+        unit="s",
         gt=0,
     )
     workers: int | None = key(
@@ -112,7 +117,8 @@ class PlaySection(Section):
         1000,
         "The rows that each player generates per evaluation. For many players with large rows, it is "
         "[derived](commands.md#derived-settings).",
-        label="evaluation sample (rows per player)",
+        label="evaluation sample",
+        unit="rows per player",
         ge=0,
         le=1_000_000,
     )
@@ -145,7 +151,8 @@ class PlaySection(Section):
     checkpoint_seconds: float = key(
         10.0,
         "The minimum wall-clock time between [checkpoints](runs.md#checkpoints).",
-        label="checkpoint interval (s)",
+        label="checkpoint interval",
+        unit="s",
         gt=0,
     )
     precision: Literal["float32", "float64"] = key(

@@ -92,13 +92,15 @@ class Key:
     Arguments:
         description: the entry in the manual, in Markdown. A section with a description gets one entry for all its keys.
         conditions: when the key is refused or has no effect. The first condition that holds gives the message.
-        label: the name in figures. `{time}` is the unit of simulated time, and `{tick}` is its singular.
+        label: the name in figures.
+        unit: the unit that follows the label. `{time}` is the unit of simulated time, and `{tick}` is its singular.
         parts: the keys within a value that is not a `Section`, such as a dataclass or a mapping, by name.
     """
 
     description: str = ""
     conditions: tuple[Condition, ...] = ()
     label: str | None = None
+    unit: str = ""
     parts: "Mapping[str, Key]" = field(default_factory=dict)
 
 
@@ -107,6 +109,7 @@ def key(
     description: str = "",
     *conditions: Condition,
     label: str | None = None,
+    unit: str = "",
     parts: Mapping[str, Key] | None = None,
     **constraints: Any,
 ) -> Any:
@@ -115,7 +118,7 @@ def key(
     `constraints` are arguments of `pydantic.Field`, such as `ge=0`. `Key` explains the other arguments.
     """
     declared = Field(default, description=description or None, **constraints)
-    declared.metadata.append(Key(description, conditions, label, parts or {}))
+    declared.metadata.append(Key(description, conditions, label, unit, parts or {}))
     return declared
 
 

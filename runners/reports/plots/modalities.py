@@ -18,7 +18,9 @@ from ...evaluation.pictures import Panels, Picture, bare_picture, show_image
 from ...evaluation.quality.examiner import Examiner
 from ...runs.samples import MOST_SHOWN, is_image, plan_sheet
 
-Sides: TypeAlias = Mapping[str, Mapping[Hashable, Batch | None]]
+_Samples: TypeAlias = Mapping[Hashable, Batch | None]
+
+Sides: TypeAlias = Mapping[str, _Samples]
 """The players' samples under the heading of each side of a figure. The last side is the end of the run."""
 
 SIDE_INCHES = 5.25
@@ -37,13 +39,18 @@ _LOG_MEL = re.compile(r"log-mel\(bands=(\d+), frames=(\d+)")
 
 @dataclass(frozen=True, eq=False)
 class _Block:
-    """One variable: a caption, a strip of equal height for each player, and the values of each side."""
+    """One variable: its name and description, a strip of equal height for each player, and the values of each side."""
 
-    caption: str
+    name: str
+    description: str
     players: tuple[Hashable, ...]
     values: list[NDArray[np.float64]]
     inches: float
     style: Mapping[str, Any]
+
+    @property
+    def caption(self) -> str:
+        return f"{self.name}: {self.description}"
 
 
 def has_modalities(outcome: Outcome) -> bool:
@@ -72,7 +79,7 @@ def draw_modalities(outcome: Outcome, sides: Sides, ax: Panels | None = None) ->
     assert outcome.examiner is not None  # `has_modalities` is true
     omitted: list[str] = []
     blocks = list(_blocks(sides, outcome.examiner, omitted))
-    omitted += [block.caption.partition(":")[0] for block in blocks[_MOST_BLOCKS:]]
+    omitted += [block.name for block in blocks[_MOST_BLOCKS:]]
     if not (blocks := blocks[:_MOST_BLOCKS]):
         return None
     names, heights = titles_of(outcome.graph), [block.inches + 0.65 for block in blocks]
@@ -122,18 +129,20 @@ def _blocks(samples: Sides, examiner: Examiner, omitted: list[str]) -> Iterator[
         first = variables[0]
         if len(players) > MOST_SHOWN:
             omitted.append(f"{first.name} of {len(players) - MOST_SHOWN:,} more players")
-        sides = [{player: side.get(player) for player in players[:MOST_SHOWN]} for side in samples.values()]
+        sides: list[_Samples] = [
+            {player: side.get(player) for player in players[:MOST_SHOWN]} for side in samples.values()
+        ]
         mel = _LOG_MEL.match(encoder or "")
         if mel and first.size == math.prod(shape := (int(mel[1]), int(mel[2]))):
-            caption = f"{first.name}: generated log-mel spectrograms (time runs right, pitch rises, dark is loud)"
-            yield _grid(caption, first.name, _as_spectrograms(sides, first.name, shape), examiner)
+            description = "generated log-mel spectrograms (time runs right, pitch rises, dark is loud)"
+            yield _grid(description, first.name, _as_spectrograms(sides, first.name, shape), examiner)
         elif is_image(first) and encoder is None:
-            yield _grid(f"{first.name}: generated images", first.name, sides, examiner)
+            yield _grid("generated images", first.name, sides, examiner)
         else:
             yield _means([v.name for v in variables], encoder, sides, examiner)
 
 
-def _grid(caption: str, name: str, sides: list[dict[Hashable, Batch | None]], examiner: Examiner) -> _Block:
+def _grid(description: str, name: str, sides: list[_Samples], examiner: Examiner) -> _Block:
     plan = plan_sheet(sides[-1], examiner, name)
     assert plan is not None  # every player has generated this image
     plan = plan if plan.style is not None else replace(plan, lines=min(plan.lines, 2))
@@ -141,12 +150,10 @@ def _grid(caption: str, name: str, sides: list[dict[Hashable, Batch | None]], ex
     sheets = [np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet for sheet in sheets]
     inches = min(4.7 * sheets[-1].shape[0] / sheets[-1].shape[1], 1.0 * len(plan.players) * plan.lines)
     style = {"cmap": "gray_r", "vmin": 0, "vmax": 1}
-    return _Block(caption, plan.players, sheets, max(inches, 0.2 * len(plan.players)), style)
+    return _Block(name, description, plan.players, sheets, max(inches, 0.2 * len(plan.players)), style)
 
 
-def _as_spectrograms(
-    sides: list[dict[Hashable, Batch | None]], name: str, shape: tuple[int, int]
-) -> list[dict[Hashable, Batch | None]]:
+def _as_spectrograms(sides: list[_Samples], name: str, shape: tuple[int, int]) -> list[_Samples]:
     """Returns the batches with the flat features `name` as images from 0 to 1, with the lowest band at the bottom."""
     low, high = _colour_range(batch[name] for side in sides for batch in side.values() if batch)
 
@@ -157,9 +164,7 @@ def _as_spectrograms(
     return [{player: converted(batch) if batch else None for player, batch in side.items()} for side in sides]
 
 
-def _means(
-    names: list[str], encoder: str | None, sides: list[dict[Hashable, Batch | None]], examiner: Examiner
-) -> _Block:
+def _means(names: list[str], encoder: str | None, sides: list[_Samples], examiner: Examiner) -> _Block:
     """Returns a heat map with a column for each number, and with a line for each class of each player."""
     final, label = [batch for batch in sides[-1].values() if batch], examiner.label
     total = max((b.space[label].categories or 1 for b in final if label is not None and label in b.space), default=1)
@@ -184,9 +189,10 @@ def _means(
         what += " (standardised)"
     classes = class_names_of(examiner) or range(count)
     lines = f", one line per class ({classes[0]} to {classes[min(count, len(classes)) - 1]})" if count > 1 else ""
-    caption = f"{first_names(names, 4)}: means of {what}{lines}; blank below {_FEWEST_ROWS} rows"
+    description = f"means of {what}{lines}; blank below {_FEWEST_ROWS} rows"
     inches = len(final) * min(0.7, max(0.3, 0.06 * (count + 1)))
-    return _Block(caption, tuple(sides[-1]), maps, inches, {"aspect": "auto", "vmin": low, "vmax": high})
+    style = {"aspect": "auto", "vmin": low, "vmax": high}
+    return _Block(first_names(names, 4), description, tuple(sides[-1]), maps, inches, style)
 
 
 def _colour_range(arrays: Iterable[NDArray[Any]]) -> tuple[float, float]:

@@ -22,7 +22,7 @@ _MEANS = {name: f"{score}_mean" for score in _WORST for name in (score, f"mean_{
 
 
 def _trained_alone(score: Declaration) -> Declaration:
-    return replace(score, name=f"{score.name}_alone", meaning=f"{score.meaning} alone", heading="", short="")
+    return replace(score, name=f"{score.name}_alone", meaning=f"{score.meaning} alone", short="")
 
 
 ALONE_METRICS = (

@@ -13,9 +13,6 @@ IN_SIMULATED_TIME = tuple(name for name, metric in DECLARED.items() if metric.cl
 RATES = tuple(name for name, metric in DECLARED.items() if metric.clock == "rate")
 """The columns that hold convergence rates, per unit of the column `time`."""
 
-IN_PROGRESS = tuple(name for name, metric in DECLARED.items() if metric.clock == "progress")
-"""The columns that count the progress to a target in the unit of the column `time`."""
-
 _IN_MOVES = {"time": "moves", "moves_to_target": "moves_made_to_target"}
 """Maps each study column that is measured in the engine's unit of `time` to a column that counts moves instead.
 

@@ -18,6 +18,9 @@ DECLARED: dict[str, Declaration] = {
 }
 """The built-in columns of a study's tables of trials and of curves, by name."""
 
+_SPENT = {"time": "time", "bytes": "$size"}
+"""The words for the resources that a budget limits."""
+
 
 def declaration_of(column: str) -> Declaration | None:
     """Returns the declaration of a column, or None for a key of the experiment or a metric of the user.
@@ -30,14 +33,14 @@ def declaration_of(column: str) -> Declaration | None:
         return replace(last, name=column, meaning=f"best {last.meaning}", short=f"best {last.meaning}")
     if budget and (whole := DECLARED.get("simulated_time" if name == "time" else name)) is not None:
         within = "within the budget" if budget == "budget" else f"within {budget}"
-        meaning = f"{name if name in ('time', 'bytes') else whole.meaning} {within}"
-        return replace(whole, name=column, meaning=meaning, heading="", short=meaning)
+        meaning = f"{_SPENT.get(name, whole.meaning)} {within}"
+        return replace(whole, name=column, meaning=meaning, short=meaning, short_unit="")
     name, _, player = column.rpartition("_")
     if column not in DECLARED and player.isdigit() and name in PLAYER_NUMBERS:
         metric = PLAYER_NUMBERS[name]
         meaning = f"{metric.meaning} of player {player}"
         predicts = metric.predicts and f"{metric.predicts}_{player}"
-        return replace(metric, name=column, meaning=meaning, heading="", short="", predicts=predicts)
+        return replace(metric, name=column, meaning=meaning, short="", predicts=predicts)
     return DECLARED.get(column)
 
 

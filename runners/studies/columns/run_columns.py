@@ -33,12 +33,8 @@ SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.si
 """Maps the name of each metric of a run to its column in the table of a study."""
 
 TRIAL_METRICS = (
-    *(
-        replace(c, name=SUMMARY_COLUMNS[c.name], short=c.short or c.heading)
-        for c in RUN_COLUMNS
-        if c.name in SUMMARY_COLUMNS
-    ),
-    Declaration("rate_ratio", "measured ÷ predicted slope", short="measured ÷ predicted slope"),
+    *(replace(c, name=SUMMARY_COLUMNS[c.name]) for c in RUN_COLUMNS if c.name in SUMMARY_COLUMNS),
+    Declaration("rate_ratio", "measured ÷ predicted slope"),
 )
 """The declarations of the columns that every trial has."""
 

@@ -1,13 +1,94 @@
 """The table headings and axis labels of the columns of a study."""
 
-from collections.abc import Collection, Iterable, Mapping
-from typing import Any
+import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, final
 
+from ....agents.metrics.declaration import Heading, filled_in
 from ...engines.clocks import MOVES, Clock
 from ...evaluation.reference.long_run import reference_name
-from .clock_columns import IN_PROGRESS, RATES
+from .clock_columns import clocks_of
 from .declarations import declaration_of
 from .key_labels import key_label
+
+
+@final
+@dataclass(frozen=True)
+class Titles:
+    """The headings and labels of columns, as far as they depend on the trials that are shown.
+
+    Arguments:
+        clocks: the clocks of the trials, which determine the units of time.
+        reference: the name of the point from which distances are measured.
+        is_mmd: whether the distances of all trials are a maximum mean discrepancy.
+        size: the word for an amount of bytes. It is `traffic` where a unit such as MB follows.
+    """
+
+    clocks: Collection[Clock] = ()
+    reference: str = "equilibrium"
+    is_mmd: bool = False
+    size: str = "bytes"
+
+    @staticmethod
+    def of(trials: Sequence[Mapping[str, Any]]) -> "Titles":
+        """Returns the titles for these rows of a study's table."""
+        return Titles(clocks_of(trials), reference_of(trials), distance_units(trials) == {"MMD"})
+
+    def column(self, name: str) -> Heading:
+        """Returns the heading of a column in a table. Keys of the experiment are left unchanged.
+
+        >>> print(Titles().column("predicted_noise_floor_rms"), Titles().column("alpha.self_weight"), sep="; ")
+        predicted noise floor; alpha.self_weight
+        """
+        metric = declaration_of(name)
+        if metric is None:
+            return written_heading(name if "." in name else name.replace("_", " "))
+        if metric.predicts is not None and not metric.short:
+            return self.column(metric.predicts)._replace(is_prediction=True)
+        if metric.short:
+            heading = self._heading(metric.short, metric.short_unit)
+        else:
+            heading = self._heading(metric.meaning, metric.unit, is_prediction=metric.is_theory)
+        if metric.clock == "duration" and (units := self._simulated_units):
+            return Heading(heading.name, units.pop() if len(units) == 1 else "units differ")
+        if metric.clock == "rate" and len(steps := {clock.step for clock in self.clocks}) > 1:
+            return Heading(heading.name, f"per {_either(steps)}")
+        if metric.clock == "progress" and self._progress != MOVES:
+            return Heading(f"{self._progress} to target")
+        return heading
+
+    def axis(self, name: str) -> Heading:
+        """Returns the axis label of a metric or of an experiment key.
+
+        >>> [str(Titles().axis(name)) for name in ("accuracy_2", "play.samples", "variance_predicted")]
+        ['accuracy of player 2', 'message size (rows)', 'predicted variance of the models']
+        """
+        metric = declaration_of(name)
+        if metric is not None and metric.predicts is not None:
+            return self.axis(metric.predicts)._replace(is_prediction=True)
+        if metric is not None and metric.clock == "rate":
+            return Heading(metric.meaning, f"per {_either(clock.step for clock in self.clocks) or 'move'}")
+        if name == "play.moves":
+            return Heading(self._progress)
+        if "." in name:
+            units = self._simulated_units
+            return key_label(name, units.pop() if len(units) == 1 else None)
+        if metric is None or metric.clock is not None:
+            return self.column(name)
+        return self._heading(metric.meaning, metric.unit, is_prediction=metric.is_theory)
+
+    def _heading(self, template: str, unit: str, *, is_prediction: bool = False) -> Heading:
+        unit = "MMD" if self.is_mmd and unit == "RMS" else unit
+        return Heading(filled_in(template, self.reference, self.size), unit, is_prediction)
+
+    @property
+    def _simulated_units(self) -> set[str]:
+        return {clock.simulated_time_unit for clock in self.clocks if clock.simulated_time_unit is not None}
+
+    @property
+    def _progress(self) -> str:
+        return _either(clock.time_unit for clock in self.clocks) or MOVES
 
 
 def reference_of(rows: Iterable[Mapping[str, Any]]) -> str:
@@ -16,7 +97,7 @@ def reference_of(rows: Iterable[Mapping[str, Any]]) -> str:
     >>> reference_of([{"predicted_long_run": "formula"}, {}])
     'equilibrium or long-run mean'
     """
-    return " or ".join(sorted({reference_name(row.get("predicted_long_run")) for row in rows})) or "equilibrium"
+    return _either(reference_name(row.get("predicted_long_run")) for row in rows) or "equilibrium"
 
 
 def distance_units(rows: Iterable[Mapping[str, Any]]) -> set[str]:
@@ -29,47 +110,17 @@ def distance_units(rows: Iterable[Mapping[str, Any]]) -> set[str]:
     return {"RMS" if row.get("mmd_first") is None else "MMD" for row in measured}
 
 
-def column_title(name: str, clocks: Collection[Clock] = (), reference: str = "equilibrium") -> str:
-    """Returns the heading of a column in a table. Keys of the experiment are left unchanged.
+def written_heading(text: str) -> Heading:
+    """Returns the parts of a label or of a metric's name that the user wrote.
 
-    The heading of a column of times includes the unit that the `clocks` of the trials share. The heading of a distance
-    includes `reference`, the name of the point from which the distance is measured.
-
-    >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
-    ('predicted noise floor', 'alpha.self_weight')
+    >>> written_heading("predicted latency (s)")
+    Heading(name='latency', unit='s', is_prediction=True)
     """
-    metric = declaration_of(name)
-    if metric is None:
-        return name if "." in name else name.replace("_", " ")
-    if metric.predicts is not None and not metric.short:
-        return f"predicted {column_title(metric.predicts, clocks, reference)}"
-    title = (metric.short or metric.title).replace("to the equilibrium", f"to the {reference}")
-    units = {clock.simulated_time_unit for clock in clocks} - {None}
-    if metric.clock == "duration" and units:
-        return f"{title} ({units.pop() if len(units) == 1 else 'units differ'})"
-    if name in RATES and len(steps := {clock.step for clock in clocks}) > 1:
-        return f"{title} (per {' or '.join(sorted(steps))})"
-    if name in IN_PROGRESS and (counted := {clock.time_unit for clock in clocks} or {MOVES}) != {MOVES}:
-        return f"{' or '.join(sorted(counted))} to target"
-    return title
+    whole = text.removeprefix("predicted ")
+    match = re.fullmatch(r"(.*) \((.+)\)", whole, re.DOTALL)
+    name, unit = match.groups() if match else (whole, "")
+    return Heading(name, unit, is_prediction=whole != text)
 
 
-def axis_title(name: str, clocks: Collection[Clock] = (), reference: str = "equilibrium") -> str:
-    """Returns the axis label of a metric or of an experiment key, with its unit in parentheses.
-
-    >>> axis_title("accuracy_2"), axis_title("play.samples"), axis_title("variance_predicted")
-    ('accuracy of player 2', 'message size (rows)', 'predicted variance of the models')
-    """
-    metric = declaration_of(name)
-    if metric is not None and metric.predicts is not None:
-        return f"predicted {axis_title(metric.predicts, clocks, reference)}"
-    if metric is not None and metric.clock == "rate":
-        return f"{metric.meaning} (per {' or '.join(sorted({clock.step for clock in clocks})) or 'move'})"
-    if name == "play.moves":
-        return " or ".join(sorted({clock.time_unit for clock in clocks})) or MOVES
-    if "." in name:
-        units = {clock.simulated_time_unit for clock in clocks} - {None}
-        return key_label(name, units.pop() if len(units) == 1 else None)
-    if metric is None or metric.clock is not None:
-        return column_title(name, clocks, reference)
-    return metric.title.replace("to the equilibrium", f"to the {reference}")
+def _either(words: Iterable[str]) -> str:
+    return " or ".join(sorted(set(words)))

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from ....agents.metrics.declaration import Heading
 from ...reports.numbers import ROUNDING, size_unit, with_error
 from .declarations import declaration_of
 
@@ -21,14 +22,13 @@ class Unit:
     name: str
     size: float
 
-    def title(self, title: str) -> str:
-        """Adds the unit to the title of a column.
+    def title(self, heading: Heading) -> str:
+        """Adds the unit to the heading of a column.
 
-        >>> Unit("%", 0.01).title("accuracy (mean over players)"), Unit("MB", 1e6).title("bytes to target")
-        ('accuracy (%, mean over players)', 'traffic to target (MB)')
+        >>> Unit("%", 0.01).title(Heading("accuracy", "mean over players")), Unit("MB", 1e6).title(Heading("traffic"))
+        ('accuracy (%, mean over players)', 'traffic (MB)')
         """
-        name, remark = split_unit(title.replace("bytes", "traffic"))
-        return f"{name} ({', '.join(filter(None, [self.name, remark]))})"
+        return str(heading._replace(unit=f"{self.name}, {heading.unit}" if heading.unit else self.name))
 
     def text(self, value: float, error: float | None, digits: int) -> str:
         """Formats a stored value in this unit, without the unit's name. For `digits` see `with_error`.
@@ -72,13 +72,3 @@ def unit_of(column: str, values: Iterable[float]) -> Unit | None:
 def counts_bytes(column: str) -> bool:
     """Returns whether the values of a column are numbers of bytes."""
     return column.startswith("bytes") or column == "averaging_bytes"
-
-
-def split_unit(label: str) -> tuple[str, str]:
-    """Splits a label into the name and the final unit in parentheses. The unit is empty if the label has none.
-
-    >>> split_unit("latency (s)"), split_unit("accuracy")
-    (('latency', 's'), ('accuracy', ''))
-    """
-    name, bracket, unit = label.rpartition(" (")
-    return (name, unit[:-1]) if bracket and unit.endswith(")") else (label, "")

@@ -7,7 +7,7 @@ from ...evaluation.pictures import Picture
 from ...reports.numbers import size_text
 from ..columns.alone import alone_column
 from ..columns.notes import column_notes
-from ..columns.titles import reference_of
+from ..columns.titles import Titles, reference_of
 from ..definition.study_file import FigureSection
 from ..ranking.budgets import WITHIN
 from ..results import Rows, Study, rows_by, successful_trials
@@ -69,7 +69,7 @@ def remove_notes(figure: Picture) -> None:
 
 def caption_of(section: FigureSection, figure: Picture, reference: str = "equilibrium") -> str:
     """Returns the caption of a drawn figure, which also explains the markers and the confidence intervals."""
-    labels = Labels(section.labels, reference=reference)
+    labels = Labels(section.labels, Titles(reference=reference))
     by = labels.axis(section.by) if section.by else ""
     panel = (figure.panels or figure.axes)[0]
     shown, over = panel.get_ylabel(), panel.get_xlabel()  # The drawn labels have the units of the trials' clocks.

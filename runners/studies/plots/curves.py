@@ -291,7 +291,7 @@ def _shade(
 
 def _x_label(labels: Labels, x: str) -> str:
     if x in get_args(Axis) and x not in labels.custom:
-        return next(iter(labels.clocks)).label(x)
+        return next(iter(labels.titles.clocks)).label(x)
     return labels.axis(x)
 
 

@@ -161,7 +161,7 @@ def _prepare(study: Study, section: FigureSection, panel: Axes, *, diagonal: boo
     signs = [-1 if log and _all_negative(rows, names) else 1 for log, names in zip(logs, columns, strict=True)]
     y_title, y_labels = labels.shared(section.y)
     _label_axis(panel.xaxis, x_title, section.x, negated=signs[0] < 0)
-    _label_axis(panel.yaxis, y_title, section.y[0], negated=signs[1] < 0)
+    _label_axis(panel.yaxis, str(y_title), section.y[0], negated=signs[1] < 0)
 
     parts = [(label, trials, m) for label, trials in series_of(rows, section.by) for m in range(len(section.y))]
     series = []

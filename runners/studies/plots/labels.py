@@ -1,15 +1,13 @@
 """The texts on the axes and in the legend of one figure."""
 
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from itertools import takewhile
 from typing import Any
 
+from ....agents.metrics.declaration import Heading
 from ....topology._support.units import is_quantity
-from ...engines.clocks import Clock
-from ..columns.clock_columns import clocks_of
-from ..columns.titles import axis_title, distance_units, reference_of
-from ..columns.units import split_unit
+from ..columns.titles import Titles, written_heading
 from ..definition.study_file import FigureSection
 from ..results import Rows, Study
 from ..variation import full_keys
@@ -23,30 +21,23 @@ class Labels:
 
     Arguments:
         custom: the labels that the study file gives, by column. They replace the default ones.
-        clocks: the clocks of the trials that are shown, which determine the units of time.
-        reference: the name of the state from which the models' distances are measured, such as `equilibrium`.
+        titles: the default labels.
         full_keys: the dotted key of each varied key that the study file abbreviates, such as `samples`.
-        is_mmd: whether the distances of all trials are a maximum mean discrepancy.
     """
 
     custom: Mapping[str, str]
-    clocks: Collection[Clock] = ()
-    reference: str = "equilibrium"
+    titles: Titles = field(default_factory=Titles)
     full_keys: Mapping[str, str] = field(default_factory=dict)
-    is_mmd: bool = False
 
     @staticmethod
     def of(study: Study, section: FigureSection, rows: Rows) -> "Labels":
         """Returns the labels of a figure that shows the given trials."""
-        is_mmd = distance_units(rows) == {"MMD"}
-        return Labels(section.labels, clocks_of(rows), reference_of(rows), full_keys(study), is_mmd)
+        return Labels(section.labels, Titles.of(rows), full_keys(study))
 
     def axis(self, column: str, unit: str = "") -> str:
         """Returns the axis label of a column. If `unit` is given, it replaces the unit in the default label."""
-        label = self.custom.get(column) or axis_title(self.full_keys.get(column, column), self.clocks, self.reference)
-        if self.is_mmd and not unit and split_unit(label)[1] == "RMS":
-            unit = "MMD"
-        return f"{split_unit(label)[0]} ({unit})" if unit and column not in self.custom else label
+        default = self._default(column)
+        return self.custom.get(column) or str(default._replace(unit=unit or default.unit))
 
     def setting(self, column: str | None, rows: Rows) -> str:
         """Returns the label of a column whose values appear as text, for example in a legend or at ticks.
@@ -56,41 +47,51 @@ class Labels:
         if column is None:
             return ""
         own_units = any(is_quantity(row[column]) and row[column].rstrip()[-1].isalpha() for row in rows)
-        return split_unit(self.axis(column))[0] if own_units and column not in self.custom else self.axis(column)
+        return _without_unit(self._default(column)) if own_units and column not in self.custom else self.axis(column)
 
-    def shared(self, columns: Sequence[str]) -> tuple[str, list[str]]:
+    def shared(self, columns: Sequence[str]) -> tuple[Heading, list[str]]:
         """Returns the label of an axis that several columns share, and a legend entry for each column.
 
-        >>> Labels({}).shared(["variance_measured", "variance_predicted"])
-        ('variance of the models', ['measured', 'predicted'])
-        >>> Labels({}).shared(["distance_own_data", "distance_all_data"])
-        ('distance (RMS)', ['own data', "all players' data"])
-        >>> Labels({"measured_rate": "slope"}).shared(["measured_rate", "predicted_rate"])
-        ('slope', ['measured', 'predicted'])
+        >>> print(*Labels({}).shared(["variance_measured", "variance_predicted"]))
+        variance of the models ['measured', 'predicted']
+        >>> print(*Labels({}).shared(["distance_own_data", "distance_all_data"]))
+        distance (RMS) ['own data', "all players' data"]
+        >>> print(*Labels({"measured_rate": "slope"}).shared(["measured_rate", "predicted_rate"]))
+        slope ['measured', 'predicted']
         """
-        titles = [self.axis(column) for column in columns]
-        if len(titles) == 1:
-            return titles[0], titles
+        headings = [self._heading(column) for column in columns]
+        if len(headings) == 1:
+            return headings[0], [str(headings[0])]
         if [column for column in columns if column in self.custom] == [columns[0]]:
-            defaults = replace(self, custom={}).shared(columns)[1]
-            if defaults == ["measured", "predicted"]:  # The label names the quantity, and not one of the two series.
-                return titles[0], defaults
-        names, units = zip(*(split_unit(title.removeprefix("predicted ")) for title in titles), strict=True)
+            name, unit, _ = self._default(columns[0])
+            if list(map(self._default, columns)) == [Heading(name, unit), Heading(name, unit, is_prediction=True)]:
+                return headings[0], ["measured", "predicted"]  # The label names the quantity, and not one series.
+        names, units, _ = zip(*headings, strict=True)
         if len(set(units)) > 1:
-            return "value (units in the legend)", titles
-        unit = f" ({units[0]})" if units[0] else ""
+            return Heading("value", "units in the legend"), list(map(str, headings))
         aligned = zip(*(name.split() for name in names), strict=False)
         common = [words[0] for words in takewhile(lambda words: len(set(words)) == 1, aligned)]
         if not common:
-            return f"value{unit}", [split_unit(title)[0] for title in titles]
+            return Heading("value", units[0]), list(map(_without_unit, headings))
         if " ".join(common) not in names:  # the axis label must not end in the middle of a phrase
             common = common[: max((k for k, word in enumerate(common) if k and word in _PREPOSITIONS), default=None)]
         entries = []
-        for title, name in zip(titles, names, strict=True):
-            rest = name.split()[len(common) :]
+        for heading in headings:
+            rest = heading.name.split()[len(common) :]
             rest = rest[1:] if len(rest) > 1 and rest[0] in _PREPOSITIONS else rest
-            entries.append(" ".join(["predicted", *rest] if title.startswith("predicted ") else rest) or "measured")
-        return " ".join(common) + unit, entries if len(set(entries)) == len(entries) else list(columns)
+            entries.append(" ".join(["predicted", *rest] if heading.is_prediction else rest) or "measured")
+        return Heading(" ".join(common), units[0]), entries if len(set(entries)) == len(entries) else list(columns)
+
+    def _heading(self, column: str) -> Heading:
+        label = self.custom.get(column)
+        return written_heading(label) if label else self._default(column)
+
+    def _default(self, column: str) -> Heading:
+        return self.titles.axis(self.full_keys.get(column, column))
+
+
+def _without_unit(heading: Heading) -> str:
+    return str(heading._replace(unit=""))
 
 
 def value_text(value: Any) -> str:

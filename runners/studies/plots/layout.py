@@ -10,9 +10,10 @@ from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, MaxNLocator, ScalarFormatter
 
 from ...evaluation.pictures import BESIDE, Panels, Picture, new_picture, round_ticks
+from ..columns.titles import Titles
 from ..columns.units import unit_of
 from ..definition.study_file import FigureSection
-from .labels import value_text
+from .labels import Labels, value_text
 
 LONGEST = 60
 """The largest number of characters of a value at a tick or in a note."""
@@ -58,7 +59,8 @@ def show_units(panel: Axes, section: FigureSection, x: str | None) -> None:
         units = {unit_of(column, axis.get_data_interval()) for column in columns}
         if len(units) == 1 and (unit := units.pop()) is not None:
             axis.set_major_formatter(FuncFormatter(partial(_tick, unit.size)))
-            axis.set_label_text(unit.title(axis.get_label_text()))
+            heading, _ = Labels({}, Titles(size="traffic")).shared(columns)
+            axis.set_label_text(unit.title(heading))
 
 
 def _tick(size: float, value: float, _: int | None) -> str:

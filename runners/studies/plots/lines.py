@@ -64,7 +64,7 @@ def draw_lines(found: Stored, section: FigureSection, *, ax: Panels | None = Non
     levels = plot.draw(panel, baselines)
     label_categories(panel, places)
     x_title = labels.setting(section.x, rows) if places else labels.axis(section.x, unit)
-    panel.set(xlabel=x_title, ylabel=y_title)
+    panel.set(xlabel=x_title, ylabel=str(y_title))
     show_units(panel, section, None if section.x in found.varied else section.x)
     add_legend(panel, [*plot.series_entries(), *plot.column_entries(), *levels], labels.setting(section.by, rows))
     notes = [*plot.interval_notes(), _omitted_points(series, section), omitted_series(rows, section.by)]

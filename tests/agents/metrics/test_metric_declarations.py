@@ -30,14 +30,15 @@ from nashgossip.agents.mailbox import Mailbox
 from nashgossip.runners import Run
 from nashgossip.runners.cli.main import main
 from nashgossip.runners.reports.run_page import players_table
-from nashgossip.runners.studies.columns.titles import axis_title
+from nashgossip.runners.studies.columns.titles import Titles
 
 put = Mailbox.put
 Mailbox.put = lambda self, *arguments: self.count("offered") or put(self, *arguments)
 out, sys.argv[1:] = sys.argv[1], ["run", "ring", "--runner", "rounds", "--moves", "3", "--json", "--out", sys.argv[1]]
 with contextlib.suppress(SystemExit):
     main()
-print(json.dumps([players_table(Run.existing(out)).heads, axis_title("mean_offered"), axis_title("offered_sum")]))
+labels = [str(Titles().axis(name)) for name in ("mean_offered", "offered_sum")]
+print(json.dumps([players_table(Run.existing(out)).heads, *labels]))
 """
 
 

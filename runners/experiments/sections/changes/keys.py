@@ -112,7 +112,8 @@ class ChangesSection(Section):
         1,
         "The number of moves played on each recurring graph.",
         _read_by_kinds("moves_per_graph"),
-        label="lifetime of a graph (moves)",
+        label="lifetime of a graph",
+        unit="moves",
         ge=1,
     )
     degree: int = key(
@@ -128,7 +129,8 @@ class ChangesSection(Section):
         "The time between rewirings, or the window length of `contacts`.",
         NoEffect(lambda s, e: s.recurring, "{at}kind is {s.kind}", "set {at}moves_per_graph"),
         _read_by_kinds("every"),
-        label="interval between graph changes ({time})",
+        label="interval between graph changes",
+        unit="{time}",
         gt=0,
     )
     fraction: float = key(
@@ -143,14 +145,16 @@ class ChangesSection(Section):
         0.01,
         "The rate at which an edge fails.",
         _read_by_kinds("failure_rate"),
-        label="link failure rate (per {tick})",
+        label="link failure rate",
+        unit="per {tick}",
         ge=0,
     )
     repair_rate: float = key(
         0.1,
         "The rate at which it is repaired.",
         _read_by_kinds("repair_rate"),
-        label="link repair rate (per {tick})",
+        label="link repair rate",
+        unit="per {tick}",
         gt=0,
     )
     seed: int = key(0, "The seed of random changes.", _read_by_kinds("seed"))

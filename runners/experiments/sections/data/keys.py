@@ -256,13 +256,15 @@ class DataSection(_WithSchema):
         "The maximum number of training rows: a number, one per player, or a geometric range `{min: 20, max: 500}`. "
         "Further rows are held out.",
         _NOT_WITH_SYNTHETIC,
-        label="training set size (rows per player)",
+        label="training set size",
+        unit="rows per player",
     )
     rows: int = key(
         200,
         "Rows per player of `synthetic` data.",
         _ONLY_WITH_SYNTHETIC,
-        label="data size (rows per player)",
+        label="data size",
+        unit="rows per player",
         ge=1,
         le=1_000_000_000_000,
     )
@@ -381,7 +383,7 @@ class DataSection(_WithSchema):
             "privacy.epsilon=.inf",
             "budget",
         ),
-        parts={"rows": Key(label="new real data (rows per move)")},
+        parts={"rows": Key(label="new real data", unit="rows per move")},
     )
 
     @property

@@ -154,7 +154,7 @@ class ModelSection(Section):
         ),
         parts={
             "rate": Key(label="learning rate"),
-            "batch": Key(label="batch size (rows)"),
+            "batch": Key(label="batch size", unit="rows"),
             "steps": Key(label="gradient steps per move"),
         },
     )
@@ -162,7 +162,8 @@ class ModelSection(Section):
         0.0,
         "The pseudo-count of the conjugate prior on private data.",
         _NEEDS_FAMILY,
-        label="smoothing (pseudo-counts)",
+        label="smoothing",
+        unit="pseudo-counts",
         ge=0,
         allow_inf_nan=False,
     )
@@ -174,7 +175,8 @@ class ModelSection(Section):
             "size": Key("An exponential family's initial learning rate.", label="step size η"),
             "horizon": Key(
                 "With a horizon, the learning rate decays as size · horizon / (horizon + t).",
-                label="step size horizon (moves)",
+                label="step size horizon",
+                unit="moves",
             ),
         },
     )

@@ -35,7 +35,7 @@ def _duration_keys(one: str, many: str, *of_mean: NoEffect, mean_label: str) -> 
     built_in = NoEffect(lambda s, e: not s.is_custom, "{at}kind is {s.kind!r}", "set {at}kind=my_module:Name")
     return {
         "kind": Key(conditions=(no_mean,), label=f"distribution of {many}"),
-        "mean": Key(conditions=(own_mean, *of_mean), label=mean_label),
+        "mean": Key(conditions=(own_mean, *of_mean), label=mean_label, unit="{time}"),
         "sigma": Key(conditions=(only_with_kind("lognormal"),), label=f"standard deviation of log {one}"),
         "shape": Key(conditions=(only_with_kind("pareto"),), label=f"Pareto shape of {many}"),
         "trace": Key(conditions=(no_trace,)),
@@ -44,12 +44,12 @@ def _duration_keys(one: str, many: str, *of_mean: NoEffect, mean_label: str) -> 
     }
 
 
-_COMPUTE_KEYS = _duration_keys("compute time", "compute times", mean_label="mean compute time per move ({time})")
+_COMPUTE_KEYS = _duration_keys("compute time", "compute times", mean_label="mean compute time per move")
 _LATENCY_KEYS = _duration_keys(
     "latency",
     "latencies",
     NoEffect(lambda s, e: s.is_custom and s.mean, "your function sets the latency", "pass it in {at}options"),
-    mean_label="mean latency ({time})",
+    mean_label="mean latency",
 )
 _NEEDS_SITES = NoEffect(lambda s, e: s.file is None and not s.regions, "there are no sites", "set {at}file")
 
@@ -107,7 +107,8 @@ class SitesSection(Section):
         None,
         "The latency within a site (the diagonal).",
         _NEEDS_SITES,
-        label="latency within a site ({time})",
+        label="latency within a site",
+        unit="{time}",
         ge=0,
         allow_inf_nan=False,
     )
@@ -115,7 +116,8 @@ class SitesSection(Section):
         None,
         "The latency per km of a graph with distances (8.5 µs).",
         _NEEDS_SITES,
-        label="latency per km ({time})",
+        label="latency per km",
+        unit="{time}",
         ge=0,
         allow_inf_nan=False,
     )
@@ -123,7 +125,8 @@ class SitesSection(Section):
         None,
         "The link bandwidth of such a graph (unlimited).",
         _NEEDS_SITES,
-        label="core link bandwidth (bytes per {tick})",
+        label="core link bandwidth",
+        unit="bytes per {tick}",
         gt=0,
         allow_inf_nan=False,
     )
@@ -177,7 +180,8 @@ class NetworkSection(Section):
     compute: Duration = key(
         Duration(),
         "The compute time of a move.",
-        label="compute time per move ({time})",
+        label="compute time per move",
+        unit="{time}",
         parts=_COMPUTE_KEYS,
     )
     example_time: float | None = key(
@@ -188,7 +192,8 @@ class NetworkSection(Section):
             "no player has a personal network",
             "set model.personal.kind=mlp",
         ),
-        label="training time per example ({time})",
+        label="training time per example",
+        unit="{time}",
         gt=0,
         allow_inf_nan=False,
     )
@@ -196,11 +201,12 @@ class NetworkSection(Section):
     latency: Duration = key(
         Duration(mean=0.0),
         "The delay of a message.",
-        label="latency ({time})",
+        label="latency",
+        unit="{time}",
         parts=_LATENCY_KEYS,
     )
     bandwidth: float | None = key(
-        None, "The bandwidth of each link (unlimited).", label="link bandwidth (bytes per {tick})"
+        None, "The bandwidth of each link (unlimited).", label="link bandwidth", unit="bytes per {tick}"
     )
     loss: float = key(0.0, "The probability that a message is lost.", label="message loss probability")
     duplication: float = key(
@@ -223,16 +229,16 @@ class NetworkSection(Section):
         None,
         "The mean times that a player is `up` and `down`.",
         parts={
-            "up": Key(label="mean uptime of a player ({time})"),
-            "down": Key(label="mean downtime of a player ({time})"),
+            "up": Key(label="mean uptime of a player", unit="{time}"),
+            "down": Key(label="mean downtime of a player", unit="{time}"),
         },
     )
     link_churn: Churn | None = key(
         None,
         "The same for links.",
         parts={
-            "up": Key(label="mean uptime of a link ({time})"),
-            "down": Key(label="mean downtime of a link ({time})"),
+            "up": Key(label="mean uptime of a link", unit="{time}"),
+            "down": Key(label="mean downtime of a link", unit="{time}"),
         },
     )
     events: list[tuple[float, str, str]] = key([], "Scheduled events `[[time, player, event], …]`.")
@@ -256,13 +262,14 @@ class NetworkSection(Section):
     uplink: float | dict[str, float] | None = key(
         None,
         "The bandwidth of a player's [shared uplink](networks.md#sites-and-latencies) (unlimited).",
-        label="uplink bandwidth (bytes per {tick})",
+        label="uplink bandwidth",
+        unit="bytes per {tick}",
     )
     downlink: float | dict[str, float] | None = key(
-        None, "The same for its downlink.", label="downlink bandwidth (bytes per {tick})"
+        None, "The same for its downlink.", label="downlink bandwidth", unit="bytes per {tick}"
     )
     message_size: float | None = key(
-        None, "The size assumed for every message (its real size).", label="nominal message size (bytes)"
+        None, "The size assumed for every message (its real size).", label="nominal message size", unit="bytes"
     )
     read_at: Literal["end", "start"] = key(
         "end",

@@ -119,7 +119,8 @@ class AlphaSection(Section):
         0.3,
         "The weight of private data: a number, or a mapping by player with a `default`.",
         _UNUSED_BY_BASE,
-        label="self-weight α (weight of own data)",
+        label="self-weight α",
+        unit="weight of own data",
     )
     edges: list[tuple[str, str, float]] | None = key(
         None,

@@ -35,8 +35,8 @@ Both thresholds are in units of the variance of real rows.
     prediction_column("variance_left_predicted", "variance_left"),
     prediction_column("noise_predicted", "noise_measured"),
     Declaration("noise_measured", "mean squared error of the model means", limits=NON_NEGATIVE),
-    Declaration("collapse_factor", "predicted variance factor per round"),
-    Declaration("half_life", "predicted half-life of the variance", unit="rounds"),
+    Declaration("collapse_factor", "variance factor per round", is_theory=True),
+    Declaration("half_life", "half-life of the variance", unit="rounds", is_theory=True),
     prediction_column("drift_predicted", "drift_measured"),
     Declaration("drift_measured", "squared drift of the consensus", limits=NON_NEGATIVE),
 )

@@ -19,10 +19,8 @@ _MOST_ROUNDS = 100_000
     Declaration("reached", "fraction of trials that reach the target", limits=FRACTION, kind=bool),
     Declaration("moves_to_target", "moves to target", limits=NON_NEGATIVE, clock="progress"),
     Declaration("messages_to_target", "messages to target", limits=NON_NEGATIVE, kind=Count),
-    Declaration("bytes_to_target", "bytes to target", limits=NON_NEGATIVE, kind=Count),
-    Declaration(
-        "moves_made_to_target", "moves per player to target", limits=NON_NEGATIVE, short="moves per player to target"
-    ),
+    Declaration("bytes_to_target", "$size to target", limits=NON_NEGATIVE, kind=Count),
+    Declaration("moves_made_to_target", "moves per player to target", limits=NON_NEGATIVE),
     Declaration("time_to_target", "time to target", limits=NON_NEGATIVE, clock="duration"),
     prediction_column("predicted_time_to_target", "time_to_target", clock="duration"),
     prediction_column("predicted_moves_to_target", "moves_to_target", clock="progress"),
@@ -53,13 +51,14 @@ def measure_reach(
 @fills(
     *(
         Declaration(
-            f"averaging_{what}",
+            name,
             f"{what} to target with noiseless anchored averaging",
             limits=NON_NEGATIVE,
             kind=Count,
-            short=f"{what} of anchored averaging (computed)",
+            short=f"{what} of anchored averaging",
+            short_unit="computed",
         )
-        for what in ("rounds", "bytes")
+        for name, what in (("averaging_rounds", "rounds"), ("averaging_bytes", "$size"))
     )
 )
 def measure_averaging(

@@ -14,7 +14,7 @@ from nashgossip.runners.studies import StudyError, draw_figure
 from nashgossip.runners.studies.columns.declarations import is_prediction
 from nashgossip.runners.studies.columns.key_labels import _LABELS
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
-from nashgossip.runners.studies.columns.titles import axis_title
+from nashgossip.runners.studies.columns.titles import Titles
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.plots.captions import caption_of
 from nashgossip.runners.studies.plots.labels import Labels
@@ -46,15 +46,17 @@ def drawn(kind: str, *, seeds: int = 3, series: int = 2, missing: int | None = N
 def test_no_key_or_metric_appears_as_an_identifier():
     keys = _keys(Experiment)
     columns = [column for measure in TRIAL_MEASURES.values() for column in measure.columns]
-    labels = [axis_title(name) for name in (*(key for key in keys if "." in key), *columns, "model.options.my_width")]
+    labels = [
+        str(Titles().axis(name)) for name in (*(key for key in keys if "." in key), *columns, "model.options.my_width")
+    ]
     assert [label for label in labels if "_" in label or "{" in label] == []
     assert [column for column in columns if "predicted" in column and not is_prediction(column)] == []
     assert [key for key in _LABELS if ".".join(key.split(".")[:2]) not in keys] == []
 
 
 def test_units_follow_the_clock():
-    assert axis_title("network.latency.mean", [Clock(ROUNDS, SECONDS)]) == "mean latency (s)"
-    assert axis_title("network.uplink", [Clock(ROUNDS, SECONDS)]) == "uplink bandwidth (bytes per s)"
+    assert str(Titles([Clock(ROUNDS, SECONDS)]).axis("network.latency.mean")) == "mean latency (s)"
+    assert str(Titles([Clock(ROUNDS, SECONDS)]).axis("network.uplink")) == "uplink bandwidth (bytes per s)"
     assert Labels({}).shared(["nash_gap_max", "staleness"])[1] == [
         "largest regret (nats)",
         "staleness since arrival (moves)",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from nashgossip.runners.studies.columns.titles import axis_title
+from nashgossip.runners.studies.columns.titles import Titles
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.ranking.budgets import Budget, budget_columns
 from nashgossip.runners.studies.ranking.fairness import fairness_notes
@@ -65,7 +65,7 @@ def test_a_low_point_is_reported_with_the_best_value_within_the_budget():
     assert columns["best_accuracy_within_budget"] == 0.7
     assert columns["best_bits_per_byte_within_budget"] == 0.5
     assert columns["best_accuracy_within_none"] is None
-    assert axis_title("best_accuracy_within_budget").startswith("best accuracy within the budget")
+    assert str(Titles().axis("best_accuracy_within_budget")).startswith("best accuracy within the budget")
     (note,) = notes(BUDGET, oscillating, result(1, (0.5, 0.7, 0.69, 0.1)))
     assert "trials of method=a end more than 2 points below their best earlier accuracy" in note
 

@@ -88,6 +88,7 @@ class Declaration:
         predicts: the name of the measured study column, if this metric is theory's prediction of it.
         is_theory: whether the title puts the word `predicted` before the `meaning`.
         percent: whether the tables and figures of a study show this fraction in per cent.
+        note: the explanation of its name, which the tables of reports and studies print below.
 
     >>> Declaration("regret", "regret", unit="nats", limits=NON_NEGATIVE).aggregated("max").title
     'largest regret (nats)'
@@ -108,6 +109,7 @@ class Declaration:
     predicts: str | None = None
     is_theory: bool = False
     percent: bool = False
+    note: str = ""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "heading", self.heading or self.title)
@@ -128,7 +130,9 @@ class Declaration:
         if key == "sum":
             low, high = (0.0 if low >= 0 else -math.inf), math.inf
         meaning = f"{AGGREGATES[key].word} {Heading(self.meaning, is_prediction=self.is_theory)}"
-        return Declaration(f"{self.name}.{key}", meaning, unit=self.unit, limits=(low, high), percent=self.percent)
+        return Declaration(
+            f"{self.name}.{key}", meaning, unit=self.unit, limits=(low, high), percent=self.percent, note=self.note
+        )
 
 
 def filled_in(template: str, reference: str = "equilibrium", size: str = "bytes") -> str:

@@ -35,6 +35,7 @@ from .quality.personal_summary import scored_personal
 from .quality.variety import Variety
 from .results import RunResults
 from .trace import RECORD_METRICS
+from .wording import CLASS_SHARE_NOTE
 
 Subject = TypeVar("Subject")
 
@@ -300,6 +301,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     _attribute(
         "total_variation",
         "class-share error",
+        note=CLASS_SHARE_NOTE,
         limits=FRACTION,
         aggregates=("max", "mean"),
         terminal=("TV", "total variation, the share of rows that would have to change class to match the prediction"),

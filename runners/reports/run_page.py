@@ -32,7 +32,7 @@ from ..evaluation.quality.gain_summary import METRICS
 from ..evaluation.quality.personal_summary import GENERATORS_TOO
 from ..evaluation.quality.player_scores import population_columns, with_population_columns
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
-from ..evaluation.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, term_notes
+from ..evaluation.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, unit_notes
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
@@ -274,7 +274,9 @@ def players_table(view: Run) -> PageTable:
 
 def _notes_on(players: PageTable) -> list[str]:
     """Explains the terms in the table of players, and the rows of each population."""
-    notes = term_notes(players.heads)
+    shown = [column for column in PLAYER_COLUMNS if column.heading in players.heads]
+    notes = unit_notes(column.unit for column in shown)
+    notes += [column.note for column in shown if column.note]
     if any(column.heading in players.heads for column in population_columns()):
         notes.append(
             "the own population is scored on the player's held-out rows, and the overall population on the test rows "

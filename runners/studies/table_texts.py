@@ -7,10 +7,10 @@ from typing import Any, final
 
 from ...agents.metrics.declaration import Heading
 from ...topology.graph import first_names
-from ..evaluation.wording import outcome_label, term_notes
+from ..evaluation.wording import outcome_label, unit_notes
 from ..reports.numbers import MISSING, size_text
 from .columns.alone import alone_column
-from .columns.declarations import DECLARED
+from .columns.declarations import DECLARED, declaration_of
 from .columns.method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .columns.notes import column_notes
 from .columns.titles import Titles
@@ -92,7 +92,8 @@ class TableTexts:
         """Returns the notes that a reader of these columns needs, beginning with the method that all settings share."""
         shared = [name for name in METHOD_KEYS if len(rows_by(self.points, name)) == 1 and self.points[0][name]]
         method = "; ".join(f"{DECLARED[name].meaning}: {self.points[0][name]}" for name in shared)
-        terms = term_notes(self.title(name) for name in names)
+        terms = unit_notes(self._titles.column(name).unit for name in names)
+        terms += dict.fromkeys(metric.note for metric in map(declaration_of, names) if metric)
         return list(filter(None, [method, *column_notes(names, self.trials), *terms, self._no_baseline_note(names)]))
 
     def _no_baseline_note(self, names: Sequence[str]) -> str:

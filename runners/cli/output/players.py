@@ -15,7 +15,7 @@ from ...evaluation.columns import MOST_PLAYERS, player_columns
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import PlayerOutcome
 from ...evaluation.reference.long_run import reference_name
-from ...evaluation.wording import term_notes
+from ...evaluation.wording import unit_notes
 from .cells import MOST_LISTED, one_line
 
 _CLASSES_SHOWN = 12
@@ -63,7 +63,9 @@ def player_table(outcome: Outcome, width: int) -> Group:
     room = width + 1 - _width({"player": names})  # no blank follows the last column
     shares, share_legend, room = _fitting_shares(players, room)
     figures: dict[str, list[str]] = {}
-    meanings, reference = [], reference_name(outcome.prediction.long_run)
+    meanings = []
+    units = []
+    reference = reference_name(outcome.prediction.long_run)
     columns = {column.name: column for column in player_columns(players)}
     own = own_metrics(player.figures for player in players)
     for name in dict.fromkeys([*own, *_FIRST, *columns]):
@@ -77,6 +79,7 @@ def player_table(outcome: Outcome, width: int) -> Group:
             break
         figures[head] = cells
         meanings.append(f"{head}: {filled_in(meaning, reference)}")
+        units.append(columns[name].unit)
     if not (figures or shares):
         return Group()
     table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 1, 0, 0))
@@ -85,7 +88,7 @@ def player_table(outcome: Outcome, width: int) -> Group:
         table.add_column(head, justify="right", no_wrap=True)
     for line in zip(names, *figures.values(), *shares.values(), strict=True):
         table.add_row(*line)
-    return Group(table, *meanings, *share_legend, *term_notes(meanings))
+    return Group(table, *meanings, *share_legend, *unit_notes(units))
 
 
 def _width(columns: Mapping[str, Sequence[str]]) -> int:

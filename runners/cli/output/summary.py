@@ -13,7 +13,6 @@ from ...evaluation.answer.content import GAIN_NOTE, Answer, score_columns
 from ...evaluation.columns import examined_players, outcome_rows
 from ...evaluation.outcome import Outcome
 from ...evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ...evaluation.wording import term_notes
 from ...runs.progress import harmless
 from .answer import metric_table
 from .cells import MOST_LISTED, bare_table, one_line
@@ -46,8 +45,8 @@ def _lines(outcome: Outcome, answer: Answer) -> Table:
     for title, text in texts.items():
         is_warning = title in ("leak", "caveat", *answer.warning_lines)
         lines.add_row(title, Text(harmless(text)), style="yellow" if is_warning else None)
-    if notes := term_notes(texts.values()):
-        lines.add_row("note", "; ".join(notes), style="dim")
+    if note := answer.details_note():
+        lines.add_row("note", note, style="dim")
     return lines
 
 

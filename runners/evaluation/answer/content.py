@@ -18,7 +18,7 @@ from ..quality.gain_summary import (
     verdict_phrase,
 )
 from ..quality.player_scores import Training
-from ..wording import NAT_IN_BITS, term_notes
+from ..wording import NAT_IN_BITS, NATS_NOTE, REGRET_NOTE, unit_notes
 from .comparisons import DISPLAYS, MetricComparison, leading_metrics
 
 PHRASES: Final[Mapping[Training, str]] = {
@@ -138,8 +138,15 @@ class Answer:
         """The texts that follow the `lead` in the terminal and in `print(run)`, by title. Convergence comes first."""
         texts = {"status": "", "theory": "", **self.lines, **self.warning_lines}
         lines = {title: briefly(text) for title, text in texts.items()}
-        lines["note"] = "; ".join(term_notes([self.lead, *lines.values()]))
+        in_lead = filter(None, (*self.comparisons[:1], self.other_population))
+        lines["note"] = "; ".join(unit_notes(one.unit for one in in_lead))
         return {title: text for title, text in lines.items() if text}
+
+    def details_note(self, scores: Sequence[MetricComparison] = ()) -> str:
+        """Returns the note on the terms in the `details`, and in the scores that are shown with them, if any."""
+        if "regret" in self.details:
+            return f"{NATS_NOTE}; {REGRET_NOTE}"
+        return "; ".join(unit_notes(one.unit for one in scores))
 
     @property
     def gain_sentences(self) -> str:

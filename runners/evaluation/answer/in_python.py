@@ -4,7 +4,6 @@ import base64
 from collections.abc import Mapping
 from html import escape
 
-from ..wording import term_notes
 from .content import Answer, result_phrase, rows_phrase
 
 
@@ -12,8 +11,8 @@ def titled_texts(answer: Answer, models: Mapping[str, str]) -> dict[str, str]:
     """Returns all scores, the `model_names`, the facts, details and warnings by title, and a note on terms."""
     texts = {f"{one.name} on {rows_phrase(one.rows)}": result_phrase(one) for one in answer.scores}
     texts |= {**models, **answer.facts, **answer.details, **answer.warning_lines}
-    if notes := term_notes(texts.values()):
-        texts["note"] = "; ".join(notes)
+    if note := answer.details_note(answer.scores):
+        texts["note"] = note
     return texts
 
 

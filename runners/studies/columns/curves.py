@@ -15,6 +15,7 @@ from ....agents.metrics.measures import MEASURES, own_metrics
 from ...evaluation.columns import REGRESSION_COLUMNS
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.trace import RECORD_METRICS
+from ...evaluation.wording import CLASS_SHARE_NOTE
 from ...runs.record_tables.records import evenly_spaced
 
 CURVE_POINTS = 100
@@ -53,7 +54,9 @@ BITS_TOGETHER = Declaration(
     limits=NON_NEGATIVE,
     short="bits per byte together",
 )
-_TOTAL_VARIATION = Declaration("total_variation", "class-share error", unit="mean over players", limits=FRACTION)
+_TOTAL_VARIATION = Declaration(
+    "total_variation", "class-share error", unit="mean over players", limits=FRACTION, note=CLASS_SHARE_NOTE
+)
 _ACCURACY = Declaration("accuracy", "accuracy", unit="mean over players", limits=FRACTION, percent=True)
 _R2 = Declaration("r2", "R²", unit="mean over players", limits=AT_MOST_ONE)
 _RMSE = Declaration("rmse", "RMSE", unit="mean over players", limits=NON_NEGATIVE)

@@ -64,7 +64,7 @@ _REPLACE = Memory(window=1)
 
 
 def _key(description: str, label: str | None = None, unit: str = "") -> dict[str, Any]:
-    """Returns the metadata of a field: its description in the table of experiment keys, and its label and unit in figures."""
+    """Returns the metadata of a field: its description in the table of keys, and its label and unit in figures."""
     return {"key": {"description": description, "label": label, "unit": unit}}
 
 

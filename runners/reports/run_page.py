@@ -31,7 +31,7 @@ from ..evaluation.quality.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE
 from ..evaluation.quality.gain_summary import METRICS
 from ..evaluation.quality.personal_summary import GENERATORS_TOO
 from ..evaluation.quality.player_scores import population_columns, with_population_columns
-from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
+from ..evaluation.reference.long_run import LONG_RUN_NOTES
 from ..evaluation.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, unit_notes
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
@@ -212,10 +212,6 @@ def _weights(view: Run) -> list[str]:
     if (rho := prediction.get("spectral_radius")) is None or view.experiment.alpha.rule is not None:
         return []
     return [f"The spectral radius of the weights is {rho:.3g}."]
-
-
-def _reference(view: Run) -> str:
-    return reference_name((view.prediction or {}).get("long_run"))
 
 
 _MOST_MOMENTS = 5
@@ -425,7 +421,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         for name, label in _OF_PLAYERS.items():
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
-                measures[name] = {"label": filled_in(label, _reference(view)), **_packed(values)}
+                measures[name] = {"label": filled_in(label, view._reference), **_packed(values)}
     rule = view.experiment.alpha.rule
     learned = rule is not None and split_reference("weighting rule", rule)[0] == "learned"
     if drawing is not None and drawing.influence is not None and (learned or view.frame("weights").empty):
@@ -438,7 +434,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         "axis": {"label": timeline.label, "positions": _json_numbers(timeline.positions[at])},
         "curves": {name: values for name, values in curves.items() if any(v is not None for v in values)},
         "predicted": {"floor": predicted.get("noise_floor_rms"), "rate": predicted.get("rate")},
-        "reference": _reference(view),
+        "reference": view._reference,
         "bands": _bands(view, view.times[at], columns),
         "names": [escaped(titles.get(name, name)) for name in (drawing or view).names],
         "measures": measures,

@@ -29,6 +29,7 @@ from ..evaluation.quality.honest_scores import without_scores
 from ..evaluation.quality.player_scores import PlayerScore, with_population_columns
 from ..evaluation.quality.resemblance import Resemblance
 from ..evaluation.quality.table_quality import TableQuality
+from ..evaluation.reference.long_run import reference_name
 from ..evaluation.shares import weights_frame
 from ..evaluation.wording import outcome_label
 from ..experiments.experiment import Experiment, bound_to_run
@@ -428,6 +429,11 @@ class Run:
     def floor(self) -> float | None:
         """The noise floor: the predicted RMS error of all players together that remains because of sampling noise."""
         return (self.prediction or {}).get("noise_floor_rms")
+
+    @property
+    def _reference(self) -> str:
+        """The name of the point from which the run's distances are measured."""
+        return reference_name((self.prediction or {}).get("long_run"))
 
     @cached_property
     def times(self) -> NDArray[np.float64]:

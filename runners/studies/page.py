@@ -32,7 +32,6 @@ from .ranking.objective import setting_text
 from .results import (
     FAILED,
     MAIN_COLUMNS,
-    Rows,
     Study,
     figure_columns,
     leading_columns,
@@ -41,6 +40,7 @@ from .results import (
     successful_trials,
     trial_count,
 )
+from .rows import Rows
 from .table_texts import TableTexts
 from .variation import common_columns, graph_columns
 
@@ -153,7 +153,7 @@ def render_study(found: Study) -> str:
     )
 
 
-def _happened(study: Study, rows: list[dict[str, Any]]) -> list[str]:
+def _happened(study: Study, rows: Rows) -> list[str]:
     if not rows:
         return ["No trial is finished yet."]
     summary = study.summary()
@@ -238,7 +238,7 @@ def _choices(study: Study, texts: TableTexts) -> dict[str, Any] | None:
     objective, points = objective_of(study), study.points.to_pylist()[:MOST_ROWS]
     if len(points) < 2:
         return None
-    unlike, known = incomparable_columns(clocks_of(successful_trials(study))), study.points.column_names
+    unlike, known = incomparable_columns(clocks_of(texts.trials)), study.points.column_names
     names = _ordered(study.points, figure_columns(known), leading_columns(study))
     names = [name for name in names if f"{name}_count" in known and name not in unlike]
     if not names:

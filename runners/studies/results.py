@@ -34,6 +34,7 @@ from .ranking.mean_tests import SeedValues
 from .ranking.objective import Objective, headline, setting_text
 from .ranking.unlike import window_notes
 from .ranking.wording import ColumnWording
+from .rows import ReadOnlyRows, Rows
 from .tuning.record import Tuning
 
 FAILED = "failed"
@@ -96,9 +97,6 @@ _MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "consensus": ("consensus_factor", "consensus_predicted_factor"),
 }
 """The columns of each default figure. A figure is drawn only if its first column has values."""
-
-Rows = list[dict[str, Any]]
-"""The rows of a table, each with its values by column."""
 
 Result = dict[str, Any]
 """The stored result of a trial, as a dictionary.
@@ -368,7 +366,7 @@ class Study:
                 means.append(self._mean(differences))
         return table_of_rows(means)
 
-    def _mean(self, rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    def _mean(self, rows: ReadOnlyRows) -> dict[str, Any]:
         """Averages the trials of one setting over their seeds, and returns a row of the table `points`."""
         point = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
         for name in self._averaged:

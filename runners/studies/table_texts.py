@@ -15,7 +15,8 @@ from .columns.method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .columns.notes import column_notes
 from .columns.titles import Titles
 from .columns.units import Unit, unit_of
-from .results import Rows, Study, mean_words, rows_by, successful_trials
+from .results import Study, mean_words, rows_by, successful_trials
+from .rows import Rows
 from .variation import full_keys
 
 _MOST_NAMED = 3

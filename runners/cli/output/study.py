@@ -1,6 +1,6 @@
 """The terminal tables of a study."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -24,8 +24,8 @@ from ...studies.results import (
     figure_columns,
     leading_columns,
     objective_of,
-    successful_trials,
 )
+from ...studies.rows import ReadOnlyRows
 from ...studies.table_texts import TableTexts
 from ...studies.tuning.record import Tuning
 from ...studies.variation import common_columns, graph_columns
@@ -101,13 +101,13 @@ def study_table(study: Study, width: int) -> Group:
     return Group(*lines)
 
 
-def differences_table(study: Study, rows: Sequence[Mapping[str, Any]], reference: Mapping[str, Any]) -> Group:
+def differences_table(study: Study, rows: ReadOnlyRows, reference: Mapping[str, Any]) -> Group:
     """Returns a table of the result of `differences_from`, which must not be empty."""
-    table, column = bare_table(), rows[0]["column"] or "the objective"
+    column = rows[0]["column"] or "the objective"
     texts = TableTexts(study)
     correction = next((row["correction"] for row in rows if row["correction"]), "")
-    for head in (*rows[0]["setting"], "difference", "95 % interval", *(["adjusted p"] if correction else []), "test"):
-        table.add_column(Text(head.replace(".", ".\n")), overflow="fold")
+    heads = (*rows[0]["setting"], "difference", "95 % interval", *(["adjusted p"] if correction else []), "test")
+    table = _folding_table(head.replace(".", ".\n") for head in heads)
     for row in rows:
         mean, low, high = (
             texts.cell({column: row[name]}, column) for name in ("mean", "adjusted_low", "adjusted_high")
@@ -129,9 +129,7 @@ def differences_table(study: Study, rows: Sequence[Mapping[str, Any]], reference
 def tuning_table(tuning: Tuning) -> Group:
     """Returns a table of the candidates of a study, with their validation scores and the choices."""
     heads, *rows = tuning.cells()
-    table = bare_table()
-    for head in heads:
-        table.add_column(Text(head), overflow="fold")
+    table = _folding_table(heads)
     for row in rows:
         table.add_row(*map(Text, row))
     return Group(Text(tuning.caption, "italic"), table, Text())
@@ -139,13 +137,19 @@ def tuning_table(tuning: Tuning) -> Group:
 
 def claim_table(study: Study) -> Group:
     """Returns a table that compares the expectations of a published claim with the measured values."""
-    table = bare_table()
-    for head in FINDING_HEADS:
-        table.add_column(head, overflow="fold")
+    table = _folding_table(FINDING_HEADS)
     for finding in study.findings:
         table.add_row(*finding_cells(finding))
     note = findings_note(study.findings)
     return Group(table, Text(note, "dim italic")) if note else Group(table)
+
+
+def _folding_table(heads: Iterable[str]) -> Table:
+    """Returns an empty table whose cells are folded if they are too wide."""
+    table = bare_table()
+    for head in heads:
+        table.add_column(Text(head), overflow="fold")
+    return table
 
 
 @dataclass(frozen=True)
@@ -158,7 +162,7 @@ class _Column:
     width: int
 
     @staticmethod
-    def of(name: str, texts: TableTexts, rows: Sequence[Mapping[str, Any]]) -> "_Column":
+    def of(name: str, texts: TableTexts, rows: ReadOnlyRows) -> "_Column":
         heading = texts.heading(name)
         if heading == name:  # Keys are long.
             heading = name.replace(".", ".\n")
@@ -166,13 +170,13 @@ class _Column:
         return _Column(name, heading, cells, max(map(len, [*heading.split(), *cells])))
 
 
-def _shown_points(study: Study, points: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
+def _shown_points(study: Study, points: ReadOnlyRows) -> ReadOnlyRows:
     if (objective := objective_of(study)) is not None:
         points = objective.ranked(points)
     return points[:_MOST_POINTS]
 
 
-def _heading(study: Study, rows: Sequence[Mapping[str, Any]]) -> str:
+def _heading(study: Study, rows: ReadOnlyRows) -> str:
     seeds = study.file.replicates
     if seeds == 1:
         text = "one seed per setting"
@@ -245,7 +249,7 @@ def _study_columns(study: Study, texts: TableTexts) -> list[str]:
     if any(count < study.file.replicates for count in study.points.column("trials").to_pylist()):
         names.append("trials")
     names += dict.fromkeys([*leading_columns(study), *graph_columns(study), *texts.method_columns])
-    incomparable = incomparable_columns(clocks_of(successful_trials(study)))
+    incomparable = incomparable_columns(clocks_of(texts.trials))
     title = Titles().column
     for name in _further_columns(study):
         if name not in incomparable and title(name) not in map(title, names):

@@ -7,6 +7,7 @@ from typing import Final
 
 from matplotlib.ticker import MaxNLocator
 
+from ....agents.metrics.declaration import Heading
 from ....topology._support.blocks import blocks_of
 from ...evaluation.answer.comparisons import MetricComparison
 from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
@@ -192,9 +193,8 @@ def _line(answer: Answer, comparison: MetricComparison, player: str, places: Map
 
 
 def _subject(comparison: MetricComparison) -> str:
-    unit = f" ({comparison.unit})" if comparison.unit else ""
-    better = comparison.display.better
-    return f"Each player's {comparison.name}{unit} on {rows_phrase(comparison.rows)}; {better} is better."
+    score = Heading(comparison.name, comparison.unit)
+    return f"Each player's {score} on {rows_phrase(comparison.rows)}; {comparison.display.better} is better."
 
 
 def _panels(lines: Sequence[ChartLine]) -> list[Sequence[ChartLine]]:

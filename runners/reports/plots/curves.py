@@ -23,7 +23,6 @@ from ...evaluation.pictures import (
 )
 from ...evaluation.quality.examiner import Measurement
 from ...evaluation.quality.honest_scores import honest_measurements
-from ...evaluation.reference.long_run import reference_name
 from ...runs.axes import timeline_of
 from ...runs.run import Run, as_run
 from ...storage.stored import Stored
@@ -56,12 +55,17 @@ def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Pan
         at = [row["time"] for row in rows]
         rms, low, high = (np.interp(times, at, [row[k] for row in rows], right=np.nan) for k in ("rms", "low", "high"))
         band = rms, low, high
-    reference = reference_name((run.prediction or {}).get("long_run"))
-    curves = Curves(times, errors, largest, band=band, floor=run.floor, reference=reference)
+    curves = Curves(times, errors, largest, band=band, floor=run.floor, reference=run._reference)
     return draw_curves(curves, timeline_of(run, axis), ax=ax)
 
 
 _Panel = tuple[str, str, Callable[[Measurement], Sequence[Any]]]
+
+
+def _variety(name: str) -> Callable[[Measurement], Sequence[Any]]:
+    """Returns a function that reads a field of each player's `Variety`."""
+    return lambda m: [variety and getattr(variety, name) for variety in m.varieties]
+
 
 _MEASURED: tuple[_Panel, ...] = (
     ("distance to the predicted class shares", "share of rows (total variation)", lambda m: m.total_variations),
@@ -73,20 +77,20 @@ _MEASURED: tuple[_Panel, ...] = (
     (
         "diversity of generated rows",
         "variance ratio (generated ÷ real)",
-        lambda m: [v and v.diversity for v in m.varieties],
+        _variety("diversity"),
     ),
-    ("distance from real rows", "energy coefficient", lambda m: [v and v.distance for v in m.varieties]),
-    ("real classes lost", "number of classes", lambda m: [v and v.lost for v in m.varieties]),
+    ("distance from real rows", "energy coefficient", _variety("distance")),
+    ("real classes lost", "number of classes", _variety("lost")),
     ("estimated regret", "lower bound of the regret (nats)", lambda m: m.regrets),
     *((m.meaning, m.title, methodcaller("figure", m.name)) for m in MEASURES),
-    ("loss on test texts", "bits per byte", lambda m: [s and s.bits_per_byte for s in m.scores]),
-    ("distinct word bigrams", "fraction of bigrams", lambda m: [v and v.distinct for v in m.varieties]),
-    ("copied from private texts", "fraction of six-word passages", lambda m: [v and v.copied for v in m.varieties]),
-    ("texts of no known class", "fraction of texts", lambda m: [v and v.unknown for v in m.varieties]),
+    ("loss on test texts", "bits per byte", lambda m: m._score("bits_per_byte")),
+    ("distinct word bigrams", "fraction of bigrams", _variety("distinct")),
+    ("copied from private texts", "fraction of six-word passages", _variety("copied")),
+    ("texts of no known class", "fraction of texts", _variety("unknown")),
     ("accuracy on test rows", "accuracy", lambda m: m.accuracies),
-    ("R² on test rows", "R²", lambda m: [s and s.r2 for s in m.scores]),
-    ("RMSE on test rows", "RMSE (unit of the target)", lambda m: [s and s.rmse for s in m.scores]),
-    ("true class of test rows", "log-probability (nats per row)", lambda m: [s and s.log_class for s in m.scores]),
+    ("R² on test rows", "R²", lambda m: m._score("r2")),
+    ("RMSE on test rows", "RMSE (unit of the target)", lambda m: m._score("rmse")),
+    ("true class of test rows", "log-probability (nats per row)", lambda m: m._score("log_class")),
 )
 """The panels of `draw_measurements`: title, axis label, and the function that reads the value of each player."""
 

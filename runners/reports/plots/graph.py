@@ -69,8 +69,8 @@ def draw_graph(run: Game | Outcome | Stored, by: str | None = None, *, ax: Axes 
     if not len(finite):
         return None
     if by == "error" and not isinstance(run, Game):
-        long_run = run.prediction.long_run if isinstance(run, Outcome) else (run.prediction or {}).get("long_run")
-        labels[by] = f"distance to the {reference_name(long_run)} (RMS)"
+        reference = reference_name(run.prediction.long_run) if isinstance(run, Outcome) else run._reference
+        labels[by] = f"distance to the {reference} (RMS)"
     norm = LogNorm() if by != "influence" and (finite > 0).all() else Normalize()
     return _coloured_graph(graph, values, norm, labels[by], ax)
 

@@ -15,6 +15,7 @@ from ...experiments.sections.topology.file_roles import topology_roles
 from ...experiments.sections.topology.graph import bare_graph
 from ..planning.trials import Trial
 from ..ranking.objective import setting_text
+from ..rows import ReadOnlyRows
 
 _MOST_PLAYERS = 1_000
 """Larger graphs are not generated in advance, because that could delay the start of a study noticeably."""
@@ -39,7 +40,7 @@ def failure_warnings(base: Mapping[str, Any], trials: Sequence[Trial]) -> list[s
     return [f"trials will fail {problem.place or 'at all settings'}: {problem.text}" for problem in problems]
 
 
-def by_points(points: Sequence[Mapping[str, Any]], reasons: Iterable[Iterable[str]]) -> list[Problem]:
+def by_points(points: ReadOnlyRows, reasons: Iterable[Iterable[str]]) -> list[Problem]:
     """Merges the reasons of each point. Reasons that differ only in their numbers count as one problem."""
     found: dict[str, tuple[str, dict[int, None]]] = {}
     for number, texts in enumerate(reasons):

@@ -6,6 +6,7 @@ from typing import Any
 
 from ....agents.metrics.declaration import AGGREGATES, NON_NEGATIVE, Count, Declaration
 from ..ranking.budgets import curve_behind
+from ..rows import ReadOnlyRows
 from .run_columns import TRIAL_METRICS
 
 SCORE_ROWS = "score_rows"
@@ -33,7 +34,7 @@ ALONE_METRICS = (
 """The declarations of the `alone_columns`."""
 
 
-def alone_columns(players: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+def alone_columns(players: ReadOnlyRows) -> dict[str, Any]:
     """Returns the values of the columns for one trial, given the rows of its `players.json`."""
     row: dict[str, Any] = dict.fromkeys(metric.name for metric in ALONE_METRICS)
     honest = [player for player in players if player["conduct"] is None]

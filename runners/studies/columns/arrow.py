@@ -1,16 +1,18 @@
 """Converts the plain values of trials to Arrow columns and tables."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import pyarrow as pa
+
+from ..rows import ReadOnlyRows
 
 _LAST = ("seconds", "error")
 """The columns that are placed last in the table of a study."""
 
 
-def table_of_rows(rows: Sequence[Mapping[str, Any]]) -> pa.Table:
+def table_of_rows(rows: ReadOnlyRows) -> pa.Table:
     """Builds a table from rows that may have different columns."""
     names = dict.fromkeys(name for row in rows for name in row)
     order = [*(n for n in names if n not in _LAST), *(n for n in _LAST if n in names)]

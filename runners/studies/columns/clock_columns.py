@@ -1,10 +1,8 @@
 """Handles the study columns whose unit depends on how a trial counts time, for example in rounds or in seconds."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any
-
 from ...engines.clocks import AxisError, Clock, shared_axis
 from ..definition.study_file import StudyError
+from ..rows import ReadOnlyRows
 from .declarations import DECLARED
 
 IN_SIMULATED_TIME = tuple(name for name, metric in DECLARED.items() if metric.clock == "duration")
@@ -20,7 +18,7 @@ The second column is comparable across all engines.
 """
 
 
-def clocks_of(rows: Sequence[Mapping[str, Any]]) -> set[Clock]:
+def clocks_of(rows: ReadOnlyRows) -> set[Clock]:
     """Returns the set of clocks (units of time) that the trials in these rows of a study's table use.
 
     If a trial was stored without a time unit, it takes the unit of other trials on the same engine.

@@ -8,6 +8,7 @@ from ..definition.mean_columns import mean_column, with_mean_columns
 from ..definition.study_file import FigureSection, StudyError, StudyFile
 from ..ranking.budgets import BEST_OF, WITHIN, budgeted, budgets_of
 from ..ranking.objective import Objective
+from ..rows import ReadOnlyRows
 from .alone import ALONE_METRICS, SCORE_ROWS
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .measures.catalogue import TRIAL_MEASURES
@@ -63,9 +64,7 @@ def measure_columns(measures: Mapping[str, Any]) -> list[str]:
     return [*summary_columns({}), *declared_columns(measures), *CONTEXT_COLUMNS]
 
 
-def require_objective(
-    study: StudyFile, player_metrics: Collection[str] = (), rows: Sequence[Mapping[str, Any]] = ()
-) -> bool:
+def require_objective(study: StudyFile, player_metrics: Collection[str] = (), rows: ReadOnlyRows = ()) -> bool:
     """Checks that the objective of a study names a numeric column.
 
     Returns True if the check passed, and False if the columns are not yet known well enough to decide.
@@ -85,9 +84,10 @@ def require_objective(
     study = with_known_means(study, player_metrics, own_columns)
     if study.objective is None:
         return True
-    column = Objective.parse(study.objective).column
+    objective = Objective.parse(study.objective)
+    column = objective.column
     if budgets := budgets_of(study.budget):
-        within = budgeted(Objective.parse(study.objective), budgets).column
+        within = budgeted(objective, budgets).column
         if within not in _within(study, player_metrics) and WITHIN not in column:
             raise StudyError(
                 f"the objective asks for column {column!r}, which is not measured during a run and so has no value "

@@ -1,18 +1,17 @@
 """The notes with which tables and figures explain rates, gains and derived settings."""
 
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any, TypeAlias
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from ...evaluation.quality.gain_summary import METRICS, ROWS
 from ...experiments.derived.notice import disclosure_notes
 from ..ranking.budgets import BEST_OF, WITHIN, curve_behind
+from ..rows import ReadOnlyRows
 from .alone import SCORE_ROWS, WITHOUT_BASELINE, alone_column
 from .clock_columns import RATES
 from .run_columns import SUMMARY_COLUMNS
 from .setup_columns import DERIVED_SETTINGS
 from .titles import distance_units
-
-_Trials: TypeAlias = Sequence[Mapping[str, Any]]
 
 GAIN_ROWS = SUMMARY_COLUMNS["gain.rows"]
 
@@ -43,7 +42,7 @@ _ROW_NAMES: Mapping[Any, str] = {
 }
 
 
-def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
+def column_notes(columns: Collection[str], trials: ReadOnlyRows) -> list[str]:
     """Returns the notes that a reader of these columns needs, without capitals and full stops.
 
     >>> column_notes(["gain_mean"], [{"gain_mean": 0.5, "gain_rows": "test"}])
@@ -74,7 +73,7 @@ def column_notes(columns: Collection[str], trials: _Trials) -> list[str]:
     return notes
 
 
-def _alone_notes(columns: Collection[str], trials: _Trials) -> list[str]:
+def _alone_notes(columns: Collection[str], trials: ReadOnlyRows) -> list[str]:
     """Names the rows on which scores are compared with training alone, and counts the players that are not compared."""
     alone = set(filter(None, map(alone_column, columns)))
     compared = [trial for trial in trials if any(trial.get(column) is not None for column in alone)]
@@ -98,14 +97,14 @@ def _loses_on_own_rows(trial: Mapping[str, Any]) -> bool:
     return trial.get(GAIN_ROWS) == "held_out" and (trial.get("gain_accuracy") or 0) < 0
 
 
-def rows_of_gains(columns: Collection[str], trials: _Trials) -> list[str]:
+def rows_of_gains(columns: Collection[str], trials: ReadOnlyRows) -> list[str]:
     """Describes each kind of rows on which a trial measured one of the gains among the columns."""
     gains = _GAINS.intersection(columns)
     kinds = {trial.get(GAIN_ROWS) for trial in trials if any(trial.get(gain) is not None for gain in gains)}
     return [name for kind, name in _ROW_NAMES.items() if kind in kinds]
 
 
-def derived_notes(trials: _Trials) -> list[str]:
+def derived_notes(trials: ReadOnlyRows) -> list[str]:
     """Returns the notes on the settings that the trials derived."""
     settings = {trial.get(DERIVED_SETTINGS) for trial in trials}
     assignments = [set(text.split(", ")) if text else set() for text in settings]

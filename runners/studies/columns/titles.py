@@ -1,13 +1,14 @@
 """The table headings and axis labels of the columns of a study."""
 
 import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, final
 
 from ....agents.metrics.declaration import Heading, filled_in
 from ...engines.clocks import MOVES, Clock
 from ...evaluation.reference.long_run import reference_name
+from ..rows import ReadOnlyRows
 from .clock_columns import clocks_of
 from .declarations import declaration_of
 from .key_labels import key_label
@@ -31,7 +32,7 @@ class Titles:
     size: str = "bytes"
 
     @staticmethod
-    def of(trials: Sequence[Mapping[str, Any]]) -> "Titles":
+    def of(trials: ReadOnlyRows) -> "Titles":
         """Returns the titles for these rows of a study's table."""
         return Titles(clocks_of(trials), reference_of(trials), distance_units(trials) == {"MMD"})
 

@@ -22,6 +22,11 @@ class Unit:
     name: str
     size: float
 
+    @property
+    def of_differences(self) -> "Unit":
+        """The unit of a difference of two values."""
+        return Unit("points", _PERCENT) if self.size == _PERCENT else self
+
     def title(self, heading: Heading) -> str:
         """Adds the unit to the heading of a column.
 

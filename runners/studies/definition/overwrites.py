@@ -1,12 +1,13 @@
 """Orders the settings of a study, and detects settings that overwrite each other."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.overrides import override, put_key
+from ..rows import ReadOnlyRows, Rows
 from .study_file import StudyError, StudyFile
 
 _NOT_OF_TRIALS = ("name", *DESCRIPTIVE_KEYS, "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")
@@ -33,7 +34,7 @@ def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
     return order
 
 
-def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequence[Mapping[str, Any]]) -> list[str]:
+def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: ReadOnlyRows) -> list[str]:
     """Returns warnings about study settings that are overwritten by other settings, or that have no effect.
 
     A varied key is reported if any part of its value is overwritten at any point of the study, because the table would
@@ -48,7 +49,7 @@ def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequen
     warnings: dict[str, str] = {}
     unused = {f"set.{key}": "" for key in study.settings if key not in variants or key in study.vary}
     losses = Counter[tuple[str, str, str]]()
-    results = list[dict[str, Any]]()
+    results = Rows()
     for point in points:
         kept, replaced = _apply(_writes(study, base, point))
         results.append({key: value for key, (_, value) in kept.items()})
@@ -173,7 +174,7 @@ def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str
     return len(values) > 1
 
 
-def _changes_nothing(name: str, points: Sequence[Mapping[str, Any]], results: Sequence[Mapping[str, Any]]) -> bool:
+def _changes_nothing(name: str, points: ReadOnlyRows, results: ReadOnlyRows) -> bool:
     """Returns whether the varied key `name` has no effect.
 
     The key has no effect if changing only this key between points leaves the experiment settings the same.

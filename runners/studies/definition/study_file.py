@@ -99,6 +99,14 @@ class FigureSection(Section):
     labels: dict[str, str] = Field(default_factory=dict)
     level: float = 0.5
 
+    @property
+    def _log_x(self) -> bool:
+        return self.x_scale == "log"
+
+    @property
+    def _log_y(self) -> bool:
+        return self.y_scale == "log"
+
     @model_validator(mode="after")
     def _map_of_three(self) -> "FigureSection":
         if self.kind == "map" and len(self.y) != 3:

@@ -3,7 +3,6 @@
 import os
 from dataclasses import dataclass, replace
 from itertools import chain
-from typing import Any
 
 from ...experiments.experiment import inputs_of
 from ...experiments.files.inputs import SEARCH, Input
@@ -15,6 +14,7 @@ from ..definition.study_file import StudyError, StudyFile
 from ..directory import edited_metrics, finished_trials, read_metric_code
 from ..reuse.revisions import continued, revised_keys
 from ..reuse.sources import Sources
+from ..rows import Rows
 from .plans import Plans
 
 
@@ -33,7 +33,7 @@ class StudyPlan:
     request: StudyRequest
     main: Plans
     candidates: Plans
-    stored_rows: list[dict[str, Any]]
+    stored_rows: Rows
     changed_input: str | None
 
     @property
@@ -91,7 +91,7 @@ def plan_study(request: StudyRequest) -> StudyPlan:
     return plan
 
 
-def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, Any]]:
+def _stored_rows(out: RunPath | str | None, file: StudyFile) -> Rows:
     """Returns the rows of the successful trials that a directory already holds, except those with outdated metrics."""
     if out is None:
         return []

@@ -22,6 +22,7 @@ from ..definition.overwrites import applying_order
 from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..ranking.budgets import Budget, budgets_of
 from ..results import FAILED, Result
+from ..rows import Rows
 from .refusals import refusals
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
@@ -144,7 +145,7 @@ def plan_trials(
     return _with_common_time_unit(study, trials, in_seconds)
 
 
-def varied_values(study: StudyFile) -> list[dict[str, Any]]:
+def varied_values(study: StudyFile) -> Rows:
     """Returns the values of the varied keys at each point. It raises `StudyError` if they do not fit the mode."""
     return _grid(study) if study.mode == "grid" else _sample(study)
 
@@ -269,7 +270,7 @@ def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Seq
     return experiment
 
 
-def _grid(study: StudyFile) -> list[dict[str, Any]]:
+def _grid(study: StudyFile) -> Rows:
     if study.trials is not None:
         raise StudyError(
             f"trials is {study.trials}, but a grid has one point for each combination of its values; set mode: sample"
@@ -283,7 +284,7 @@ def _grid(study: StudyFile) -> list[dict[str, Any]]:
     return study.grid()
 
 
-def _sample(study: StudyFile) -> list[dict[str, Any]]:
+def _sample(study: StudyFile) -> Rows:
     """Draws the random settings (points) of a study in the mode `sample`.
 
     The points are drawn one after another, so that raising `trials` adds points without changing the earlier ones.

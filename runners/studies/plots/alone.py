@@ -9,7 +9,7 @@ from matplotlib.lines import Line2D
 
 from ..columns.alone import alone_column
 from ..definition.study_file import FigureSection
-from ..results import Rows
+from ..rows import Rows
 
 LABEL = "training alone"
 
@@ -35,7 +35,7 @@ def alone_mean(trials: Rows, section: FigureSection, y: str) -> float:
     if column is None or column in section.y:
         return np.nan
     values = np.array([row.get(column) for row in trials], float)
-    if section.y_scale != "log":
+    if not section._log_y:
         return float(values.mean())
     return float(np.exp(np.log(values).mean())) if (values > 0).all() else np.nan
 

@@ -20,7 +20,7 @@ from ..columns.column_checks import require_columns
 from ..columns.curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME
 from ..definition.study_file import FigureSection, StudyError
 from ..directory import as_study
-from ..results import Rows
+from ..rows import Rows
 from .alone import Alone, alone_mean, draw_alone
 from .captions import describe
 from .intervals import Intervals, Sample, intervals_of
@@ -92,7 +92,7 @@ def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = No
     panel.set(xlabel=_x_label(labels, x), ylabel=labels.axis(section.y[0]))
     show_units(panel, section, x)
     add_legend(panel, entries, labels.setting(section.by, rows))
-    shows = describe_means([line.sample for line in means.lines], section.y_scale == "log")
+    shows = describe_means([line.sample for line in means.lines], section._log_y)
     describe(figure, found, section, shows, _notes(means, rows, section, x))
     return figure
 
@@ -167,7 +167,7 @@ def _require_wall_clock(curves: pa.Table, rows: Rows) -> None:
 def _average(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> _Means:
     """Groups the curves of the trials in `rows` into series, and computes their intervals."""
     y = section.y[0]
-    scales = {"log_x": section.x_scale == "log", "log_y": section.y_scale == "log"}
+    scales = {"log_x": section._log_x, "log_y": section._log_y}
     predicted = trial_curves(table, x, PREDICTED_CURVES, **scales) if _asks_for_band(section) else {}
     trained = set[int]()
     if x == "simulated_time" and y in SCORE_CURVES and TRAINING_TIME in table.column_names:
@@ -215,14 +215,13 @@ def _line_of(
     predicted: Mapping[int, Curve],
     section: FigureSection,
 ) -> _Line:
-    log_y = section.y_scale == "log"
     curves = [measured[row["trial"]] for row in trials]
-    grid = common_grid(curves, log=section.x_scale == "log")
-    sample = Sample([row["seed"] for row in trials], on_grid(curves, grid, log=log_y))
+    grid = common_grid(curves, log=section._log_x)
+    sample = Sample([row["seed"] for row in trials], on_grid(curves, grid, log=section._log_y))
     interpolated = len(grid) > 1 and not all(np.array_equal(curve.x, grid) for curve in curves)
     band = None
     if all(row["trial"] in predicted for row in trials):
-        band = mean_band([predicted[row["trial"]] for row in trials], grid, log=log_y)
+        band = mean_band([predicted[row["trial"]] for row in trials], grid, log=section._log_y)
     return _Line(number, label, grid, sample, interpolated, band, curves, alone_mean(trials, section, section.y[0]))
 
 
@@ -239,7 +238,7 @@ def _draw_means(panel: Axes, means: _Means, section: FigureSection) -> list[tupl
     entries = []
     alone = []
     for line, half in zip(means.lines, means.intervals.halves, strict=True):
-        mean, low, high = mean_and_interval(line.sample, half, section.y_scale == "log", section.y[0])
+        mean, low, high = mean_and_interval(line.sample, half, section._log_y, section.y[0])
         (drawn,) = panel.plot(line.grid, mean, linewidth=1.3, **_style(line, has_bands=means.has_bands))
         if section.by:
             entries.append((drawn, line.label))
@@ -260,8 +259,8 @@ def _draw_means(panel: Axes, means: _Means, section: FigureSection) -> list[tupl
 def _draw_seeds(panel: Axes, curves: Sequence[Curve], colour: Any) -> None:
     paths = [np.column_stack([curve.x, curve.values[0]]) for curve in curves]
     if all(len(path) == 1 for path in paths):
-        points = np.concatenate(paths)
-        panel.scatter(points[:, 0], points[:, 1], color=colour, **SINGLE_TRIALS)
+        x, y = np.concatenate(paths).T
+        panel.scatter(x, y, color=colour, **SINGLE_TRIALS)
     else:
         panel.add_collection(LineCollection(paths, colors=[colour], linewidths=0.6, alpha=0.45, zorder=1.8))
         panel.autoscale_view()

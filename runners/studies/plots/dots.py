@@ -15,7 +15,8 @@ from ..columns.clock_columns import RATES
 from ..columns.declarations import is_prediction
 from ..definition.study_file import FigureSection
 from ..directory import as_study
-from ..results import Rows, Study, rows_by
+from ..results import Study, rows_by
+from ..rows import Rows
 from .alone import Alone, alone_mean, draw_alone
 from .captions import describe, traffic_note
 from .labels import Labels
@@ -49,7 +50,7 @@ def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = N
         return None
     for one in plot.series:  # open markers stay visible where they overlap
         style: dict[str, Any] = {"marker": one.style["marker"], "edgecolor": one.style["color"], "facecolor": "none"}
-        panel.scatter(one.points[:, 0], one.points[:, 1], s=36, linewidth=1.1, zorder=3, **style)
+        panel.scatter(*one.points.T, s=36, linewidth=1.1, zorder=3, **style)
     values = np.concatenate([one.points for one in plot.series])
     if _log(section):
         low, high = float(values.min()) / 1.3, float(values.max()) * 1.3
@@ -89,18 +90,18 @@ def draw_dots(found: Stored, section: FigureSection, *, ax: Panels | None = None
         return None
     groups = [group for one in plot.series for group in one.groups]
     averaged = any(len(group) > 1 and np.isfinite(group).all() for group in groups)
-    logs = np.array([section.x_scale == "log", section.y_scale == "log"])
+    logs = np.array([section._log_x, section._log_y])
     alone = []
     for one in plot.series:
         large: dict[str, Any] = {"s": 52, "edgecolor": "black", "linewidth": 0.6, "zorder": 4}
-        panel.scatter(one.points[:, 0], one.points[:, 1], **one.style, **(SINGLE_TRIALS if averaged else large))
+        panel.scatter(*one.points.T, **one.style, **(SINGLE_TRIALS if averaged else large))
         if averaged and (means := [_mean(group, logs) for group in one.groups if np.isfinite(group).all()]):
-            panel.scatter([x for x, _ in means], [y for _, y in means], **one.style, **large)
+            panel.scatter(*np.transpose(means), **one.style, **large)
         alone.append(Alone(one.style["color"], [_mean(group, logs)[0] for group in one.groups], one.alone))
     entries = [*_entries(plot, markeredgecolor="black", markeredgewidth=0.6), *draw_alone(panel, alone, joined=False)]
     show_units(panel, section, None if section.x in found.varied else section.x)
     add_legend(panel, entries, plot.legend_title)
-    notes = [f"small markers: trials; large markers: {'geometric ' * bool(logs[1])}means" if averaged else ""]
+    notes = [f"small markers: trials; large markers: {'geometric ' * section._log_y}means" if averaged else ""]
     if missing := sum(int(np.isnan(group).any(axis=1).sum()) for group in groups):
         count = f"{missing} of {sum(map(len, groups))} values {'is' if missing == 1 else 'are'} missing"
         notes.append(f"{count}; no mean is drawn there" if averaged else count)
@@ -156,7 +157,7 @@ def _prepare(study: Study, section: FigureSection, panel: Axes, *, diagonal: boo
     else:
         rows = [row | {_X: row[section.x]} for row in rows]
     label_categories(panel, places)
-    logs = (_log(section),) * 2 if diagonal else (section.x_scale == "log", section.y_scale == "log")
+    logs = (_log(section),) * 2 if diagonal else (section._log_x, section._log_y)
     columns = ([_X, *section.y],) * 2 if diagonal else ([_X], section.y)
     signs = [-1 if log and _all_negative(rows, names) else 1 for log, names in zip(logs, columns, strict=True)]
     y_title, y_labels = labels.shared(section.y)
@@ -214,4 +215,4 @@ def _negative_tick(magnitude: float, _: int | None) -> str:
 
 
 def _log(section: FigureSection) -> bool:
-    return "log" in (section.x_scale, section.y_scale)
+    return section._log_x or section._log_y

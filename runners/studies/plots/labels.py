@@ -9,7 +9,8 @@ from ....agents.metrics.declaration import Heading
 from ....topology._support.units import is_quantity
 from ..columns.titles import Titles, written_heading
 from ..definition.study_file import FigureSection
-from ..results import Rows, Study
+from ..results import Study
+from ..rows import Rows
 from ..variation import full_keys
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")

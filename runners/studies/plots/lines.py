@@ -14,7 +14,8 @@ from ..columns.declarations import is_prediction, predicted_column
 from ..definition.study_file import FigureSection
 from ..directory import as_study
 from ..ranking.objective import Objective
-from ..results import Rows, objective_of, rows_by
+from ..results import objective_of, rows_by
+from ..rows import Rows
 from .alone import Alone, alone_mean, draw_alone
 from .captions import describe, traffic_note
 from .intervals import Sample, intervals_of
@@ -69,7 +70,7 @@ def draw_lines(found: Stored, section: FigureSection, *, ax: Panels | None = Non
     add_legend(panel, [*plot.series_entries(), *plot.column_entries(), *levels], labels.setting(section.by, rows))
     notes = [*plot.interval_notes(), _omitted_points(series, section), omitted_series(rows, section.by)]
     notes.append(traffic_note(trials, section))
-    describe(figure, found, section, describe_means(samples, section.y_scale == "log"), notes)
+    describe(figure, found, section, describe_means(samples, section._log_y), notes)
     return figure
 
 
@@ -150,7 +151,7 @@ class _LinePlot:
         colour: str = style["color"]
         panel.plot(x + shift, mean, **style)
         if seeds := [(one.x + shift, value) for one in points for value in one.seeds]:
-            panel.scatter([at for at, _ in seeds], [value for _, value in seeds], color=colour, **_SEEDS)
+            panel.scatter(*np.transpose(seeds), color=colour, **_SEEDS)
         if (high > low).any():
             if joined and means.reference is None and not seeds:
                 panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
@@ -182,7 +183,7 @@ class _LinePlot:
 def _omitted_points(series: Sequence[tuple[str, Rows]], section: FigureSection) -> str:
     """Returns a note that counts the measured points for which no mean can be drawn."""
     points = [trials for _, rows in series for trials in rows_by(rows, section.x).values()]
-    measured, log = [y for y in section.y if not is_prediction(y)], section.y_scale == "log"
+    measured, log = [y for y in section.y if not is_prediction(y)], section._log_y
     count = sum(_sample(trials, y, log) is None for trials in points for y in measured)
     return f"points left out because a trial has no {'positive ' * log}value: {count}" if count else ""
 
@@ -265,7 +266,7 @@ def _means(
     A mean is computed only if all of its trials have a value. If `y` is the study's objective, the best mean is the
     reference for the intervals of paired differences.
     """
-    log = section.y_scale == "log"
+    log = section._log_y
     groups: dict[tuple[int, float], Rows] = {}
     for k, rows in enumerate(series):
         groups |= {(k, places.get(x, x)): trials for (x,), trials in rows_by(rows, section.x).items()}
@@ -314,7 +315,7 @@ def _draw_levels(
     A mean is drawn only if all of its trials have a value. If a line would have the same height as an earlier line, it
     is not drawn. The earlier line is then labelled with both values, and becomes grey.
     """
-    log = section.y_scale == "log"
+    log = section._log_y
     for number, ((value,), trials) in enumerate(rows_by(rows, section.x).items()):
         if (sample := _sample(trials, y, log)) is None:
             continue

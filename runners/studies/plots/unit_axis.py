@@ -4,7 +4,7 @@ from contextlib import suppress
 from typing import Any
 
 from ....topology._support.units import Dimension, is_quantity, quantity
-from ..results import Rows
+from ..rows import Rows
 
 _UNITS: dict[Dimension, tuple[str, float]] = {
     "time": ("s", 1.0),

@@ -10,6 +10,7 @@ from ....topology._support.units import Dimension, quantity, time_text
 from ...reports.numbers import size_text
 from ..columns.curves import TRAINING_TIME, measured_columns
 from ..columns.setup_columns import DERIVED_SETTINGS
+from ..rows import ReadOnlyRows
 from .objective import Objective, trials_text
 
 WITHIN = "_within_"
@@ -157,7 +158,7 @@ def budgeted(objective: Objective, budgets: Sequence[Budget]) -> Objective:
     return Objective(budgets[0].column(metric), objective.maximise)
 
 
-def budget_notes(budgets: Sequence[Budget], results: Sequence[Mapping[str, Any]], varied: Sequence[str]) -> list[str]:
+def budget_notes(budgets: Sequence[Budget], results: ReadOnlyRows, varied: Sequence[str]) -> list[str]:
     """Returns warnings about the settings whose trials a budget does not compare on equal terms."""
     trials = [result for result in results if result["curve"]]
     notes = []
@@ -178,7 +179,7 @@ def budget_notes(budgets: Sequence[Budget], results: Sequence[Mapping[str, Any]]
     return notes
 
 
-def _at_low_points(budget: Budget, trials: Sequence[Mapping[str, Any]], metric: str) -> list[Mapping[str, Any]]:
+def _at_low_points(budget: Budget, trials: ReadOnlyRows, metric: str) -> list[Mapping[str, Any]]:
     """Returns the rows of the settings whose mean score at the budget is clearly below the mean of their best."""
     drops: dict[int, list[float]] = {}
     for trial in trials:

@@ -8,6 +8,7 @@ from typing import Any, Literal
 from ...multiple_testing import holm
 from ...reports.numbers import number_text
 from ..definition.study_file import ClaimSection, Expectation
+from ..rows import ReadOnlyRows
 from .mean_tests import LEVEL, MeanTest, SeedValues, compare_means
 
 FINDING_HEADS = ("setting", "metric", "claimed", "measured", "p", "verdict")
@@ -20,8 +21,6 @@ _SAME, _CLOSE = 3.0, 0.05
 """
 
 _Verdict = Literal["agrees", "does not agree", "undecided", "not measured"]
-
-_Trials = Sequence[Mapping[str, Any]]
 
 
 @dataclass(frozen=True)
@@ -52,7 +51,7 @@ class ClaimFinding:
     digits: int = 3
 
 
-def check_claim(claim: ClaimSection, trials: _Trials) -> list[ClaimFinding]:
+def check_claim(claim: ClaimSection, trials: ReadOnlyRows) -> list[ClaimFinding]:
     """Checks each expectation of a published claim against the successful trials of a study.
 
     A mean counts as above or below a number, or another setting's mean, if `compare_means` finds a significant
@@ -99,7 +98,7 @@ def findings_note(findings: Sequence[ClaimFinding]) -> str:
     return text if count == 1 else f"{text} A contradiction needs this after Holm's correction for {count} tests."
 
 
-def _values(trials: _Trials, where: Mapping[str, Any], column: str) -> SeedValues | None:
+def _values(trials: ReadOnlyRows, where: Mapping[str, Any], column: str) -> SeedValues | None:
     """Returns each replicate's mean over the points that match `where`, or None if no replicate has all values."""
     selected = [row for row in trials if all(row.get(key) == value for key, value in where.items())]
     rows = [row for row in selected if isinstance(row.get(column), int | float)]
@@ -116,7 +115,7 @@ def _values(trials: _Trials, where: Mapping[str, Any], column: str) -> SeedValue
     return SeedValues.of(means) if means else None
 
 
-def _test(expected: Expectation, values: SeedValues | None, trials: _Trials) -> MeanTest | None:
+def _test(expected: Expectation, values: SeedValues | None, trials: ReadOnlyRows) -> MeanTest | None:
     """Tests an inequality. The result is None for `near`, and if one side was not measured."""
     if values is None:
         return None

@@ -1,6 +1,6 @@
 """The title and the unit with which sentences state the values of a study's objective."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, final
 
 from ...reports.numbers import with_error
@@ -8,7 +8,8 @@ from ..columns.alone import alone_column
 from ..columns.clock_columns import clocks_of
 from ..columns.declarations import declaration_of
 from ..columns.titles import Titles, reference_of
-from ..columns.units import unit_of
+from ..columns.units import Unit, unit_of
+from ..rows import ReadOnlyRows
 
 
 @final
@@ -19,7 +20,7 @@ class ColumnWording:
         title: the title of a built-in column, or the name of the user's.
     """
 
-    def __init__(self, column: str, trials: Sequence[Mapping[str, Any]]) -> None:
+    def __init__(self, column: str, trials: ReadOnlyRows) -> None:
         self._column = column
         self._unit = unit_of(column, (row[column] for row in trials if row.get(column) is not None))
         titles = Titles(clocks_of(trials), reference_of(trials))
@@ -35,12 +36,11 @@ class ColumnWording:
 
     def difference(self, mean: float, error: float | None = None) -> str:
         """Formats a difference of two means."""
-        if self._unit is None:
-            return with_error(mean, error, 2)
-        return f"{self._unit.text(mean, error, 2)} {self._unit.name.replace('%', 'points')}"
+        return _text(mean, error, self._unit and self._unit.of_differences)
 
     def _mean(self, point: Mapping[str, Any], column: str) -> str:
-        mean, error = point[column], point[f"{column}_error"]
-        if self._unit is None:
-            return with_error(mean, error, 2)
-        return f"{self._unit.text(mean, error, 2)} {self._unit.name}"
+        return _text(point[column], point[f"{column}_error"], self._unit)
+
+
+def _text(value: float, error: float | None, unit: Unit | None) -> str:
+    return with_error(value, error, 2) if unit is None else f"{unit.text(value, error, 2)} {unit.name}"

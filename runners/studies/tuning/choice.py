@@ -15,6 +15,7 @@ from ..definition.study_file import StudyError, StudyFile, TuneSection
 from ..planning.trials import Point, Trial, plan_trials
 from ..ranking.budgets import WITHIN, budgets_of
 from ..results import FAILED, UNSCORED, Result, Study, objective_of, tabulate
+from ..rows import Rows
 from .record import Candidate, Tuning
 
 CANDIDATE = "candidate"
@@ -37,7 +38,7 @@ def plan_tuning(
     """
     tune = _checked(study, base)
     first = {key: next(iter(values)) for key, values in study.vary.items()}
-    points, shown = list[Point](), list[dict[str, Any]]()
+    points, shown = list[Point](), Rows()
     for group in _groups(study, tune):
         for number, settings in enumerate(_candidates(tune, group), 1):
             points.append(Point(first | group, settings))
@@ -144,7 +145,7 @@ def _checked(study: StudyFile, base: Mapping[str, Any]) -> TuneSection:
     return tune
 
 
-def _groups(study: StudyFile, tune: TuneSection) -> list[dict[str, Any]]:
+def _groups(study: StudyFile, tune: TuneSection) -> Rows:
     """Returns the combinations of values for which a separate choice is made."""
     return _grid_of_groups(study, tune).grid()
 
@@ -168,7 +169,7 @@ def _tuned_values(study: StudyFile, tune: TuneSection, key: str) -> list[Any]:
     return values
 
 
-def _candidates(tune: TuneSection, group: Mapping[str, Any]) -> list[dict[str, Any]]:
+def _candidates(tune: TuneSection, group: Mapping[str, Any]) -> Rows:
     return tune.candidates[value_name(group[tune.keys[0]])]
 
 

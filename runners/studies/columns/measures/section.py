@@ -47,14 +47,18 @@ def measured(played: Played, measures: Mapping[str, Any]) -> Figures:
 
 def built_in_measures(measures: Mapping[str, Any]) -> list[tuple[str, Mapping[str, Any]]]:
     """Returns the name and the options of each built-in measure that a study's section `measure` lists."""
-    own = user_metrics(measures)
-    references = [reference_of(name, entry) for name, entry in measures.items() if name not in own]
-    return [(reference["kind"], _own_options(reference["options"])) for reference in references]
+    return [(reference["kind"], _own_options(reference["options"])) for reference in _built_in(measures).values()]
 
 
 def declared_columns(measures: Mapping[str, Any]) -> list[str]:
     """Returns the columns that the built-in measures among `measures` fill."""
     return [column for name, _ in built_in_measures(measures) for column in TRIAL_MEASURES[name].columns]
+
+
+def _built_in(measures: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the reference of each built-in measure, by its key in the section."""
+    own = user_metrics(measures)
+    return {name: reference_of(name, entry) for name, entry in measures.items() if name not in own}
 
 
 def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -63,9 +67,7 @@ def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 def measure_selections(measures: Mapping[str, Any]) -> dict[str, Selection]:
     """Returns the option `where` of each built-in measure, which is empty if the measure applies to all points."""
-    own = user_metrics(measures)
-    references = {name: reference_of(name, entry) for name, entry in measures.items() if name not in own}
-    return {name: reference["options"].get(_WHERE, {}) for name, reference in references.items()}
+    return {name: reference["options"].get(_WHERE, {}) for name, reference in _built_in(measures).items()}
 
 
 def measures_at(measures: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:

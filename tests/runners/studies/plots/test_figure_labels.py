@@ -6,12 +6,13 @@ from typing import Any
 import numpy as np
 import pytest
 
+from nashgossip.agents.metrics.declaration import Heading
 from nashgossip.runners import Study
 from nashgossip.runners.engines.clocks import ROUNDS, SECONDS, Clock
 from nashgossip.runners.experiments.experiment import Experiment
 from nashgossip.runners.experiments.files.overrides import _keys
 from nashgossip.runners.studies import StudyError, draw_figure
-from nashgossip.runners.studies.columns.declarations import is_prediction
+from nashgossip.runners.studies.columns.declarations import DECLARED, is_prediction
 from nashgossip.runners.studies.columns.key_labels import _LABELS
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.titles import Titles
@@ -61,6 +62,17 @@ def test_units_follow_the_clock():
         "largest regret (nats)",
         "staleness since arrival (moves)",
     ]
+
+
+def test_reference_and_units_are_filled_in():
+    titles = Titles(reference="long-run mean", is_mmd=True, size="traffic")
+    assert titles.axis("floor_2") == Heading("distance to the long-run mean of player 2", "MMD", is_prediction=True)
+    assert titles.column("averaging_bytes") == Heading("traffic of anchored averaging", "computed")
+    assert [name for name in DECLARED if "$" in f"{titles.column(name)} {titles.axis(name)}"] == []
+
+
+def test_units_of_keys_are_declared_apart_from_their_labels():
+    assert [key for key, label in _LABELS.items() if label.name.endswith(")")] == []
 
 
 def test_axes_and_legends_have_names_that_the_study_can_replace():

@@ -41,6 +41,7 @@ from .ranking.defaults import DEFAULTS, defaults_record
 from .ranking.fairness import COMPARISON, fairness_notes
 from .ranking.unlike import ROWS
 from .results import Result, Study
+from .rows import ReadOnlyRows, Rows
 
 _APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")
 """The top-level experiment keys that are ignored when runs with the same settings are grouped together."""
@@ -153,9 +154,7 @@ def _common_axis(runs: Sequence[Run], axis: Axis | None) -> str:
         raise StudyError(str(error)) from None
 
 
-def _differences(
-    plans: Sequence[Mapping[str, Any]], folders: Sequence[str]
-) -> tuple[list[dict[str, Any]], dict[str, Any]]:
+def _differences(plans: ReadOnlyRows, folders: Sequence[str]) -> tuple[Rows, dict[str, Any]]:
     """Finds the settings that differ between several runs, and expresses them as the varied key of a study.
 
     Returns a pair. The first element is a list with one mapping for each run, from the varied key to its value in that
@@ -177,7 +176,7 @@ def _differences(
     return [{"run": names[points.index(one)]} for one in own], {"run": dict(zip(names, points, strict=True))}
 
 
-def _own_settings(plans: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def _own_settings(plans: ReadOnlyRows) -> Rows:
     """Returns, for each experiment, its values of the dotted keys in which the experiments differ."""
     settings = [dotted_settings({key: value for key, value in plan.items() if key not in _APART}) for plan in plans]
     shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
@@ -185,7 +184,7 @@ def _own_settings(plans: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     return [{key: one[key] for key in keys if key in one} for one in settings]
 
 
-def _distinct(settings: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+def _distinct(settings: Sequence[dict[str, Any]]) -> Rows:
     return [one for k, one in enumerate(settings) if one not in settings[:k]]
 
 

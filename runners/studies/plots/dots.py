@@ -50,7 +50,8 @@ def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = N
         return None
     for one in plot.series:  # open markers stay visible where they overlap
         style: dict[str, Any] = {"marker": one.style["marker"], "edgecolor": one.style["color"], "facecolor": "none"}
-        panel.scatter(*one.points.T, s=36, linewidth=1.1, zorder=3, **style)
+        x, y = one.points.T
+        panel.scatter(x, y, s=36, linewidth=1.1, zorder=3, **style)
     values = np.concatenate([one.points for one in plot.series])
     if _log(section):
         low, high = float(values.min()) / 1.3, float(values.max()) * 1.3
@@ -94,9 +95,11 @@ def draw_dots(found: Stored, section: FigureSection, *, ax: Panels | None = None
     alone = []
     for one in plot.series:
         large: dict[str, Any] = {"s": 52, "edgecolor": "black", "linewidth": 0.6, "zorder": 4}
-        panel.scatter(*one.points.T, **one.style, **(SINGLE_TRIALS if averaged else large))
+        x, y = one.points.T
+        panel.scatter(x, y, **one.style, **(SINGLE_TRIALS if averaged else large))
         if averaged and (means := [_mean(group, logs) for group in one.groups if np.isfinite(group).all()]):
-            panel.scatter(*np.transpose(means), **one.style, **large)
+            x, y = np.transpose(means)
+            panel.scatter(x, y, **one.style, **large)
         alone.append(Alone(one.style["color"], [_mean(group, logs)[0] for group in one.groups], one.alone))
     entries = [*_entries(plot, markeredgecolor="black", markeredgewidth=0.6), *draw_alone(panel, alone, joined=False)]
     show_units(panel, section, None if section.x in found.varied else section.x)

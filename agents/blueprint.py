@@ -12,6 +12,7 @@ from ..games.exchange.spanning_tree import spanning_tree
 from ..games.gossip import heard_by
 from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
+from ..topology._support.mappings import by_position, only
 from .edges import Neighbour
 from .exchange.embedder import Embedder
 from .exchange.plan import ExchangePlan, plan_of
@@ -163,7 +164,7 @@ class _SharedEdges:
 
     def __init__(self, game: Game) -> None:
         self._game = game
-        self._position = {player: index for index, player in enumerate(game.graph)}
+        self._position = by_position(game.graph)
         self._variables = {player: spec.variables for player, spec in game.specs.items()}
         self._spaces: dict[Space, Space] = {}
         self._between: dict[tuple[int, int], Space] = {}  # The keys are the identities of the variables at both ends.
@@ -200,8 +201,8 @@ class _SharedEdges:
 
 def _connected_to(peers: list[Hashable], blueprint: Blueprint) -> Blueprint:
     """Keeps only the edges from and to the given players."""
-    neighbours = {name: edge for name, edge in blueprint.neighbours.items() if name in peers}
-    listeners = {name: space for name, space in blueprint.listeners.items() if name in peers}
+    neighbours = only(blueprint.neighbours, peers)
+    listeners = only(blueprint.listeners, peers)
     return replace(blueprint, neighbours=neighbours, listeners=listeners)
 
 

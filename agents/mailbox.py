@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from ..games import Batch, Memory, Space
 from ..games.messages.balanced import ClassWeights
+from ..topology._support.mappings import only
 from .saved_rows import ByteRows, saved_rows
 from .streams import keyed_stream
 
@@ -314,7 +315,7 @@ class Mailbox:
             senders, held, used = (*neighbours, *former), self._received, self._read_up_to
             self._received = dict.fromkeys(senders, ())
             self._read_up_to = {sender: used.get(sender, -1) for sender in senders}
-            self._retained = {sender: kept for sender, kept in self._retained.items() if sender in self._received}
+            self._retained = only(self._retained, self._received)
             for sender, messages in held.items():
                 if messages and sender in self._former:
                     self._retain(sender, [one for one in messages if one.sequence <= used[sender]])

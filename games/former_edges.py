@@ -15,6 +15,8 @@ from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 
+from ..topology._support.mappings import only
+
 T = TypeVar("T")
 
 MOST_FORMER = 128
@@ -50,7 +52,7 @@ def previous_weights(
     if previous is None and before == now:
         return None
     self_weight, alpha = previous or before
-    return IncomingWeights(self_weight, {sender: weight for sender, weight in alpha.items() if sender in senders})
+    return IncomingWeights(self_weight, only(alpha, senders))
 
 
 def former_peers(

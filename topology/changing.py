@@ -12,6 +12,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ._support.mappings import by_position
 from ._support.names import UnknownNameError, require_name
 from .graph import (
     RULES,
@@ -610,7 +611,7 @@ def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterato
 
     The first graph is G without its self-loops and edge attributes.
     """
-    position = {player: k for k, player in enumerate(G)}
+    position = by_position(G)
     edges = [(j, i) for j, i in G.edges if j != i]
     edges.sort(key=lambda edge: sorted(position[end] for end in edge))  # draws must not depend on how G was built
     H = _without_edges(G)

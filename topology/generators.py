@@ -9,6 +9,7 @@ from typing import Any
 
 import networkx as nx
 
+from ._support.mappings import by_position, without
 from ._support.names import named
 from .data_graphs import d_cliques, nearest_neighbours
 from .graph import AnyGraph, GeneratorError
@@ -66,7 +67,7 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
         if kind not in ("Graph", "DiGraph"):
             raise GeneratorError(f"create_using is {kind!r}, expected 'Graph' or 'DiGraph'")
         arguments["create_using"] = nx.Graph if kind == "Graph" else nx.DiGraph
-    options = {key: p for key, p in parameters.items() if key != "seed"}
+    options = without(parameters, "seed")
     usage = ", ".join(k if p.default is p.empty else f"{k}={p.default!r}" for k, p in options.items()) or "no arguments"
     unknown = [argument for argument in arguments if argument not in parameters]
     missing = sorted(key for key, p in options.items() if p.default is p.empty and key not in arguments)
@@ -90,7 +91,7 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
     G: AnyGraph = nx.DiGraph(result) if result.is_directed() else nx.Graph(result)
     G.remove_edges_from(list(nx.selfloop_edges(G)))
     if not all(isinstance(player, int | str) for player in G):
-        return nx.relabel_nodes(G, {player: k for k, player in enumerate(G)})
+        return nx.relabel_nodes(G, by_position(G))
     return G
 
 

@@ -16,6 +16,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ._support.mappings import by_position
 from ._support.phrases import abridged
 from ._support.phrases import first_names as first_names
 from ._support.scalars import plain_number
@@ -176,7 +177,7 @@ def edge_arrays(G: DiGraph) -> EdgeArrays:
     ([0, 1], [0, 0], [1.0, 0.0])
     """
     require_directed(G)
-    number = {player: k for k, player in enumerate(G)}
+    number = by_position(G)
     speakers, listeners, values = [], [], []
     for j, heard_by in G.adjacency():
         for i, attributes in heard_by.items():
@@ -222,7 +223,7 @@ def is_nonnegative(value: object) -> bool:
 def positions(G: DiGraph, players: Iterable[Hashable]) -> NDArray[np.intp]:
     """Returns the index in `list(G)` of each given player. Raises `GraphError` if a player is unknown."""
     wanted = list(players)
-    number = {player: k for k, player in enumerate(G)}
+    number = by_position(G)
     unknown = [player for player in wanted if player not in number]
     if unknown:
         raise GraphError(

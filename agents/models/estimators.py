@@ -17,7 +17,7 @@ from ...games.space import from_matrix, holds_integers, require_real, split_matr
 from ...topology import named
 from ...topology._support.extras import is_instance
 from ...topology._support.ignored import warn_caller
-from ...topology._support.phrases import first_names
+from ...topology._support.phrases import error_text, first_names
 from ...topology._support.plugins import Reference, split_reference
 from .encoding import Arrays, Encoding
 from .protocol import (
@@ -255,7 +255,7 @@ class SynthesizerModel(_Refitted):
             fitted = fit([])  # An error that has another cause is raised here.
             self._standardise = False
             warn_caller(
-                f"the synthesizer cannot model standardised values ({type(error).__name__}: {error}), so it gets "
+                f"the synthesizer cannot model standardised values ({error_text(error)}), so it gets "
                 f"{', '.join(v.name for v in scaled)} unscaled",
                 UserWarning,
             )

@@ -19,6 +19,7 @@ from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRu
 from ...games.privacy import PrivacySpent
 from ...games.space import is_numeric_scalar
 from ...topology._compat.adapters import released
+from ...topology._support.phrases import error_text
 from .seeding import is_built_in, seeded_call, seeded_for
 
 Array: TypeAlias = NDArray[np.float64]
@@ -284,7 +285,7 @@ class ModelError(RuntimeError):
     @staticmethod
     def of(player: Hashable, move: int, method: str, error: Exception) -> "ModelError":
         """Returns the `ModelError` for an exception that a method of a player's model raised."""
-        return ModelError(str(player), move, f"{method} raised {type(error).__name__}: {error}")
+        return ModelError(str(player), move, f"{method} raised {error_text(error)}")
 
 
 class Request(NamedTuple):

@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
+from ...topology._support.mappings import only
 from ..space import Space, is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
-from .mappings import only
 from .preprocessing.agreement.further_rows import no_variable
 from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder

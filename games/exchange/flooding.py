@@ -9,6 +9,7 @@ from typing import Any, TypeAlias, final
 import numpy as np
 
 from ...topology._support.ignored import warn_caller
+from ...topology._support.mappings import without
 from ..messages.encoding import message_bytes
 from ..messages.row_columns import require_array
 from ..space import Batch, require_count
@@ -148,7 +149,7 @@ class Flooding(ForwardingMethod):
             return self._held
         parts = self._held
         for arrays in context.arrays.values():
-            parts = {key: part for key, part in _unpacked(arrays).items() if key not in self._own} | parts
+            parts = without(_unpacked(arrays), *self._own) | parts
         turns = np.array([-math.log1p(-key / 2**32) / part.mass for key, part in parts.items()])
         kept = _fitting(parts, _balanced(parts, turns), self._memory(context))
         if context.conventions.label is not None:

@@ -3,6 +3,7 @@
 from collections.abc import Hashable
 from typing import Any
 
+from ...topology._support.mappings import by_position
 from .settings import ExchangeError
 
 _DEGREE = 3
@@ -17,7 +18,7 @@ def spanning_tree(G: Any) -> dict[Hashable, list[Hashable]]:
     Raises:
         ExchangeError: these edges do not connect all players.
     """
-    position = {player: k for k, player in enumerate(G)}
+    position = by_position(G)
     mutual = {i: sorted((j for j in G.succ[i] if _is_mutual(G, i, j)), key=position.__getitem__) for i in G}
     growing = [next(iter(G))]
     tree: dict[Hashable, list[Hashable]] = {growing[0]: []}

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import self_weights
+from ...topology._support.mappings import by_position
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..families.strata import category_covariance
@@ -101,7 +102,7 @@ class TableGame:
                 "the exact map of tables covers only the weights α, not gossip.echo or gossip.weights=rows"
             )
         cells = {player: Cells(models[player].space) for player in game.players}
-        position = {player: k for k, player in enumerate(game.players)}
+        position = by_position(game.players)
         graph, sources, openings = clipped_graph(game), [], []
         for player, weight in zip(game.players, self_weights(graph), strict=True):
             inputs = _private_sources(game, player, float(weight), cells[player], models[player].smoothing)

@@ -6,6 +6,7 @@ from itertools import chain
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.mappings import by_position
 from ..families.base import Array
 from ..game import Game
 from ..gossip import heard_by
@@ -40,7 +41,7 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
     times = np.tile(np.arange(1.0, moves + 1), (len(players), 1))
     if schedule.clock == "poisson":
         times = np.cumsum(rng.exponential(size=times.shape), axis=1)
-    place = {player: k for k, player in enumerate(players)}
+    place = by_position(players)
     senders = [sorted(place[j] for j in heard_by(game.graph, i, game.specs[i].gossip)[1]) for i in players]
     # A publication is one message or, with fresh batches, one per receiver, numbered in the order of the receivers.
     batches = Counter(chain(*senders)) if schedule.fresh else dict.fromkeys(place.values(), 1)

@@ -8,6 +8,7 @@ from ...games._compat.rule_versions import DATA_VERSIONS
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.reading_rules import ALL_DATA_RULES
 from ...topology._support.json_text import load_json
+from ...topology._support.mappings import without
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate
 from ..experiments.sections.data.keys import PLAYER_KEYS
@@ -53,7 +54,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     if not isinstance(data, dict):
         return content
     if data.get("rules_version") == 4:  # Development versions after 0.5.0 stored this number.
-        data = {key: value for key, value in data.items() if key != "rules_version"}
+        data = without(data, "rules_version")
         data["reading_rules"] = [*map(str, DATA_VERSIONS[3]), *_SINCE_4.split()]
     if data.get("source", "synthetic") == "synthetic":
         return {**content, "data": data}

@@ -11,6 +11,7 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from ...topology._support.json_text import load_json
+from ...topology._support.mappings import without
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.files.loading import dump_experiment, load_experiment
 from ..runs.record_tables.records import unrecorded_moves
@@ -109,7 +110,7 @@ def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> di
     """
     if "parts" not in tree and "wiring" not in tree.get("ensemble", {}):
         return tree
-    new: dict[str, Any] = _upgraded_states({key: value for key, value in tree.items() if key != "parts"})
+    new: dict[str, Any] = _upgraded_states(without(tree, "parts"))
     if "parts" in tree and records is not None:
         new["rows"] = _rows_in(records, tree["parts"])
     if "simulation" in new:

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
-from ...topology._support.phrases import Detail
+from ...topology._support.phrases import Detail, error_text
 from ..evaluation.outcome import Outcome
 from ..experiments.prepare import Prepared
 from ..experiments.without_budget import is_cheap
@@ -81,7 +81,7 @@ def _measure_leak(ready: Prepared, run: Run, optional: OptionalSteps) -> dict[st
     try:
         leak = quick_leak(ready.experiment, ready.game, run.folder)
     except Exception as error:  # The results must still be printed.
-        leak = unmeasured(f"the attack failed ({type(error).__name__}: {error})")
+        leak = unmeasured(f"the attack failed ({error_text(error)})")
     if leak is not None:
         with optional.attempt("summary.json cannot be written"):
             RunWriter(run).write_leak(leak)

@@ -17,6 +17,7 @@ from ...agents.streams import keyed_stream
 from ...games import Batch, Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.player_spec import exchangeable_rows
+from ...topology._support.mappings import by_position
 from ...topology._support.phrases import error_text
 from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
@@ -329,7 +330,7 @@ def _units(
 ) -> list[_Unit]:
     by_sender = batches_by_sender(kept)
     graph = message_graph(game)
-    positions = {player: position for position, player in enumerate(game.players)}
+    positions = by_position(game.players)
     units = []
     for victim in victims:
         steps = nx.single_source_shortest_path_length(graph, victim.player, cutoff=farthest - 1)

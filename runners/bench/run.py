@@ -13,6 +13,7 @@ from typing import Any
 
 from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.machine_limits import usable_cpus
+from ...topology._support.mappings import without
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
 from ..runs.provenance import about
@@ -163,7 +164,7 @@ def _with_earlier(results: Results, earlier: Results, chosen: Sequence[str]) -> 
     kept = {row.task for row in earlier.rows} - {row.task for row in results.rows}
     rows = results.rows + [row for row in earlier.rows if row.task in kept]
     notes = results.notes + [note for note in earlier.notes if note.partition(":")[0] in kept]
-    skipped = {name: why for name, why in earlier.skipped.items() if name not in chosen} | results.skipped
+    skipped = without(earlier.skipped, *chosen) | results.skipped
     return results.model_copy(update={"rows": rows, "notes": notes, "skipped": skipped})
 
 

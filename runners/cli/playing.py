@@ -17,7 +17,7 @@ from ...agents import ModelError
 from ...agents.garbage import space_out_collections
 from ...games import Game
 from ...topology._support.names import trusted
-from ...topology._support.phrases import Detail
+from ...topology._support.phrases import Detail, error_text
 from ..after_play.fulfilling import Fulfilled, fulfil
 from ..after_play.price_of_privacy import WithoutBudget, price_of_privacy
 from ..engines.cluster.errors import StartError, TooLargeError
@@ -214,7 +214,7 @@ def _exiting_on_failure(directory: Run, term: Terminal) -> Iterator[None]:
         if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built
             term.fail(str(error), 2)
         logging.getLogger(__name__).debug("the run failed", exc_info=True)
-        cause = f"{type(error).__name__}: {error}"
+        cause = error_text(error)
         if not directory.resumable:
             term.fail(f"the run failed before its first record: {cause}", 1)
         term.fail(f"the run failed: {cause}{_how_to_resume(directory)}", 1)

@@ -13,6 +13,7 @@ import numpy as np
 from ...agents import Message, ModelError
 from ...agents.saved_rows import ByteRows
 from ...games import Batch, Game, Space
+from ...topology._support.mappings import by_position
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath
 from .capabilities import ENGINE_SUPPORT, runner_uses
@@ -75,7 +76,7 @@ class PublishedBatches:
         self._keep_first = keep_first
         self._receivers = receivers
         self._senders = senders
-        self._order = {player: k for k, player in enumerate(self._spaces)}
+        self._order = by_position(self._spaces)
         # sender → (sequence, variables) → rows and receivers. Receivers may get different variables of one batch.
         self._held: dict[Hashable, dict[tuple[int, tuple[str, ...]], tuple[PublishedBatch, set[Hashable]]]] = {}
         self._saved: tuple[RunPath, list[Any]] | None = None  # the directory and the contents of the last `save`

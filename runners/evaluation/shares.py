@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
+from ...topology._support.mappings import by_position
 from ..engines.observation import PlayerArrays
 
 Share: TypeAlias = tuple[float, Hashable, Hashable, float]
@@ -70,7 +71,7 @@ class SharesTrace:
         kept = [shares for time, shares in self._kept if time >= since]
         if not kept:
             return None
-        place = {player: k for k, player in enumerate(self._players)}
+        place = by_position(self._players)
         mean = np.array(listening, np.float64)
         defended = sorted({i for shares in kept for i, _ in shares})
         mean[defended] = 0.0

@@ -6,6 +6,7 @@ from operator import attrgetter
 from typing import Any
 
 from ...games.data.reading_rules import DataRule
+from ...topology._support.mappings import without
 from .default_models import DEFAULTS, default_loaders
 
 DEFAULT_KIND = "default_kind"
@@ -98,7 +99,7 @@ def without_default(content: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the mapping of an experiment without `model.kind: default`."""
     if not says_default(content):
         return dict(content)
-    return {**content, "model": {key: value for key, value in content["model"].items() if key != "kind"}}
+    return {**content, "model": without(content["model"], "kind")}
 
 
 def _lacks(content: Any, key: str) -> bool:

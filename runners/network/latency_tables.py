@@ -16,6 +16,7 @@ from ...games.data.preprocessing.columns.number_cells import is_gap, number_in
 from ...games.data.readers.tables.cells import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.delimited import find_separator
+from ...topology._support.mappings import by_position
 from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import LATENCY_ROLES, Roles, name_words
 from ...topology._support.units import Timed, is_quantity, quantity, seconds_in
@@ -136,7 +137,7 @@ def _squared(source: str, cells: NDArray[Any], left: list[str], above: list[str]
     names = max(left, above, key=len)
     if len(left) != len(above) and len(names) > MOST_SITES:
         raise ValueError(f"{source} has {len(names):,} sites, expected at most {MOST_SITES:,}; use a part of it")
-    index = {name: k for k, name in enumerate(names)}
+    index = by_position(names)
     square = np.full((len(names), len(names)), "", object)
     square[np.ix_([index[name] for name in left], [index[name] for name in above])] = cells
     return names, square

@@ -11,6 +11,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.mappings import without
 from ...topology._support.roles import MAP_ROLES, Roles
 from ...topology.files import graph_of, read_edges
 from ...topology.formats.assembly import as_number, link_of, require_attribute
@@ -62,7 +63,7 @@ def read_map(file: Path, roles: Roles) -> tuple[Any, list[str]]:
 
 def _with_distances(file: Path, roles: Roles) -> Any:
     """Reads a map with the distances that it states. Of parallel links, the shortest counts."""
-    columns = {role: one for role, one in roles.columns.items() if role not in MAP_ROLES}
+    columns = without(roles.columns, *MAP_ROLES)
     named = roles.named.get("distance", ())
     numbered = bool(named) and isinstance(named[0], int)  # Only the reader of tables can find a column by its number.
     parsed = read_edges(file, roles=replace(roles, columns=columns | ({"weight": named} if numbered else {})))

@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import read_graph
+from ...topology._support.mappings import by_position
 from ...topology._support.roles import MAP_ROLES, Roles
 from ...topology._support.units import Timed, quantity
 from .maps import read_map
@@ -190,7 +191,7 @@ def _of_graph(source: str, graph: Any, options: SiteOptions) -> Sites:
     capacity = quantity(options.capacity, "bandwidth", "capacity")
     if capacity is not None and not capacity > 0:
         raise ValueError(f"capacity is {options.capacity}, expected a bandwidth above 0")
-    names, index = tuple(map(str, graph)), {site: k for k, site in enumerate(graph)}
+    names, index = tuple(map(str, graph)), by_position(graph)
     links = np.full((len(graph), len(graph)), np.inf)
     for a, b, km in graph.edges(data="distance"):
         if not (isinstance(km, Real) and 0 <= float(km) < math.inf):

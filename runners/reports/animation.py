@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 from PIL import Image, ImageDraw, ImageFont
 
+from ...topology._support.mappings import by_position
 from ..evaluation.pictures import (
     COLOURS,
 )
@@ -77,7 +78,7 @@ def _frames(view: Run) -> Iterator[Image.Image]:
     sheets, plan = read_story(view.folder), drawing_of(view)
     if not sheets or plan is None:
         return
-    order = {name: k for k, name in enumerate(sheets[0].players)}
+    order = by_position(sheets[0].players)
     drawn = [k for k, name in enumerate(plan.names) if name in order]
     first = Image.open(io.BytesIO(sheets[0].png))
     wide, high = first.width, first.height // len(order)

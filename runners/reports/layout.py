@@ -12,6 +12,7 @@ from scipy.sparse import csgraph, csr_array, load_npz
 
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...topology import solve_listening
+from ...topology._support.mappings import by_position
 from ..runs.run import Run
 
 _MOST_DRAWN = 1_500
@@ -79,7 +80,7 @@ def drawing_of(view: Run) -> Drawing | None:
     )
     xy = lay_out(len(chosen), [(j, i) for j, i, _ in edges])
     shares = _influence(weights)
-    column = {name: k for k, name in enumerate(view.names)}
+    column = by_position(view.names)
     note = ""
     if len(chosen) < count:
         note = (

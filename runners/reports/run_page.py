@@ -20,6 +20,7 @@ from ...games import Exchange, Gossip
 from ...games.game import titles_of
 from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
+from ...topology._support.mappings import without
 from ...topology._support.plugins import split_reference
 from ..engines.clocks import Axis
 from ..evaluation.amounts import amount_text
@@ -118,7 +119,7 @@ def page_of(
         name=view.experiment.name,
         outcome=outcome_label(view.outcome or "not ended"),
         ended=view.ended,
-        about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
+        about=view.about and without(view.about, "consent"),
         notes=view.notes,
         answer=answer,
         main_scores=score_columns(answer.comparisons),

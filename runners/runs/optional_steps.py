@@ -4,6 +4,7 @@ import contextlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from ...topology._support.phrases import error_text
 from .progress import Progress
 
 
@@ -25,4 +26,4 @@ class OptionalSteps:
             yield
         except Exception as error:
             self.refused |= isinstance(error, (OSError, *refusals))
-            self.progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
+            self.progress.say(f"{lack}: {error_text(error)}", warning=True)

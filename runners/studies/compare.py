@@ -12,6 +12,7 @@ import numpy as np
 import yaml
 
 from ...agents.metrics.measures import MEASURES
+from ...topology._support.mappings import without
 from ...topology.graph import first_names
 from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.experiment import DESCRIPTIVE_KEYS
@@ -178,7 +179,7 @@ def _differences(plans: ReadOnlyRows, folders: Sequence[str]) -> tuple[Rows, dic
 
 def _own_settings(plans: ReadOnlyRows) -> Rows:
     """Returns, for each experiment, its values of the dotted keys in which the experiments differ."""
-    settings = [dotted_settings({key: value for key, value in plan.items() if key not in _APART}) for plan in plans]
+    settings = [dotted_settings(without(plan, *_APART)) for plan in plans]
     shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
     keys = dict.fromkeys(key for one in settings for key in one if key not in shared)
     return [{key: one[key] for key in keys if key in one} for one in settings]

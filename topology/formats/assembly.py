@@ -9,6 +9,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 import networkx as nx
 
+from .._support.mappings import without
 from .._support.roles import RoleError, Roles
 from ..graph import AnyGraph, GraphFileError, name_some
 
@@ -253,7 +254,7 @@ def _are_contacts(groups: Mapping[tuple[Any, Any], list[dict[str, Any]]], back: 
 
 
 def _other_data(group: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    return [{key: value for key, value in data.items() if key not in ("alpha", "weight")} for data in group]
+    return [without(data, "alpha", "weight") for data in group]
 
 
 def _differing(where: str, edges: Sequence[tuple[Any, Any]]) -> GraphFileError:

@@ -9,6 +9,7 @@ from xml.sax.saxutils import escape, quoteattr
 
 from .._support.characters import NOT_IN_XML, escaped
 from .._support.ignored import warn_caller
+from .._support.mappings import by_position
 from .._support.scalars import plain_number
 from ..graph import AnyGraph
 
@@ -39,7 +40,7 @@ def graphml_of(G: AnyGraph, attributes: Mapping[Any, Any]) -> bytes:
         **_attribute_types("node", G.nodes.values()),
         **_attribute_types("edge", (values for *_, values in G.edges(data=True))),
     }
-    numbers = {key: number for number, key in enumerate(types)}
+    numbers = by_position(types)
 
     def data(scope: str, values: Mapping[Any, Any]) -> str:
         text = ""

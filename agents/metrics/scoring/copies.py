@@ -15,6 +15,7 @@ from ....games.folds import first_rows
 from ....games.metadata.columns import Column
 from ....games.player_spec import exchangeable_rows
 from ....games.space import groups_of
+from ....topology._support.mappings import by_position
 from ..finishing import CopySearch
 
 _FEWEST, _ENOUGH = 5, 10
@@ -64,7 +65,7 @@ def relayed_copies(
     rows = _cells(columns, parts)
     sender_of_row = np.repeat(np.arange(len(parts)), [len(part) for part in parts])
 
-    numbers = {sender: k for k, sender in enumerate(senders)}
+    numbers = by_position(senders)
     passes = np.cumsum([spec.rows for spec in owners.values()]) // _AT_ONCE
     for _, members in groupby(zip(owners, passes, strict=True), itemgetter(1)):
         group = [owner for owner, _ in members]

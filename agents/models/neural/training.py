@@ -18,6 +18,7 @@ from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....topology import named, require_name
 from ....topology._support.machine_limits import usable_cpus
+from ....topology._support.mappings import without
 from ....topology._support.plugins import Reference, split_reference
 from ..accounting import PrivacyPlan
 from ..encoding import Encoding
@@ -396,7 +397,7 @@ class TorchModel(ABC, Generic[Net]):
 
     @cached_property
     def _settings(self) -> Hashable:
-        own = {name: value for name, value in vars(self).items() if name not in _CHANGING}
+        own = without(vars(self), *_CHANGING)
         if not self._mode.stackable or not all(isinstance(value, _COMPARED) for value in own.values()):
             return None
         shapes = tuple((name, tuple(p.shape), p.requires_grad) for name, p in self.network.named_parameters())
@@ -485,7 +486,7 @@ class TorchModel(ABC, Generic[Net]):
     @cached_property
     def _query(self) -> object:
         """The settings that determine the gradients of the private rows, given the weights of the network."""
-        own = {name: value for name, value in vars(self).items() if name not in _CHANGING | _EXECUTION}
+        own = without(vars(self), *_CHANGING, *_EXECUTION)
         settings = {name: value for name, value in own.items() if isinstance(value, _COMPARED)}
         layers = [(name, type(layer).__name__, layer.extra_repr()) for name, layer in self.network.named_modules()]
         implementation = next(base for base in type(self).__mro__ if not _is_empty(base))

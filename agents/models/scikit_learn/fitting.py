@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games.space import Units
+from ....topology._support.mappings import without
 from ..protocol import Array, State
 from ..seeding import seeded_globals
 from .frames import Layout
@@ -197,7 +198,7 @@ class ClassifierFit(Fit):
         settings: dict[str, Any] = {}
         for name, value in parameters.items():
             if name.endswith("class_weight") and isinstance(value, Mapping) and absent.intersection(value):
-                settings[name] = {label: weight for label, weight in value.items() if label not in absent}
+                settings[name] = without(value, *absent)
         return settings
 
     @cached_property

@@ -11,6 +11,7 @@ from ....games.data.preprocessing.schemas.allowed import Allowed
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.metadata.grid import UNKNOWN, Cells, Field
+from ....topology._support.mappings import by_position
 from ..protocol import Array
 from .chain import Chain, encode
 from .clustered.clustering import Clustering, copula_roles, suits_clusters
@@ -82,7 +83,7 @@ def fit_chain(
         # A class never has a number far from its clusters. Rejecting the near misses would change the class shares.
         for j in set(numeric).difference(rule.first for rule in rules if rule.second == label):
             allowed.pop((min(j, label), max(j, label)), None)
-    position = {column: k for k, column in enumerate(order)}
+    position = by_position(order)
 
     links = []
     for j in order:

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games.families.base import Array
+from ....topology._support.mappings import by_position
 from ...mailbox import Received
 from .objective import Objective
 from .statistics import Statistics
@@ -153,7 +154,7 @@ class History:
     def resize(self, neighbours: Iterable[Hashable]) -> None:
         """Replaces the set of neighbours. The running statistics of the neighbours that remain are kept."""
         before, old = self._place, self._table
-        self._place = {sender: k for k, sender in enumerate(neighbours)}
+        self._place = by_position(neighbours)
         self._table, self._latest = self._new_table(len(self._place)), {}
         remaining = [sender for sender in self._place if sender in before]
         for name, column in self._table.items():

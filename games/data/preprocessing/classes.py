@@ -8,12 +8,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.mappings import by_position
 from ....topology._support.notes import Note, as_note, not_about
 from ...metadata.columns import Column, column_of
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged
-from ..mappings import by_position
 from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values

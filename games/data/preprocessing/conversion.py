@@ -6,10 +6,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from ....topology._support.mappings import without
 from ....topology._support.notes import Note
 from ..dataset import Dataset
 from ..errors import DataSpecError
-from ..mappings import without
 from ..readers.groups import column_keys, repeated_identifiers
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders

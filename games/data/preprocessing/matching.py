@@ -6,11 +6,11 @@ from typing import Any
 
 import numpy as np
 
+from ....topology._support.mappings import only
 from ....topology._support.notes import Note
 from ...space import COUNTS, INTEGERS, BatchError, Space, Variable, batch_with_pixels, holds_integers
 from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
-from ..mappings import only
 from ..values import Values
 from .columns.columns import Table
 from .columns.known_columns import table_like

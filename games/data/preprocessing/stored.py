@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from typing import Any
 
+from ....topology._support.mappings import only
 from ...metadata.columns import Column
 from ...metadata.inferences import Inference
 from ...space import Space, Variable
@@ -30,7 +31,7 @@ def from_json(stored: Mapping[str, Any], spec: DataSpec) -> list[Preprocessor]:
         LookupError, TypeError, ValueError: the values are damaged.
     """
     names = {one.name for one in fields(Preprocessing)}
-    settings = {name: value for name, value in stored["settings"].items() if name in names}
+    settings = only(stored["settings"], names)
     spec = replace(spec, preprocessing=replace(spec.preprocessing, **settings))
     by_player: dict[int, tuple[Dataset, str | None, tuple[Inference, ...]]] = {}
     for entry in stored["fitted"]:

@@ -7,9 +7,9 @@ from functools import partial
 from typing import Any
 
 from ....topology import UnknownNameError, require_name
+from ....topology._support.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError, EmptyLabel
-from ..mappings import without
 from ..preprocessing.classes import without_placeholder
 from ..preprocessing.columns.columns import Table
 from ..sets.registry import DATA_SETS, DECLARABLE, load_dataset

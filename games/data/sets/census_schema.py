@@ -7,6 +7,8 @@ codes are those of the Census Bureau's 2017 classification.
 from collections.abc import Collection
 from typing import Any
 
+from ....topology._support.mappings import only
+
 _NUMBERED = {
     "SEX": (1, 2),
     "MSP": (1, 6),
@@ -113,4 +115,4 @@ def census_schema(names: Collection[str]) -> dict[str, Any]:
     for first, second in dict.fromkeys(pairs):
         a, b = first.split()[0], second.split()[0]
         rules += [f"if {first} then {second}"] if a != b and a in names and b in names else []
-    return {"columns": {name: entry for name, entry in columns.items() if name in names}, "rules": rules}
+    return {"columns": only(columns, names), "rules": rules}

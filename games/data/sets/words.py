@@ -12,10 +12,10 @@ from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
 from ....topology._support.extras import missing_extra
+from ....topology._support.mappings import by_position
 from ...space import Space, Variable
 from ..dataset import Dataset
 from ..errors import DatasetNotFound, DatasetOptionError, require_option
-from ..mappings import by_position
 
 SERBIAN_LATIN = "abvgdđežzijklǉmnǌoprstćufhcčǆš"
 """Gaj's Latin alphabet, in the order of the Cyrillic alphabet. `ǉ, ǌ, ǆ` stand for the digraphs lj, nj and dž."""

@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.blocks import blocks_of
+from ....topology._support.mappings import by_position
 from ...families.base import Array
 from ...former_edges import message_scale
 from ...game import Game, specs_of
@@ -77,7 +78,7 @@ class MoveInputs:
             raise ReplayError("a player with partial steps or an accumulating memory was restored from a checkpoint")
         self._game, self._specs, self._graphs, self._absent = game, specs, graphs, absent
         self._names = game.players
-        self._position = {player: i for i, player in enumerate(self._names)}
+        self._position = by_position(self._names)
         self._samples = np.array([spec.samples for spec in specs], np.float64)
         self._private = own_rows(game) * [spec.rows > 0 for spec in specs]
         counts, columns = log.shapes

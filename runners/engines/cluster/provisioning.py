@@ -14,6 +14,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, final
 
+from ....topology._support.mappings import without
 from . import ray_internals
 from .capacity import wait_limit
 from .cluster_state import ClusterState, survey
@@ -152,7 +153,7 @@ def _require_consent(needed: Demand, wait: "_Wait") -> None:
     """
     # Processes that take an equal share of the CPUs can all run on one node.
     least = [request for request, n in needed.items() for _ in range(1 if request.is_share else n)]
-    asked = describe({request: n for request, n in needed.items() if request != Request()} or needed)
+    asked = describe(without(needed, Request()) or needed)
     with _placement_groups([least]) as (group,):
         verdict, busy_at = _Verdict([group]), time.monotonic()
         while True:

@@ -14,6 +14,7 @@ from ....agents.placement import Connection
 from ....agents.player_loops import PlayerLoop, begin_evaluation, begin_move
 from ....games import Game
 from ....topology._support.blocks import blocks_of
+from ....topology._support.mappings import without
 from ..measurements import Measurements
 from ..published import PublishedBatches
 from .executor import OnDelivery, Sent
@@ -109,7 +110,7 @@ class LocalExecutor:
         self, measurements: Measurements, absent: Collection[Hashable], *, first: bool, last: bool
     ) -> dict[str, Any]:
         """Measures the players that are not absent. Each is measured completely, so that it predicts the others."""
-        present = {name: player for name, player in self._players.items() if name not in absent}
+        present = without(self._players, *absent)
         measure = measurements._function(self._game, absent, first=first, last=last, streamed=not self._alone)
         loop = begin_evaluation(max((player.moves for player in present.values()), default=0), len(present))
         fields: dict[str, Any] = {}

@@ -9,6 +9,7 @@ from typing import Any, TypeAlias, final
 
 from ....agents.streams import stream
 from ....topology import GraphSequence
+from ....topology._support.mappings import by_position
 from ...network.durations import CheckedDuration, Duration, identity_of
 from ...network.settings import Link, Network
 from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, OBSERVE, REQUEST, SERVE, TRANSMIT, EventQueue
@@ -91,7 +92,7 @@ class World:
         self._graphs = graphs
         self._unit = network.compute.average
         self._moves_of = moves_of
-        self._order = order = {player: position for position, player in enumerate(players)}
+        self._order = order = by_position(players)
         self._edges = sorted(edges, key=lambda edge: (order[edge[0]], order[edge[1]]))
         # Links that have the same custom duration object share one instance of it, and so one state.
         custom = {(role, identity_of(one)): one for role, one in network.durations() if one.is_custom}

@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
 from ....agents.metrics.gains import Rows
+from ....topology._support.mappings import without
 from ..amounts import amount_text
 from ..quality.constant_answer import has_rare_class, is_close
 from ..quality.gain_summary import rows_by_importance
@@ -22,11 +23,12 @@ class Display(NamedTuple):
     factor: float
     spec: str
     better: Literal["higher", "lower"] = "higher"
+    short_unit: str = ""
 
     @property
     def heading(self) -> str:
         """The name with its unit, for a table."""
-        return f"{self.name} ({self.unit.replace(' per ', '/')})" if self.unit else self.name
+        return f"{self.name} ({self.short_unit or self.unit})" if self.unit else self.name
 
     def text(self, score: float) -> str:
         """Formats a score without its unit."""
@@ -42,8 +44,8 @@ DISPLAYS: Final = {
     "auc": Display("AUC", "", 1, ".3f"),
     "r2": Display("R²", "", 1, "z.3f"),
     "rmse": Display("RMSE", "", 1, ".4g", "lower"),
-    "bits_per_byte": Display("loss", "bits per byte", 1, ".3f", "lower"),
-    "log_likelihood": Display("loss", "nats per row", -1, ".4g", "lower"),
+    "bits_per_byte": Display("loss", "bits per byte", 1, ".3f", "lower", "bits/byte"),
+    "log_likelihood": Display("loss", "nats per row", -1, ".4g", "lower", "nats/row"),
 }
 """How each metric is shown, the most important first."""
 
@@ -74,7 +76,7 @@ class MetricComparison:
     @property
     def means(self) -> dict[Training, float]:
         """The mean score of each kind of trained model."""
-        return {training: mean for training, mean in self._means.items() if training != "constant"}
+        return without(self._means, "constant")
 
     @property
     def constant(self) -> float | None:

@@ -190,7 +190,7 @@ def constant_note(scores: Sequence[MetricComparison], *, names_rows: bool = Fals
 
 def rows_phrase(rows: Rows) -> str:
     """Describes a kind of rows in a sentence whose subject is not the players."""
-    return ROWS[rows].replace("their", "the players'")
+    return "the players' own held-out rows" if rows == "held_out" else ROWS[rows]
 
 
 def result_phrase(comparison: MetricComparison) -> str:

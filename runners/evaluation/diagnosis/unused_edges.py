@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from ....games import Game
 from ....games.theory.replays.move_log import MoveLog, Senders, newest_used, senders_by_graph
+from ....topology._support.mappings import by_position
 from ....topology.graph import first_names
 from ...engines.observation import PlayerArrays
 from ..trace import Record
@@ -47,7 +48,7 @@ def unused_edges(
     """
     if log.lack or log.offsets.any():
         return ()
-    place = {player: k for k, player in enumerate(game.players)}
+    place = by_position(game.players)
     begun, ended = (PlayerArrays.of(record.players).moves for record in (first, last))
     names = final.players
     moves = (ended - begun)[[place[player] for player in names]]
@@ -57,7 +58,7 @@ def unused_edges(
     policy = messages_per_move(final)
     sent = float((policy @ moves).sum())
     arrived = min((last.messages - first.messages) / sent, 1.0) if last.messages > first.messages and sent else 1.0
-    position = {player: k for k, player in enumerate(final.players)}
+    position = by_position(final.players)
     silent = []
     for i in tested:
         player = names[i]

@@ -22,6 +22,7 @@ from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ....games.training_weights import lacks_fixed_equilibrium
 from ....topology import UnanchoredError
+from ....topology._support.mappings import by_position
 from ...engines.observation import Observation
 from .class_presence import ClassPresence
 from .grouped_gains import DesignEffects, with_design_effects
@@ -288,7 +289,7 @@ class Examiner:
 
     @cached_property
     def _positions(self) -> dict[Hashable, int]:
-        return {player: k for k, player in enumerate(self.game.players)}
+        return by_position(self.game.players)
 
     def predicted_of(self, player: Hashable) -> NDArray[np.float64] | None:
         """Returns the predicted class shares of one player, `[k]`, or None if there is no prediction."""

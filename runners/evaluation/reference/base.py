@@ -16,6 +16,7 @@ from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.joint_tables import TableClosedForm
 from ....games.theory.long_run import LongRun
 from ....topology import GraphSequence
+from ....topology._support.mappings import by_position
 from ...engines.observation import Observation
 from ..quality.examiner import Examiner, Measurement
 from ..trace import Record
@@ -134,7 +135,7 @@ def examine_present(examiner: Examiner, observed: Observation, phases: Phases | 
     if phases is None:
         return examiner.examine(observed)
     measurement = replace(examiner, game=phases.games[phases.at(observed.time)]).examine(observed)
-    place = {player: k for k, player in enumerate(measurement.players)}
+    place = by_position(measurement.players)
 
     def fill(values: Sequence[Any], absent: Any = None) -> tuple[Any, ...]:
         return tuple(values[place[p]] if p in place else absent for p in phases.players)

@@ -13,6 +13,7 @@ from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory, ModelTags
 from ....games.personal import ENSEMBLE, SAME, Personal
+from ....topology._support.mappings import without
 from ....topology._support.phrases import Detail
 from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
@@ -263,7 +264,7 @@ def _kept_defaults(
         kept["samples"] = experiment.play.samples
     if "balanced" in gossip and not (follows_others and can_send_balanced(spec)):
         kept["balanced"] = False
-    return {key: value for key, value in kept.items() if key not in entry}
+    return without(kept, *entry)
 
 
 def _length_and_size(

@@ -11,6 +11,7 @@ from ....games.exchange.settings import merges_parameters
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ....games.player_spec import row_spaces
 from ....games.space import is_text
+from ....topology._support.mappings import without
 from ..experiment import Experiment, derives_per_player, left_out
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import has_own_kinds
@@ -57,7 +58,7 @@ def derived_predictor(
     unlabelled: tuple[Hashable, ...] = ()
     if defaults or is_needed:
         unlabelled = tuple(player for player, spec in scored.items() if player not in defaults and _lacks_label(spec))
-        scored = {player: spec for player, spec in scored.items() if player not in unlabelled}
+        scored = without(scored, *unlabelled)
         # If players only decline a personal model, all generators are scored. A predictor would take their scores away.
         only_declined = bool(decided) and not any(entries[player]["personal"] for player in decided)
         classifies = (is_needed or default.wants_predictor) and not only_declined
@@ -101,7 +102,7 @@ def ensemble_options(
         prior = prior_under_skew(players)
     if prior and has_open_prior:
         wanted["prior"] = prior
-    return {name: value for name, value in wanted.items() if name not in model.personal.options}
+    return without(wanted, *model.personal.options)
 
 
 def network_options(experiment: Experiment, recommended: Recommendation) -> Options:

@@ -9,7 +9,6 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.data.mappings import only
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.readers.arrays.npz import parts_in, read_archive
 from ....games.data.readers.media.folders import files_in
@@ -18,6 +17,7 @@ from ....games.data.readers.media.parquet_images import image_columns, likely_im
 from ....games.data.readers.tables.cells import read_cells
 from ....games.data.readers.tables.column_names import width_options
 from ....games.data.readers.tables.hugging_face import with_missing_labels
+from ....topology._support.mappings import only
 from .file_kinds import MEDIA, Kind, kind_of
 
 _CELL_OPTIONS = ("header", "encoding", "sheet", "decimal")

@@ -12,9 +12,9 @@ from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 
-from ....games.data.mappings import only, without
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
+from ....topology._support.mappings import only, without
 from ....topology._support.notes import Note
 from ..._compat.default_models import with_implied_default
 from ..._compat.old_keys import is_whole_of_format_1, renewed, with_steps_of_its_run

@@ -10,7 +10,7 @@ from typing import Any, get_type_hints
 import yaml
 from pydantic import BaseModel
 
-from ....games.data.mappings import only
+from ....topology._support.mappings import only
 from ....topology._support.units import is_quantity
 from ..._compat.old_keys import renewed_settings
 from ..._compat.rule_versions import VERSION_KEYS

@@ -1,11 +1,11 @@
 """Adjusts the section `topology` when a setting names another generator or graph file."""
 
 import warnings
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from ....games.data.mappings import without
 from ....topology import UnknownNameError
+from ....topology._support.mappings import without
 from ..experiment import Experiment, ExperimentError
 from ..sections.topology.keys import TopologySection
 
@@ -30,11 +30,11 @@ def with_replaced_graph(section: Any, former: Any, given: Any, former_experiment
         return section
     generator, file = given.get("generator"), given.get("file")
     if file is not None and generator is None:
-        return _without(section, {"generator", "arguments", "seed"} - given.keys())
+        return without(section, *({"generator", "arguments", "seed"} - given.keys()))
     if file is not None or not isinstance(generator, str):
         return section
     if section.get("file") is not None:
-        section = _without(section, {"file", "directed"} - given.keys())
+        section = without(section, *({"file", "directed"} - given.keys()))
 
     arguments = section.get("arguments", {})
     if not isinstance(arguments, Mapping):
@@ -45,14 +45,10 @@ def with_replaced_graph(section: Any, former: Any, given: Any, former_experiment
         return section
     inherited = arguments.keys() - given.get("arguments", {}).keys()
     if generator != former.get("generator") and not inherited <= accepted:
-        arguments = _without(arguments, inherited)
+        arguments = without(arguments, *inherited)
     if needs_size and "n" not in arguments:
         arguments = _with_former_size(generator, arguments, former_experiment)
     return {**section, "arguments": arguments}
-
-
-def _without(section: Mapping[str, Any], names: Collection[str]) -> dict[str, Any]:
-    return without(section, *names)
 
 
 def _signature(generator: str, arguments: Mapping[str, Any]) -> tuple[set[str], bool]:

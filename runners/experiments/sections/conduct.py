@@ -8,6 +8,7 @@ from typing import Any, cast
 import numpy as np
 
 from ....games.adversaries import ATTACKS, Attack
+from ....topology._support.mappings import without
 from .player_names import by_player
 from .plugins import plugin_at
 from .section import Conflict, ExperimentError, NoEffect, NoEffectInGame, Section, key
@@ -72,7 +73,7 @@ def attacks_of(section: ConductSection, players: Sequence[Hashable]) -> dict[Has
 def _attack(settings: Mapping[str, Any], key: str) -> Attack:
     if "kind" not in settings:
         raise ExperimentError(f"{key} has no kind; give one, such as kind: poisoner")
-    options = {name: value for name, value in settings.items() if name != "kind"}
+    options = without(settings, "kind")
     attack = plugin_at(key, "attack", kind := str(settings["kind"]), ATTACKS, options)
     if kind not in ATTACKS and _is_factory(attack, options):
         try:

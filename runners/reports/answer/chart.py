@@ -9,6 +9,7 @@ from matplotlib.ticker import MaxNLocator
 
 from ....agents.metrics.declaration import Heading
 from ....topology._support.blocks import blocks_of
+from ....topology._support.mappings import only, without
 from ...evaluation.answer.comparisons import MetricComparison
 from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
 from ...evaluation.quality.gain_summary import POPULATIONS
@@ -109,7 +110,7 @@ def _chart(answer: Answer, comparison: MetricComparison) -> ScoreChart | None:
         f"For {POPULATIONS[comparison.rows]}",
         " ".join([_subject(comparison), *notes]),
         comparison.baseline,
-        {training: phrase for training, phrase in _LEGEND.items() if training in drawn},
+        only(_LEGEND, drawn),
         axis.ticks(6 if len(lines) <= _PANEL_LINES else 4, _BEST.get(comparison.metric, math.inf)),
         _panels(lines),
     )
@@ -168,7 +169,7 @@ def _finite_values(comparison: MetricComparison, players: Sequence[str]) -> _Val
 
 
 def _without_constant(values: _Values) -> _Values:
-    return {player: {k: v for k, v in scores.items() if k != "constant"} for player, scores in values.items()}
+    return {player: without(scores, "constant") for player, scores in values.items()}
 
 
 def _range(values: _Values) -> tuple[float, float]:

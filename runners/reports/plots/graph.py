@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from ....games import Game
 from ....games.game import title_of
 from ....topology import influence, require_name
+from ....topology._support.mappings import by_position
 from ...evaluation.outcome import Outcome
 from ...evaluation.pictures import (
     Picture,
@@ -80,7 +81,7 @@ def _coloured_graph(
 ) -> Picture:
     figure, (panel,) = bare_picture((5.4, 4.6), ax=ax)
     lines = [(i, j) for i, j in graph.edges if i != j]
-    number = {player: k for k, player in enumerate(graph)}
+    number = by_position(graph)
     xy = lay_out(len(graph), [(number[i], number[j]) for i, j in lines])
     places = dict(zip(graph, xy, strict=True))
     widths = [0.3 + 2 * float(graph.edges[line].get("alpha", 0.0)) for line in lines]

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from ....topology._support.mappings import only
 from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
 from ..columns.measures.section import measures_at
@@ -25,7 +26,7 @@ class _Request(NamedTuple):
     where: Mapping[str, Any]
 
     def covers(self, values: Mapping[str, Any]) -> bool:
-        return selects({key: one for key, one in self.where.items() if key in values}, values)
+        return selects(only(self.where, values), values)
 
     def problems(self, study: StudyFile, obstacles: Obstacles) -> Iterator[tuple[str, str]]:
         """Yields what is missing at a point, and why."""

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ....topology._support.ignored import warn_ignored
+from ....topology._support.mappings import only
 from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.errors import ShortageError
 from ...engines.cluster.nodes import Node, Request
@@ -75,7 +76,7 @@ def allocate(plans: Plans, trials: Sequence[Trial], *, jobs: int | None, serial:
     this process, and have no tasks.
     """
     points = {trial.point for trial in trials}
-    with_actors = {point: experiment for point, experiment in plans.with_actors.items() if point in points}
+    with_actors = only(plans.with_actors, points)
     allocation = _allocate_actors(with_actors, jobs, plans.file.planned)
 
     on_gpu = {point for point in points if "cuda" in plans.devices.get(point, ())}

@@ -6,6 +6,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
+from ....topology._support.mappings import by_position
 from ....topology.graph import first_names
 from ..columns.column_checks import require_columns, selecting_columns
 from ..columns.curves import mean_or_none
@@ -87,7 +88,7 @@ def omitted_series(rows: Rows, by: str | None) -> str:
 def categories_of(rows: Rows, x: str) -> dict[Any, int]:
     """Returns an axis position for each value of `x`, or an empty mapping if all values are numbers."""
     values = list(dict.fromkeys(row[x] for row in rows))
-    return {} if all(isinstance(v, int | float) for v in values) else {v: k for k, v in enumerate(values)}
+    return {} if all(isinstance(v, int | float) for v in values) else by_position(values)
 
 
 def mean_and_interval(sample: Sample, half: Any, log: bool, column: str) -> list[Any]:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ....games.exchange.settings import Exchange, merges_parameters
+from ....topology._support.mappings import only
 from ...experiments.derived.messages import USUAL_ROWS
 from ...experiments.experiment import Experiment
 from ...experiments.sections.play import PlaySection
@@ -44,7 +45,7 @@ def defaults_record(experiment: Experiment, left_out: Collection[str]) -> dict[s
         if experiment.gossip.balanced:
             values["gossip.balanced"] = True
     return {
-        "values": {key: value for key, value in values.items() if key in left_out},
+        "values": only(values, left_out),
         "merges": merges_parameters(experiment.play.exchange),
     }
 

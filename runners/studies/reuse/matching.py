@@ -10,6 +10,7 @@ from functools import cached_property
 from typing import Any, final
 
 from ....topology._support.json_text import load_json
+from ....topology._support.mappings import without
 from ..._compat.studies.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH
@@ -201,7 +202,7 @@ def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, 
             "mode": experiment.play.mode,
             **content["play"],
         }  # It makes no difference if this one is left out.
-        effective = without_credentials({key: one for key, one in content.items() if key not in (*_LABELS, "seed")})
+        effective = without_credentials(without(content, *_LABELS, "seed"))
         hashes[point] = hashlib.sha256(json.dumps(_with_sorted_options(effective)).encode()).hexdigest()
     return hashes
 
@@ -228,6 +229,6 @@ def _is_hidden(stored: _Stored, key: str) -> bool:
 
 def _relabelled(stored: _Stored, trial: Trial) -> Result:
     labels = {"trial", "point", "replicate", *stored.trial.values} - set(measure_columns(stored.file.measure))
-    metrics = {name: value for name, value in stored.result["row"].items() if name not in labels}
+    metrics = without(stored.result["row"], *labels)
     row = without_credentials(finite(trial.row() | metrics | dict(trial.values)))
-    return {key: value for key, value in stored.result.items() if key != REORDERED} | {"row": row}
+    return without(stored.result, REORDERED) | {"row": row}

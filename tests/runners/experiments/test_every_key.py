@@ -308,6 +308,7 @@ LISTED = {
     "name": ("names the directory and the report",),
     "description": ("is shown in the terminal and in the report",),
     "cares_about": ("chooses the gain in the headline; test_gain.py tests it",),
+    "after_play": ("names the steps that follow the play; test_running.py tests it",),
     "variants": ("offers groups of settings, which take effect when one is chosen",),
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),

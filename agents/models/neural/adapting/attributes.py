@@ -12,6 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from .....topology._support.ignored import warn_caller
+from .....topology._support.mappings import without
 from .....topology._support.user_code.ownership import is_users
 from ....plugin_state import decode, encode
 from ...protocol import State
@@ -169,8 +170,7 @@ def layer_settings(network: nn.Module) -> Hashable:
     Objects that define no equality are compared by identity. The key may be unhashable.
     """
     return tuple(
-        (name, type(layer), _key({key: value for key, value in vars(layer).items() if key not in _REGISTERS}))
-        for name, layer in network.named_modules()
+        (name, type(layer), _key(without(vars(layer), *_REGISTERS))) for name, layer in network.named_modules()
     )
 
 

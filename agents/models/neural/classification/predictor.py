@@ -14,6 +14,7 @@ from .....games import Batch, Space
 from .....games.exchange.moments import Moments
 from .....games.space import require_count
 from .....topology._support.ignored import warn_caller
+from .....topology._support.mappings import only
 from ...classifiers import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step
 from ...sampling import allocated_indices
@@ -206,9 +207,7 @@ class TorchPredictor(ABC):
 
     def constants(self) -> dict[str, Tensor]:
         """Returns copies of the floating-point buffers that training does not change, such as masks."""
-        return {
-            name: values for name, values in copied_buffers(self.network).items() if name in self._behaviour.constants
-        }
+        return only(copied_buffers(self.network), self._behaviour.constants)
 
     def start_like(self, other: "TorchPredictor") -> None:
         """Copies the parameters of another network, and the constants that have the same name and shape in both."""

@@ -3,12 +3,12 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from .....topology._support.mappings import by_position
 from .....topology._support.notes import not_about
 from ....metadata.columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset
-from ...mappings import by_position
 from ...readers.arrays.items import warn_of_numberings
 from ...spec import DataSpec
 from ..classes import classes_of, with_classes

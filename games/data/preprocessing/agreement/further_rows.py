@@ -3,10 +3,10 @@
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from .....topology._support.mappings import only
 from ....metadata.same_encoders import require_same_encoders
 from ...dataset import Dataset, values_by_name, with_values
 from ...errors import DatasetCorrupt, DataSpecError, abridged
-from ...mappings import only
 from ...reading_rules import DataRule
 from ...spec import DataSpec
 from ..classes import classes_of, with_classes, without_label

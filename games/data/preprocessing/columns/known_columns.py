@@ -7,10 +7,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.mappings import by_position
 from ....metadata.columns import Column, column_of, on_scale
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
-from ...mappings import by_position
 from ...readers.tables.table import reading_options
 from ...reading_rules import DataRule
 from ...values import Values

@@ -10,12 +10,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.mappings import by_position
 from .....topology._support.notes import Note
 from .....topology._support.time_zones import split_zone, utc_offset
 from ....metadata.columns import Column, on_scale
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option
-from ...mappings import by_position
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from ..columns.columns import clean, key_of, left_out, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES

@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from .....topology import require_name
 from .....topology._support.json_text import load_json
 from .....topology._support.notes import Note
+from .....topology._support.phrases import error_text
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
 from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
@@ -220,8 +221,7 @@ def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:
                 f"need astype(str)), and {CONVERT_PICKLE}"
             ) from error
         raise DatasetCorrupt(
-            f"{path} is not an archive of plain arrays from numpy.savez, or"
-            f" is damaged ({type(error).__name__}: {error})"
+            f"{path} is not an archive of plain arrays from numpy.savez, or is damaged ({error_text(error)})"
         ) from error
     if not arrays:
         raise DatasetCorrupt(f"{path} holds no array, expected at least one")

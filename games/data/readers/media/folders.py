@@ -8,12 +8,12 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.mappings import by_position
 from ....space import Variable
 from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
 from ...errors import DatasetCorrupt, DatasetNotFound
-from ...mappings import by_position
 from ...preprocessing.encoders.encoder import Encoder
 from ...spec import FOLDER
 from ...values import Values, batch_with_gaps

@@ -8,13 +8,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.mappings import without
 from .....topology._support.notes import Note, as_note, not_about
 from ....metadata.columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES
 from ...dataset import Dataset, dataset_of, values_by_name, values_of, with_values
 from ...errors import DatasetCorrupt, is_whole, require_option
-from ...mappings import without
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from .....topology._support.json_text import parse_json
+from .....topology._support.mappings import without
 from ...errors import DatasetCorrupt
 from ...preprocessing.columns.columns import Table
 from ...reading_rules import DataRule
@@ -63,7 +64,7 @@ def _records_in_object(text: str) -> list[Any] | None:
     if content.keys() == {"schema", "data"}:
         index = content["schema"].get("primaryKey", ()) if "pandas_version" in content["schema"] else ()
         unnamed = [name for name in index if re.fullmatch(r"index|level_\d+", name)]
-        return [{name: cell for name, cell in row.items() if name not in unnamed} for row in content["data"]]
+        return [without(row, *unnamed) for row in content["data"]]
     if content.keys() - {"index"} == {"columns", "data"}:
         return [dict(zip(content["columns"], row, strict=True)) for row in content["data"]]
     if all(isinstance(cells, list) for cells in content.values()):

@@ -9,9 +9,9 @@ from typing import Any
 
 import numpy as np
 
+from .....topology._support.mappings import only, without
 from ...dataset import Dataset, dataset_of, with_lacking_columns
 from ...errors import DatasetCorrupt, DatasetOptionError, warn_misread
-from ...mappings import only, without
 from ...origin import Origin
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.schemas.schema import Schema

@@ -18,6 +18,7 @@ from .....games import Game
 from .....games.exchange.context import is_reciprocal
 from .....games.game import game_on
 from .....topology import GraphSequence, trusted
+from .....topology._support.mappings import by_position
 from ....storage.checkpoints import CheckpointStore
 from ....storage.journal import Journal
 from ....storage.paths import is_listed
@@ -75,7 +76,7 @@ class Layout:
         self.homes = homes_of(game, deployment)
         if self.server is not None:
             self.homes[self.server] = self.homes[game.players[0]]
-        self._positions = {player: k for k, player in enumerate(self.homes)}
+        self._positions = by_position(self.homes)
         self._members: dict[int, list[Hashable]] = {}
         for player, home in self.homes.items():
             self._members.setdefault(home, []).append(player)

@@ -11,6 +11,7 @@ from scipy import sparse
 
 from .....games import Game
 from .....topology._support.json_text import load_json
+from .....topology._support.mappings import by_position
 from ....storage.atomic import write_whole
 from ....storage.checkpoints import CheckpointError
 from ....storage.paths import RunPath
@@ -145,7 +146,7 @@ def _work(game: Game, senders: "sparse.csr_array[np.int64]") -> NDArray[np.int64
 
 def _senders(game: Game) -> "sparse.csr_array[np.int64]":
     """Returns the matrix whose entry (i, j) is 1 if player i receives from another player j."""
-    position, senders = {player: k for k, player in enumerate(game.players)}, game.graph.pred
+    position, senders = by_position(game.players), game.graph.pred
     degrees = [len(senders[player]) for player in game.players]
     columns = np.fromiter(map(position.__getitem__, chain.from_iterable(senders[p] for p in game.players)), np.int64)
     rows = np.repeat(np.arange(len(position)), degrees)

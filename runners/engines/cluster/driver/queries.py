@@ -9,6 +9,7 @@ from .....agents import Player, State
 from .....agents.metrics.finishing import Findings
 from .....games import Batch
 from .....games.exchange.settings import merges_parameters
+from .....topology._support.mappings import by_position
 from ...measurements import Measurements, MeasurePlayer
 from .layout import Layout
 
@@ -57,7 +58,7 @@ class Queries:
         def arguments(index: int) -> tuple[Any, ...]:
             tests = self._tests.get(index, {})
             # Ray resolves only references that are arguments themselves.
-            places = {rows: k for k, rows in enumerate(dict.fromkeys(tests.values()))}
+            places = by_position(dict.fromkeys(tests.values()))
             return ask, shared, {player: places[rows] for player, rows in tests.items()}, *places
 
         answers = call("measure_fields", each=arguments, patience=deployment.patience).values()

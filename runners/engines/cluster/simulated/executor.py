@@ -18,6 +18,7 @@ from .....agents.actors.simulated.steps import (
 )
 from .....agents.forecast import Forecast, Work
 from .....agents.placement import Connection
+from .....topology._support.mappings import by_position
 from ....storage.checkpoints import CheckpointError
 from ...local.executor import OnDelivery, Sent
 from ...local.world import Delivery
@@ -43,7 +44,7 @@ class ActorExecutor:
         self._attempt = attempt
         self._queries = queries
         self._layout = attempt.pool.layout
-        self._positions = {name: position for position, name in enumerate(self._layout.homes)}
+        self._positions = by_position(self._layout.homes)
         self._dispatcher = Dispatcher(attempt)
         self._forecasts = self._dispatcher.forecasts  # A forecast is removed when it no longer holds.
         self._moves = dict.fromkeys(self._layout.homes, 0)

@@ -8,6 +8,7 @@ import numpy as np
 
 from .....games import Batch, PlayerSpec
 from .....games.data.streams import Purpose, spawned_rng
+from .....topology._support.mappings import by_position
 from ...experiment import Experiment, ExperimentError
 
 DECOYS = 5000
@@ -30,7 +31,7 @@ def plant_canaries(
     if count == 0:
         return dict(specs)
     planted = {}
-    order = {player: index for index, player in enumerate(players)}
+    order = by_position(players)
     for player, spec in specs.items():
         if len(spec.parts) != 1 or spec.summary is not None:
             raise ExperimentError(

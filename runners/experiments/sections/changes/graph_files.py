@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from .....games import Game
 from .....topology import GraphSequence, read_graph, sequence
+from .....topology._support.mappings import by_position
 from .....topology.formats.assembly import player_names
 from .....topology.graph import AnyGraph, is_nonnegative, isolated_players
 from ...experiment import Experiment, ExperimentError
@@ -133,7 +134,7 @@ def _windows(
     After the first window, a window is yielded only if the set of active contacts changes in it.
     """
     every, directed = experiment.changes.every, experiment.topology.directed
-    names, position = player_names(contacts.content.players), {player: k for k, player in enumerate(players)}
+    names, position = player_names(contacts.content.players), by_position(players)
     first, after = _window_numbers(contacts, every)
     changes = defaultdict[int, list[int]](list, {0: []})
     for k in np.flatnonzero(_in_run(contacts, every, until)).tolist():

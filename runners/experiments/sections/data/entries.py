@@ -6,9 +6,9 @@ In this module, `own` is the group's entry in `data.players`.
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, TypeVar
 
-from .....games.data.mappings import without
 from .....games.data.readers.tables.cells import TABLE_SUFFIXES
 from .....games.data.spec import OWN_FILES
+from .....topology._support.mappings import without
 from ...experiment import Experiment, ExperimentError
 from ..player_names import by_player
 from .keys import PLAYER_KEYS

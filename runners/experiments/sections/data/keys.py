@@ -9,12 +9,12 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games import fleet
-from .....games.data.mappings import without
 from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.reading_rules import DataRule, DataRules
 from .....games.data.sets.registry import DECLARABLE
 from .....games.data.spec import OWN_FILES
 from .....games.player_spec import Stream
+from .....topology._support.mappings import without
 from .....topology._support.plugins import split_reference
 from ...files.plain_yaml import read_yaml
 from ..rule_names import DataRuleNames, names_of

@@ -14,11 +14,11 @@ from .....games.data.checks.finding import Finding
 from .....games.data.checks.findings import findings_of_tests
 from .....games.data.errors import DataSpecError, warn_misread
 from .....games.data.evaluation_rows import player_tests, remote_player_tests, source_tests
-from .....games.data.mappings import only
 from .....games.data.partition.parts import without_tests
 from .....games.data.pipeline import PreparedData, prepare_data, preprocess
 from .....games.data.readers.parsed_files import parsing_once
 from .....games.data.sets.words import Lexicon
+from .....topology._support.mappings import only
 from ...experiment import Experiment, ExperimentError
 from .entries import groups_of
 from .evaluation_entries import require_new_rows

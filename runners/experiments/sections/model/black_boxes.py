@@ -13,6 +13,7 @@ from .....games.privacy import PrivacyError
 from .....games.space import is_text
 from .....topology import require_name
 from .....topology._support.ignored import warn_ignored
+from .....topology._support.mappings import without
 from ...default_models import default_loaders
 from ...experiment import ExperimentError
 from .bounds import public_bounds, require_fit_for_network
@@ -156,7 +157,7 @@ def _models_label(kind: ModelKind, options: Mapping[str, Any]) -> bool:
 
 def _arguments(kind: ModelKind, options: Mapping[str, Any], seed: int) -> dict[str, Any]:
     """Returns the arguments of a model that do not depend on the data."""
-    arguments = {name: value for name, value in {**kind.defaults, **options}.items() if name != "variables"}
+    arguments = without({**kind.defaults, **options}, "variables")
     if "step" in arguments and kind.takes_step_size:
         arguments["step"] = _step_size(arguments["step"], kind.name)
     if kind.takes_seed:

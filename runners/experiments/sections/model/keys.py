@@ -91,8 +91,8 @@ class ModelSection(Section):
     kind: str = key(
         "family",
         f"A black box instead of a family: [`{DEFAULTS['table'].name}`](models.md#trees) (the default for tables, or "
-        f"`{AVERAGED_TABLE}` if parameters are averaged), [`{DEFAULTS['arrays'].name}`](models.md) (the default for "
-        "arrays and images), "
+        f"`{AVERAGED_TABLE}` if parameters are averaged), [`{DEFAULTS['arrays'].name}`]"
+        f"(models.md#the-{DEFAULTS['arrays'].name}) (the default for arrays and images), "
         "[`hvae`, `flow`, `diffusion`](models.md#neural-networks), `gaussian-mixture`, `kernel-density`, "
         "`dependency-network`, `empirical`, [`ngram`, `causal-lm`](models.md#language-models), "
         "[`table`](formats.md#variables-of-players), `conditional-gaussian`, [`ppca`, `synthesizer` or your "

@@ -11,6 +11,7 @@ from .....games.checks.personal_scope import personal_variables
 from .....games.data.streams import Purpose, spawned_rng
 from .....games.personal import ENSEMBLE, NETWORKS, SAME, Personal
 from .....topology import named, require_name
+from .....topology._support.mappings import without
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
@@ -62,7 +63,7 @@ def personal_of(
     experiment: Experiment, section: PersonalSection, position: int, space: Space, label: str | None
 ) -> Personal:
     """Returns the personal model of the player at a position in the graph's order, over the given variables."""
-    name, options = str(section.kind), {key: value for key, value in section.options.items() if key != "variables"}
+    name, options = str(section.kind), without(section.options, "variables")
     kind = _find_personal(name)
     if name == SAME:
         options = dict(section.options)  # `Personal` refuses all of them

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from .....games.exchange.settings import SERVER
+from .....topology._support.mappings import only, without
 from .....topology._support.roles import Roles
 from .....topology._support.units import bandwidth_text, time_text
 from ....engines.base import BaseEngine
@@ -35,7 +36,7 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
     links = {}
     for edge in section.edges:
         sender, listener = players_named([edge.sender, edge.listener], players, "network.edges")
-        links[sender, listener] = replace(link, **{key: v for key, v in given(edge).items() if key in link_keys})
+        links[sender, listener] = replace(link, **only(given(edge), link_keys))
     partitions = [
         Partition(p.start, p.end, tuple(frozenset(players_named(g, players, "network.partitions")) for g in p.groups))
         for p in section.partitions
@@ -126,5 +127,5 @@ def _of_each(
     """
     if not isinstance(given, dict):
         return given
-    named = by_player({name: value for name, value in given.items() if name != "default"}, players, key)
+    named = by_player(without(given, "default"), players, key)
     return dict.fromkeys(players, given["default"]) | named if "default" in given else named

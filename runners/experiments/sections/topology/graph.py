@@ -9,6 +9,7 @@ import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
 from .....topology._support.ignored import warn_ignored
+from .....topology._support.mappings import without
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .....topology._support.roles import Roles
@@ -116,7 +117,7 @@ def graph_with_alpha(
     """
     self_weight: Any = section.self_weight
     if isinstance(self_weight, dict):
-        own = by_player({name: a for name, a in self_weight.items() if name != "default"}, graph, "alpha.self_weight")
+        own = by_player(without(self_weight, "default"), graph, "alpha.self_weight")
         self_weight = dict.fromkeys(graph, self_weight.get("default")) | own
         lacking = [player for player, weight in self_weight.items() if weight is None]
         if lacking:

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from .....games.theory.equilibrium import NoClosedFormError
+from .....topology._support.mappings import without
 from .....topology._support.plugins import check_reference
 from ....evaluation.columns import examined_players, outcome_rows
 from ....runs.trained.names import planned_models
@@ -62,7 +63,7 @@ def _built_in(measures: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in options.items() if key != _WHERE}
+    return without(options, _WHERE)
 
 
 def measure_selections(measures: Mapping[str, Any]) -> dict[str, Selection]:

@@ -30,7 +30,7 @@ UNTESTED = ["data.test_share=0", "data.holdout=0.2"]
         (CURVE, ["curves=false"], "curves is false"),
         (CURVE | {"experiment": "ring"}, [], "does not classify; set model.family=class-conditional-gaussian"),
         ({"budget": {"bytes": "1 MB"}}, ["model.personal.kind=same"], "set model.personal.curve=true"),
-        ({"objective": "max:gain_mean"}, ["model={kind: ppca}"], "set play.baseline=true"),
+        ({"objective": "max:gain_mean"}, ["model={kind: ppca, personal: {kind: null}}"], "set play.baseline=true"),
         (CURVE, ["model.personal={kind: same, curve: true}", "vary.play.measurements=[2, 3]"], None),
     ],
 )

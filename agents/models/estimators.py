@@ -263,7 +263,12 @@ class SynthesizerModel(_Refitted):
 
     def _sample(self, n: int, rng: np.random.Generator) -> Batch:
         fitted: _Synthesizer = self._fitted
-        rows = fitted.encoding.decode(self.space, fitted.sample(n, rng))
+        drawn = dict(fitted.sample(n, rng))
+        if any(v.shape for v in self.space):  # The labels of arrays keep their numbers, such as 3, 7 and 11.
+            for name in self.space.labels:
+                known = np.unique(self._training[name])
+                drawn[name] = known[np.abs(drawn[name][:, None] - known).argmin(axis=1)]
+        rows = fitted.encoding.decode(self.space, drawn)
         return self.space.batch({v.name: with_integers(v, rows[v.name]) for v in self.space})
 
 

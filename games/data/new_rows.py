@@ -110,7 +110,7 @@ class NewRows:
         place = item if isinstance(item, Path) else Path("input")
         own = self.preprocessor
         options = only(self.options, _CELL_OPTIONS) | {"file": place}
-        rules = self._rules | {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS}
+        rules = self._rules | {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS, DataRule.CONVERTED_TIME_ZONES}
         source = Source(kind="table", options=options, encoders=own.source.encoders)
         spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, rules=rules, separate=True, noise=0.0))
         rows = Preprocessor(source, spec, own.template).transform(RawData(source, self._content(item, place)))

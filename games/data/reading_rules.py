@@ -77,6 +77,8 @@ class DataRule(StrEnum):
     FITTED_TEST_ROWS = auto()
     """This includes tables with a schema, paths or only some columns, and categories in another case. Test pixels are
     scaled before their encoder."""
+    CONVERTED_TIME_ZONES = auto()
+    """Times of test rows that have a time zone are converted to that of the training rows."""
     STANDARDISED_WITH_CLASSES = auto()
     """Tables with the same ordinary columns are standardised together, also if `data.classes` lists their classes."""
     ORDERED_SITES = auto()

@@ -19,6 +19,7 @@ Kind: TypeAlias = Literal[
     "failed",  # The personal model failed.
     "failed alone",  # The personal model failed when it was trained alone.
     "generator instead",  # The generator is scored in place of the personal model.
+    "no scores",  # The generator has neither a density nor classes.
     # Privacy
     "membership inference",  # A test of this kind found the leak.
     "not about rows",  # The caveat does not concern the generated rows.

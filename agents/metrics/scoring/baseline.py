@@ -195,7 +195,7 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
     if baseline is False:
         return BASELINE_OFF
     if not isinstance(player.model, HasLogDensity) and not isinstance(player.model, HasClasses):
-        return f"{name} has no log-density and does not classify"
+        return Note(f"{name} has no log-density and does not classify", kind="no scores")
     if SKIPPED_FITS in player.mailbox.counts:
         return "the player has too few rows to train its model alone"
     if not player.ready or not (player.data or spec.model is None or spec.start == "reference"):

@@ -8,7 +8,7 @@ from dataclasses import fields, replace
 
 from ....games import PlayerSpec
 from ....games.personal import ENSEMBLE
-from ....topology._support.notes import Note
+from ....topology._support.notes import Note, has_kind
 from ..gains import Gains
 from ..results import Scores
 
@@ -51,5 +51,7 @@ def joined_gains(predictor: Gains, generator: Gains) -> Gains:
     if generator_stands_in(predictor, generator):
         note = Note(predictor.note or "", ", so its generator is scored instead", kind="generator instead")
         return Gains(generator.measured, note)
+    if has_kind(generator.note, "no scores"):  # The predictor is there for this reason, so nothing is missing.
+        return predictor
     likelihoods = tuple(gain for gain in generator.measured if gain.metric == "log_likelihood")
     return Gains(likelihoods + predictor.measured, predictor.note or generator.note)

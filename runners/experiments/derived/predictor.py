@@ -136,8 +136,9 @@ def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     if not may_add_classifier(experiment) or _have_texts(specs.values()):
         return False
     defaults = default_players(experiment, specs) if derives_per_player(experiment) else {}
-    named = [spec for player, spec in specs.items() if player not in defaults and not spec.commons]
-    return {describe_player(spec).classifies for spec in named if spec.label in spec.variables.names} == {False}
+    labelled = [player for player, spec in specs.items() if spec.label in spec.variables.names and not spec.commons]
+    classifying = {player for player in labelled if describe_player(specs[player]).classifies}
+    return len(classifying) < len(labelled) and classifying.issubset(defaults)
 
 
 def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, PlayerSpec]) -> Predictor | None:

@@ -165,3 +165,9 @@ def test_an_experiment_of_a_released_version_keeps_unscaled_counts(model, left_o
     spec = build_game(ng.runners.load_experiment(keys)).specs[0]
     spec.model().learn([Source(spec.parts[0], 1.0, own=True)], np.random.default_rng(0))
     assert (Normal.seen["age"].min() > 0) == bool(left_out)
+
+
+def test_labels_of_arrays_come_back_among_those_of_the_training_rows():
+    space = Space((Variable("y", "categorical", categories=12), Variable("x", "real", (2,))))
+    rows = space.batch({"y": np.tile([3, 7, 11], 20), "x": np.zeros((60, 2))})
+    assert set(trained(Normal, rows).generate(N, np.random.default_rng(1))["y"]) == {3, 7, 11}

@@ -37,8 +37,11 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
     """
     how = reading_options(options)
     space = known.batch.space
+    frame = table.frame
+    if DataRule.CONVERTED_TIME_ZONES in how["rules"]:
+        frame = _in_known_zones(frame, known.columns)
     readers = {
-        v.name: NumberReader(table.frame[v.name], table.place, how["decimal"], how["rules"])
+        v.name: NumberReader(frame[v.name], table.place, how["decimal"], how["rules"])
         for v in space
         if v.name in table.frame and v.gap_of is None
     }
@@ -73,6 +76,16 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
             states = gap_states(column.gap_texts, _texts(reader.column[missing]), missing)
             parts[gap] = Values(space[gap], states, np.zeros_like(missing))
     return parts
+
+
+def _in_known_zones(frame: Any, columns: Sequence[Column]) -> Any:
+    """Converts times to the time zones of the known columns, because variables hold local times."""
+    converted = {}
+    for column in columns:
+        kind, _, zone = column.dtype.removesuffix("]").partition("[")
+        if kind == "datetime" and zone and column.name in frame and hasattr(frame[column.name].dtype, "tz"):
+            converted[column.name] = frame[column.name].dt.tz_convert(zone)
+    return frame.assign(**converted)
 
 
 def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool) -> NDArray[Any]:

@@ -141,8 +141,7 @@ def is_built_in(name: str) -> bool:
 
 def is_synthesizer(kind: Any) -> bool:
     """Returns whether a class has `fit` and `sample` instead of the interface of a model."""
-    builds_a_model = hasattr(kind, "learn") or hasattr(kind, "from_options")
-    return hasattr(kind, "fit") and hasattr(kind, "sample") and not builds_a_model
+    return hasattr(kind, "fit") and hasattr(kind, "sample") and not _builds_a_model(kind)
 
 
 def neural(name: str) -> Any:
@@ -195,7 +194,17 @@ def _load(name: str, options: Collection[str]) -> Any:
     found = named("model kind", name, _KINDS | default_loaders())
     if is_built_in(name):
         return found()
-    return _synthesizer_factory(found) if is_synthesizer(found) else found
+    if is_synthesizer(found):
+        return _synthesizer_factory(found)
+    if hasattr(found, "fit") and not _builds_a_model(found):
+        raise ExperimentError(
+            f"the model {name} has `fit` but no `sample`; add it, or give a classifier as model.personal"
+        )
+    return found
+
+
+def _builds_a_model(kind: Any) -> bool:
+    return hasattr(kind, "learn") or hasattr(kind, "from_options")
 
 
 def _synthesizer_factory(make: Any) -> Any:

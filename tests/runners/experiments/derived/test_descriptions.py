@@ -9,7 +9,7 @@ from nashgossip.agents import SynthesizerModel
 from nashgossip.agents.models.describing.description import Cost, Description, Recommendation
 from nashgossip.games import ModelTags
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
-from nashgossip.runners import predict, run_data
+from nashgossip.runners import ExperimentError, predict, run_data
 from nashgossip.runners.experiments.default_models import DEFAULTS, Default
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.files.python_values import setting_texts
@@ -64,7 +64,7 @@ def prepared(folder, keys, *settings):
 
 def test_one_table_entry_gives_a_new_default_its_settings_and_an_engine(new_default, tmp_path, monkeypatch):
     monkeypatch.setattr("nashgossip.runners.experiments.parallel.choice._has_own_ray", lambda: False)
-    ready = prepared(tmp_path, {"play.runner": "rounds"})
+    ready = prepared(tmp_path, {"play.runner": "rounds", "model.kind": "default"})
     model, play = ready.experiment.model, ready.experiment.play
     assert (model.kind, model.options, model.personal.kind) == ("new", {"rows": 400}, "ensemble")
     assert (play.moves, play.samples) == (3, 6000)  # The diameter of the ring is 2.
@@ -85,6 +85,7 @@ def test_a_new_default_gets_scores_a_gain_and_a_report(new_default, tmp_path):
     assert len(scores) == 4
     assert (scores["gain"] > 0).all()
     assert predict(run, {"x": np.array([-3.0, 3.0])}, player="0").to_numpy().argmax(axis=1).tolist() == [0, 1]
+    assert run.summary["gain"]["note"] is None
     assert (tmp_path / "run" / "report.html").is_file()
 
 
@@ -119,3 +120,12 @@ def test_support_of_dp_sgd_does_not_lengthen_a_run_without_a_budget(settings, le
 def test_the_arguments_of_a_partial_class_become_its_options(tmp_path):
     model = experiment(tmp_path, HALVES, *setting_texts({"model.kind": partial(Jitter, width=0.3)})).model
     assert (model.kind, model.options) == (f"{__name__}:Jitter", {"width": 0.3})
+
+
+class OnlyFits:
+    fit = print
+
+
+def test_a_class_without_sample_is_refused(tmp_path):
+    with pytest.raises(ExperimentError, match="`sample`"):
+        prepared(tmp_path, {"model.kind": OnlyFits})

@@ -105,3 +105,12 @@ def test_column_names_leave_the_archive_as_it_was_released():
     named, plain = (with_item_files({"data": {"source": (x, K)}})["data"] for x in (X, X.to_numpy()))
     assert named == plain
     assert list(named) == ["source", "file", "label"]  # Their order is part of the identity of a study's trials.
+
+
+@pytest.mark.slow
+def test_the_same_instants_in_another_time_zone_get_the_same_predictions():
+    times = pd.Timestamp("2024-03-01", tz="Asia/Tokyo") + pd.to_timedelta(600 * K + np.arange(60), unit="min")
+    rows = pd.DataFrame({"seen": times})
+    run = played(rows.assign(y=K), "trees")
+    local, in_utc = (predict(run, one, player=0) for one in (rows, rows.assign(seen=times.tz_convert("UTC"))))
+    pd.testing.assert_frame_equal(local, in_utc)

@@ -85,7 +85,7 @@ def test_run_reports_its_leak_and_can_be_audited():
 def test_measuring_does_not_change_play_and_resuming_keeps_the_first_messages():
     measured = json.loads(call(f"{ARRAYS} --json").stdout)
     assert measured["leak"] == read_run("run").summary["leak"]
-    plain = json.loads(call("run own.yaml --out plain --json").stdout)
+    plain = json.loads(call("run own.yaml --set after_play=[] --out plain --json").stdout)
     assert measured.keys() - plain.keys() == {"leak"}
     assert all(measured[key] == plain[key] for key in plain.keys() - {"seconds"})
 

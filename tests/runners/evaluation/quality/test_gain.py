@@ -213,7 +213,10 @@ def test_a_model_without_a_density_is_compared_by_its_classes():
     [
         (["data.holdout=0"], "not measured: there are no held-out or test rows; set data.holdout"),
         (["play.runner=fleet"], "not measured: the run has no baseline; only the runners rounds, virtual and ray"),
-        ([*TABLE, "model={kind: empirical}"], "not measured: EmpiricalModel has no log-density and does not classify"),
+        (
+            [*TABLE, "model={kind: empirical}", "model.personal.kind=null"],
+            "not measured: EmpiricalModel has no log-density and does not classify",
+        ),
         ([*TABLE, "model={kind: naive-bayes}", "data.pool=true"], "not measured: the baseline is off"),
         ([*TABLE, "model={kind: naive-bayes}", "data.split={kind: whole}"], "or the split `whole`"),
     ],

@@ -195,7 +195,7 @@ def test_remedies_are_worded_for_python(table, caplog):
     path, given, _ = path_and_settings(table, "kind", None, None)
     tell_assumptions(draft_experiment(path, given).notes)
     assert 'settings={"data.player": None}' in caplog.text
-    assert "--" not in caplog.text
+    assert not any("--" in message for message in caplog.messages)
 
 
 def test_wrong_arguments_are_explained(table):

@@ -12,7 +12,7 @@ from ..games.exchange.spanning_tree import spanning_tree
 from ..games.gossip import heard_by
 from ..games.player_spec import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
-from ..topology._support.mappings import by_position, only
+from ..topology._support.values.mappings import by_position, only
 from .edges import Neighbour
 from .exchange.embedder import Embedder
 from .exchange.plan import ExchangePlan, plan_of

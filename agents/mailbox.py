@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from ..games import Batch, Memory, Space
 from ..games.messages.balanced import ClassWeights
-from ..topology._support.mappings import only
+from ..topology._support.values.mappings import only
 from .saved_rows import ByteRows, saved_rows
 from .streams import keyed_stream
 

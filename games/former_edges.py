@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 
-from ..topology._support.mappings import only
+from ..topology._support.values.mappings import only
 
 T = TypeVar("T")
 

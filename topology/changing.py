@@ -12,8 +12,8 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from ._support.mappings import by_position
 from ._support.names import UnknownNameError, require_name
+from ._support.values.mappings import by_position
 from .graph import (
     RULES,
     AnyGraph,

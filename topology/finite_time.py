@@ -13,7 +13,7 @@ from typing import TypeAlias
 
 import networkx as nx
 
-from ._support.blocks import blocks_of
+from ._support.values.blocks import blocks_of
 from .changing import GraphSequence, SequenceError
 from .graph import AnyGraph
 from .recurring import player_names, repeating

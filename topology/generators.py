@@ -9,8 +9,8 @@ from typing import Any
 
 import networkx as nx
 
-from ._support.mappings import by_position, without
 from ._support.names import named
+from ._support.values.mappings import by_position, without
 from .data_graphs import d_cliques, nearest_neighbours
 from .graph import AnyGraph, GeneratorError
 from .overlays import overlay_optimised, overlay_ring, overlay_star, overlay_tree

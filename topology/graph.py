@@ -16,10 +16,10 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from ._support.mappings import by_position
 from ._support.phrases import abridged
 from ._support.phrases import first_names as first_names
-from ._support.scalars import plain_number
+from ._support.values.mappings import by_position
+from ._support.values.scalars import plain_number
 
 Array: TypeAlias = NDArray[np.float64]
 DiGraph: TypeAlias = "nx.DiGraph[Any]"

@@ -8,7 +8,7 @@ import networkx as nx
 
 from ._support.ignored import warn_unknown
 from ._support.names import named
-from ._support.scalars import plain_number
+from ._support.values.scalars import plain_number
 from .graph import (
     NEGLIGIBLE,
     AlphaError,

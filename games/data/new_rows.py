@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
-from ...topology._support.mappings import only
+from ...topology._support.values.mappings import only
 from ..space import Space, is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged

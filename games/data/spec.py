@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, TypeAlias
 
-from ...topology._support.mappings import without
+from ...topology._support.values.mappings import without
 from .reading_rules import ALL_DATA_RULES, DataRules
 
 OWN_FILES = ("audio", "images", "npz", "table", "text")

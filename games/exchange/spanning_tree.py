@@ -3,7 +3,7 @@
 from collections.abc import Hashable
 from typing import Any
 
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from .settings import ExchangeError
 
 _DEGREE = 3

@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.blocks import blocks_of
+from ...topology._support.values.blocks import blocks_of
 from ..messages.stratified import poisson_table
 
 Array: TypeAlias = NDArray[np.float64]

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import self_weights
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..families.strata import category_covariance

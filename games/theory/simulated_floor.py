@@ -6,7 +6,7 @@ from itertools import chain
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from ..families.base import Array
 from ..game import Game
 from ..gossip import heard_by

@@ -8,7 +8,7 @@ from ...games._compat.rule_versions import DATA_VERSIONS
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.reading_rules import ALL_DATA_RULES
 from ...topology._support.json_text import load_json
-from ...topology._support.mappings import without
+from ...topology._support.values.mappings import without
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import Search, locate
 from ..experiments.sections.data.keys import PLAYER_KEYS

@@ -11,7 +11,7 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from ...topology._support.json_text import load_json
-from ...topology._support.mappings import without
+from ...topology._support.values.mappings import without
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.files.loading import dump_experiment, load_experiment
 from ..runs.record_tables.records import unrecorded_moves

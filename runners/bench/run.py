@@ -13,7 +13,7 @@ from typing import Any
 
 from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.machine_limits import usable_cpus
-from ...topology._support.mappings import without
+from ...topology._support.values.mappings import without
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
 from ..runs.provenance import about

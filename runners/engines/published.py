@@ -13,7 +13,7 @@ import numpy as np
 from ...agents import Message, ModelError
 from ...agents.saved_rows import ByteRows
 from ...games import Batch, Game, Space
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath
 from .capabilities import ENGINE_SUPPORT, runner_uses

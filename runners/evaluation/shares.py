@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from ..engines.observation import PlayerArrays
 
 Share: TypeAlias = tuple[float, Hashable, Hashable, float]

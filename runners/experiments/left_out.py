@@ -6,7 +6,7 @@ from operator import attrgetter
 from typing import Any
 
 from ...games.data.reading_rules import DataRule
-from ...topology._support.mappings import without
+from ...topology._support.values.mappings import without
 from .default_models import DEFAULTS, default_loaders
 
 DEFAULT_KIND = "default_kind"

@@ -16,10 +16,10 @@ from ...games.data.preprocessing.columns.number_cells import is_gap, number_in
 from ...games.data.readers.tables.cells import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.delimited import find_separator
-from ...topology._support.mappings import by_position
 from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import LATENCY_ROLES, Roles, name_words
 from ...topology._support.units import Timed, is_quantity, quantity, seconds_in
+from ...topology._support.values.mappings import by_position
 from .latency_lists import MOST_SITES, LatencyTable, list_columns, read_list
 
 _LARGEST_FILE, _MOST_LINES = 1 << 29, 10_000_000

@@ -11,8 +11,8 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.mappings import without
 from ...topology._support.roles import MAP_ROLES, Roles
+from ...topology._support.values.mappings import without
 from ...topology.files import graph_of, read_edges
 from ...topology.formats.assembly import as_number, link_of, require_attribute
 from ...topology.graph import name_some

@@ -12,9 +12,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import read_graph
-from ...topology._support.mappings import by_position
 from ...topology._support.roles import MAP_ROLES, Roles
 from ...topology._support.units import Timed, quantity
+from ...topology._support.values.mappings import by_position
 from .maps import read_map
 from .public_networks import GENERATED, PUBLIC_NETWORKS, generated_network, public_file
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from PIL import Image, ImageDraw, ImageFont
 
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from ..evaluation.pictures import (
     COLOURS,
 )

@@ -12,7 +12,7 @@ from scipy.sparse import csgraph, csr_array, load_npz
 
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...topology import solve_listening
-from ...topology._support.mappings import by_position
+from ...topology._support.values.mappings import by_position
 from ..runs.run import Run
 
 _MOST_DRAWN = 1_500

@@ -20,8 +20,8 @@ from ...games import Exchange, Gossip
 from ...games.game import titles_of
 from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
-from ...topology._support.mappings import without
 from ...topology._support.plugins import split_reference
+from ...topology._support.values.mappings import without
 from ..engines.clocks import Axis
 from ..evaluation.amounts import amount_text
 from ..evaluation.answer.content import GAIN_NOTE, score_columns

@@ -23,9 +23,9 @@ from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
-from ...topology._support.blocks import blocks_of
 from ...topology._support.extras import install_command
 from ...topology._support.phrases import error_text
+from ...topology._support.values.blocks import blocks_of
 from ..engines.observation import PlayerArrays, mean_column, total_moves, total_rejected
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.honest_scores import honest_measurement

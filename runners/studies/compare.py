@@ -12,7 +12,7 @@ import numpy as np
 import yaml
 
 from ...agents.metrics.measures import MEASURES
-from ...topology._support.mappings import without
+from ...topology._support.values.mappings import without
 from ...topology.graph import first_names
 from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.experiment import DESCRIPTIVE_KEYS

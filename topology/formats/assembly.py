@@ -9,8 +9,8 @@ from typing import Any, NamedTuple, TypeAlias
 
 import networkx as nx
 
-from .._support.mappings import without
 from .._support.roles import RoleError, Roles
+from .._support.values.mappings import without
 from ..graph import AnyGraph, GraphFileError, name_some
 
 Edge: TypeAlias = tuple[Any, Any, dict[str, Any], bool]

@@ -9,8 +9,8 @@ from xml.sax.saxutils import escape, quoteattr
 
 from .._support.characters import NOT_IN_XML, escaped
 from .._support.ignored import warn_caller
-from .._support.mappings import by_position
-from .._support.scalars import plain_number
+from .._support.values.mappings import by_position
+from .._support.values.scalars import plain_number
 from ..graph import AnyGraph
 
 _NAMESPACE = "http://graphml.graphdrawing.org/xmlns"

@@ -15,7 +15,7 @@ from ....games.folds import first_rows
 from ....games.metadata.columns import Column
 from ....games.player_spec import exchangeable_rows
 from ....games.space import groups_of
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ..finishing import CopySearch
 
 _FEWEST, _ENOUGH = 5, 10

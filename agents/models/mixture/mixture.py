@@ -11,7 +11,7 @@ from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
 from ....games.space import with_integers
-from ....topology._support.blocks import blocks_of
+from ....topology._support.values.blocks import blocks_of
 from ..protocol import Array, Source, State, TooFewRowsError
 from .class_rows import MAX_CLUSTERS, ClassRows
 from .columns import Columns, Indices, Matrix, Scale

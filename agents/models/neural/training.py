@@ -18,8 +18,8 @@ from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....topology import named, require_name
 from ....topology._support.machine_limits import usable_cpus
-from ....topology._support.mappings import without
 from ....topology._support.plugins import Reference, split_reference
+from ....topology._support.values.mappings import without
 from ..accounting import PrivacyPlan
 from ..encoding import Encoding
 from ..protocol import Source, State, require_at_least, require_whole

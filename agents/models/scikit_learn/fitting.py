@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games.space import Units
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..protocol import Array, State
 from ..seeding import seeded_globals
 from .frames import Layout

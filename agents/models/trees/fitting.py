@@ -11,7 +11,7 @@ from ....games.data.preprocessing.schemas.allowed import Allowed
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.metadata.grid import UNKNOWN, Cells, Field
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ..protocol import Array
 from .chain import Chain, encode
 from .clustered.clustering import Clustering, copula_roles, suits_clusters

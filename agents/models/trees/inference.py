@@ -5,7 +5,7 @@ from scipy.special import logsumexp
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, with_unknown
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells
-from ....topology._support.blocks import blocks_of
+from ....topology._support.values.blocks import blocks_of
 from ..protocol import Array
 from .chain import Chain, Drawn
 

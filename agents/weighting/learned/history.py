@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games.families.base import Array
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ...mailbox import Received
 from .objective import Objective
 from .statistics import Statistics

@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.mappings import by_position
 from ....topology._support.notes import Note, as_note, not_about
+from ....topology._support.values.mappings import by_position
 from ...metadata.columns import Column, column_of
 from ...space import Space, Variable, batch_with_pixels
 from ..dataset import Dataset, values_by_name, values_of, with_values

@@ -6,8 +6,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ....topology._support.mappings import without
 from ....topology._support.notes import Note
+from ....topology._support.values.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..readers.groups import column_keys, repeated_identifiers

@@ -6,8 +6,8 @@ from typing import Any
 
 import numpy as np
 
-from ....topology._support.mappings import only
 from ....topology._support.notes import Note
+from ....topology._support.values.mappings import only
 from ...space import COUNTS, INTEGERS, BatchError, Space, Variable, batch_with_pixels, holds_integers
 from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from typing import Any
 
-from ....topology._support.mappings import only
+from ....topology._support.values.mappings import only
 from ...metadata.columns import Column
 from ...metadata.inferences import Inference
 from ...space import Space, Variable

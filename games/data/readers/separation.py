@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..preprocessing.columns.columns import Table, key_of
 from ..spec import FOLDER, DataSpec, Source
 from .arrays.npz import array_named, read_archive

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from ....topology import UnknownNameError, require_name
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError, EmptyLabel
 from ..preprocessing.classes import without_placeholder

@@ -17,11 +17,11 @@ from typing import Any
 import numpy as np
 
 from ....topology import require_name
-from ....topology._support.blocks import blocks_of
 from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
+from ....topology._support.values.blocks import blocks_of
 from ...metadata.texts import cut_bytes, encode_texts, text_variable
 from ...space import Space, Variable
 from ...space import is_text as is_text  # a released version had it here

@@ -7,7 +7,7 @@ codes are those of the Census Bureau's 2017 classification.
 from collections.abc import Collection
 from typing import Any
 
-from ....topology._support.mappings import only
+from ....topology._support.values.mappings import only
 
 _NUMBERED = {
     "SEX": (1, 2),

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
-from ....topology._support.blocks import blocks_of
+from ....topology._support.values.blocks import blocks_of
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, is_whole, require_option, unreadable
 from ..readers.media.images import byte_dataset, check_binarize, image_dataset, shades

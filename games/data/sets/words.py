@@ -12,7 +12,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
 from ....topology._support.extras import missing_extra
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ...space import Space, Variable
 from ..dataset import Dataset
 from ..errors import DatasetNotFound, DatasetOptionError, require_option

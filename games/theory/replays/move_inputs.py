@@ -11,8 +11,8 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.blocks import blocks_of
-from ....topology._support.mappings import by_position
+from ....topology._support.values.blocks import blocks_of
+from ....topology._support.values.mappings import by_position
 from ...families.base import Array
 from ...former_edges import message_scale
 from ...game import Game, specs_of

@@ -14,7 +14,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, final
 
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from . import ray_internals
 from .capacity import wait_limit
 from .cluster_state import ClusterState, survey

@@ -13,8 +13,8 @@ from ....agents.metrics.view_table import ViewTable
 from ....agents.placement import Connection
 from ....agents.player_loops import PlayerLoop, begin_evaluation, begin_move
 from ....games import Game
-from ....topology._support.blocks import blocks_of
-from ....topology._support.mappings import without
+from ....topology._support.values.blocks import blocks_of
+from ....topology._support.values.mappings import without
 from ..measurements import Measurements
 from ..published import PublishedBatches
 from .executor import OnDelivery, Sent

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias, final
 
 from ....agents.streams import stream
 from ....topology import GraphSequence
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ...network.durations import CheckedDuration, Duration, identity_of
 from ...network.settings import Link, Network
 from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, OBSERVE, REQUEST, SERVE, TRANSMIT, EventQueue

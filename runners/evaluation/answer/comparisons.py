@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
 from ....agents.metrics.gains import Rows
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..amounts import amount_text
 from ..quality.constant_answer import has_rare_class, is_close
 from ..quality.gain_summary import rows_by_importance

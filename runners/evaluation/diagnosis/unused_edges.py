@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from ....games import Game
 from ....games.theory.replays.move_log import MoveLog, Senders, newest_used, senders_by_graph
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ....topology.graph import first_names
 from ...engines.observation import PlayerArrays
 from ..trace import Record

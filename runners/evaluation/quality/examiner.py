@@ -22,7 +22,7 @@ from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ....games.training_weights import lacks_fixed_equilibrium
 from ....topology import UnanchoredError
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ...engines.observation import Observation
 from .class_presence import ClassPresence
 from .grouped_gains import DesignEffects, with_design_effects

@@ -16,7 +16,7 @@ from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.joint_tables import TableClosedForm
 from ....games.theory.long_run import LongRun
 from ....topology import GraphSequence
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ...engines.observation import Observation
 from ..quality.examiner import Examiner, Measurement
 from ..trace import Record

@@ -13,8 +13,8 @@ from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory, ModelTags
 from ....games.personal import ENSEMBLE, SAME, Personal
-from ....topology._support.mappings import without
 from ....topology._support.phrases import Detail
+from ....topology._support.values.mappings import without
 from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
 from ..sections.model.entries import with_own_messages

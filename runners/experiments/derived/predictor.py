@@ -11,7 +11,7 @@ from ....games.exchange.settings import merges_parameters
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ....games.player_spec import row_spaces
 from ....games.space import is_text
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..experiment import Experiment, derives_per_player, left_out
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import has_own_kinds

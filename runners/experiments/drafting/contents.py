@@ -17,7 +17,7 @@ from ....games.data.readers.media.parquet_images import image_columns, likely_im
 from ....games.data.readers.tables.cells import read_cells
 from ....games.data.readers.tables.column_names import width_options
 from ....games.data.readers.tables.hugging_face import with_missing_labels
-from ....topology._support.mappings import only
+from ....topology._support.values.mappings import only
 from .file_kinds import MEDIA, Kind, kind_of
 
 _CELL_OPTIONS = ("header", "encoding", "sheet", "decimal")

@@ -14,8 +14,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
-from ....topology._support.mappings import only, without
 from ....topology._support.notes import Note
+from ....topology._support.values.mappings import only, without
 from ..._compat.default_models import with_implied_default
 from ..._compat.old_keys import is_whole_of_format_1, renewed, with_steps_of_its_run
 from ..._compat.stored_settings import as_run_was_stored

@@ -10,8 +10,8 @@ from typing import Any, get_type_hints
 import yaml
 from pydantic import BaseModel
 
-from ....topology._support.mappings import only
 from ....topology._support.units import is_quantity
+from ....topology._support.values.mappings import only
 from ..._compat.old_keys import renewed_settings
 from ..._compat.rule_versions import VERSION_KEYS
 from ..experiment import Experiment, ExperimentError

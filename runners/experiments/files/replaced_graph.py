@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from ....topology import UnknownNameError
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..experiment import Experiment, ExperimentError
 from ..sections.topology.keys import TopologySection
 

@@ -8,7 +8,7 @@ from typing import Any, cast
 import numpy as np
 
 from ....games.adversaries import ATTACKS, Attack
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from .player_names import by_player
 from .plugins import plugin_at
 from .section import Conflict, ExperimentError, NoEffect, NoEffectInGame, Section, key

@@ -8,8 +8,8 @@ from typing import Final
 from matplotlib.ticker import MaxNLocator
 
 from ....agents.metrics.declaration import Heading
-from ....topology._support.blocks import blocks_of
-from ....topology._support.mappings import only, without
+from ....topology._support.values.blocks import blocks_of
+from ....topology._support.values.mappings import only, without
 from ...evaluation.answer.comparisons import MetricComparison
 from ...evaluation.answer.content import PHRASES, Answer, constant_note, rows_phrase
 from ...evaluation.quality.gain_summary import POPULATIONS

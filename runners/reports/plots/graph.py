@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from ....games import Game
 from ....games.game import title_of
 from ....topology import influence, require_name
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ...evaluation.outcome import Outcome
 from ...evaluation.pictures import (
     Picture,

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from ....topology._support.mappings import only
+from ....topology._support.values.mappings import only
 from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
 from ..columns.measures.section import measures_at

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ....topology._support.ignored import warn_ignored
-from ....topology._support.mappings import only
+from ....topology._support.values.mappings import only
 from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.errors import ShortageError
 from ...engines.cluster.nodes import Node, Request

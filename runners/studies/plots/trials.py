@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ....topology._support.mappings import by_position
+from ....topology._support.values.mappings import by_position
 from ....topology.graph import first_names
 from ..columns.column_checks import require_columns, selecting_columns
 from ..columns.curves import mean_or_none

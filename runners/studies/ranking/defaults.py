@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ....games.exchange.settings import Exchange, merges_parameters
-from ....topology._support.mappings import only
+from ....topology._support.values.mappings import only
 from ...experiments.derived.messages import USUAL_ROWS
 from ...experiments.experiment import Experiment
 from ...experiments.sections.play import PlaySection

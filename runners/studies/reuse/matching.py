@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import Any, final
 
 from ....topology._support.json_text import load_json
-from ....topology._support.mappings import without
+from ....topology._support.values.mappings import without
 from ..._compat.studies.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.inputs import SEARCH

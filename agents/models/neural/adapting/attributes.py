@@ -12,8 +12,8 @@ import torch
 from torch import Tensor, nn
 
 from .....topology._support.ignored import warn_caller
-from .....topology._support.mappings import without
 from .....topology._support.user_code.ownership import is_users
+from .....topology._support.values.mappings import without
 from ....plugin_state import decode, encode
 from ...protocol import State
 from ..steps import ArchitectureError

@@ -14,7 +14,7 @@ from .....games import Batch, Space
 from .....games.exchange.moments import Moments
 from .....games.space import require_count
 from .....topology._support.ignored import warn_caller
-from .....topology._support.mappings import only
+from .....topology._support.values.mappings import only
 from ...classifiers import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step
 from ...sampling import allocated_indices

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
-from .....topology._support.blocks import blocks_of
+from .....topology._support.values.blocks import blocks_of
 from ...protocol import Array
 from ..coding import Codes
 from ..marginal import Marginal

@@ -3,8 +3,8 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from .....topology._support.mappings import by_position
 from .....topology._support.notes import not_about
+from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from .....topology._support.mappings import only
+from .....topology._support.values.mappings import only
 from ....metadata.same_encoders import require_same_encoders
 from ...dataset import Dataset, values_by_name, with_values
 from ...errors import DatasetCorrupt, DataSpecError, abridged

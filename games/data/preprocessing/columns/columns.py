@@ -14,9 +14,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
-from .....topology._support.mappings import by_position
 from .....topology._support.notes import Note
 from .....topology._support.phrases import counted
+from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column
 from ...errors import numbered
 from .number_cells import PLAIN_NUMBER, decimals_of

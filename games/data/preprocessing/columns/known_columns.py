@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column, column_of, on_scale
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
-from .....topology._support.blocks import blocks_of
+from .....topology._support.values.blocks import blocks_of
 from ...errors import is_whole, require_option
 from ...readers.media.audio import RATE
 

@@ -10,9 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
-from .....topology._support.mappings import by_position
 from .....topology._support.notes import Note
 from .....topology._support.time_zones import split_zone, utc_offset
+from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column, on_scale
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, counted, numbered, require_option

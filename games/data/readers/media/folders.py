@@ -8,7 +8,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ....space import Variable
 from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding

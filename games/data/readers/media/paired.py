@@ -8,8 +8,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.mappings import without
 from .....topology._support.notes import Note, as_note, not_about
+from .....topology._support.values.mappings import without
 from ....metadata.columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from .....topology._support.json_text import parse_json
-from .....topology._support.mappings import without
+from .....topology._support.values.mappings import without
 from ...errors import DatasetCorrupt
 from ...preprocessing.columns.columns import Table
 from ...reading_rules import DataRule

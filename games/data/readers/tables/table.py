@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from .....topology._support.mappings import only, without
+from .....topology._support.values.mappings import only, without
 from ...dataset import Dataset, dataset_of, with_lacking_columns
 from ...errors import DatasetCorrupt, DatasetOptionError, warn_misread
 from ...origin import Origin

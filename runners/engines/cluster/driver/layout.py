@@ -18,7 +18,7 @@ from .....games import Game
 from .....games.exchange.context import is_reciprocal
 from .....games.game import game_on
 from .....topology import GraphSequence, trusted
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ....storage.checkpoints import CheckpointStore
 from ....storage.journal import Journal
 from ....storage.paths import is_listed

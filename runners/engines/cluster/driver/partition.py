@@ -11,7 +11,7 @@ from scipy import sparse
 
 from .....games import Game
 from .....topology._support.json_text import load_json
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ....storage.atomic import write_whole
 from ....storage.checkpoints import CheckpointError
 from ....storage.paths import RunPath

@@ -9,7 +9,7 @@ from .....agents import Player, State
 from .....agents.metrics.finishing import Findings
 from .....games import Batch
 from .....games.exchange.settings import merges_parameters
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ...measurements import Measurements, MeasurePlayer
 from .layout import Layout
 

@@ -18,7 +18,7 @@ from .....agents.actors.simulated.steps import (
 )
 from .....agents.forecast import Forecast, Work
 from .....agents.placement import Connection
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ....storage.checkpoints import CheckpointError
 from ...local.executor import OnDelivery, Sent
 from ...local.world import Delivery

@@ -8,7 +8,7 @@ import numpy as np
 
 from .....games import Batch, PlayerSpec
 from .....games.data.streams import Purpose, spawned_rng
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from ...experiment import Experiment, ExperimentError
 
 DECOYS = 5000

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from .....games import Game
 from .....topology import GraphSequence, read_graph, sequence
-from .....topology._support.mappings import by_position
+from .....topology._support.values.mappings import by_position
 from .....topology.formats.assembly import player_names
 from .....topology.graph import AnyGraph, is_nonnegative, isolated_players
 from ...experiment import Experiment, ExperimentError

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from .....games.data.readers.tables.cells import TABLE_SUFFIXES
 from .....games.data.spec import OWN_FILES
-from .....topology._support.mappings import without
+from .....topology._support.values.mappings import without
 from ...experiment import Experiment, ExperimentError
 from ..player_names import by_player
 from .keys import PLAYER_KEYS

@@ -5,7 +5,7 @@ from typing import Any
 
 from .....games.data.spec import OWN_FILES
 from .....topology._support.ignored import warn_caller
-from .....topology._support.mappings import only, without
+from .....topology._support.values.mappings import only, without
 from ...experiment import Experiment, ExperimentError
 from .entries import is_table, options_of, reads_separately, source_of
 

@@ -14,8 +14,8 @@ from .....games.data.reading_rules import DataRule, DataRules
 from .....games.data.sets.registry import DECLARABLE
 from .....games.data.spec import OWN_FILES
 from .....games.player_spec import Stream
-from .....topology._support.mappings import without
 from .....topology._support.plugins import split_reference
+from .....topology._support.values.mappings import without
 from ...files.plain_yaml import read_yaml
 from ..rule_names import DataRuleNames, names_of
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing

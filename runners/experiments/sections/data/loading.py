@@ -18,7 +18,7 @@ from .....games.data.partition.parts import without_tests
 from .....games.data.pipeline import PreparedData, prepare_data, preprocess
 from .....games.data.readers.parsed_files import parsing_once
 from .....games.data.sets.words import Lexicon
-from .....topology._support.mappings import only
+from .....topology._support.values.mappings import only
 from ...experiment import Experiment, ExperimentError
 from .entries import groups_of
 from .evaluation_entries import require_new_rows

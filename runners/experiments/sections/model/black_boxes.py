@@ -13,7 +13,7 @@ from .....games.privacy import PrivacyError
 from .....games.space import is_text
 from .....topology import require_name
 from .....topology._support.ignored import warn_ignored
-from .....topology._support.mappings import without
+from .....topology._support.values.mappings import without
 from ...default_models import default_loaders
 from ...experiment import ExperimentError
 from .bounds import public_bounds, require_fit_for_network

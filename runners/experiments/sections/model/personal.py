@@ -11,7 +11,7 @@ from .....games.checks.personal_scope import personal_variables
 from .....games.data.streams import Purpose, spawned_rng
 from .....games.personal import ENSEMBLE, NETWORKS, SAME, Personal
 from .....topology import named, require_name
-from .....topology._support.mappings import without
+from .....topology._support.values.mappings import without
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of

@@ -7,9 +7,9 @@ from typing import Any
 import numpy as np
 
 from .....games.exchange.settings import SERVER
-from .....topology._support.mappings import only, without
 from .....topology._support.roles import Roles
 from .....topology._support.units import bandwidth_text, time_text
+from .....topology._support.values.mappings import only, without
 from ....engines.base import BaseEngine
 from ....engines.cluster.engine import Cluster
 from ....engines.local.engine import Virtual

@@ -9,11 +9,11 @@ import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
 from .....topology._support.ignored import warn_ignored
-from .....topology._support.mappings import without
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .....topology._support.roles import Roles
-from .....topology._support.scalars import plain_number
+from .....topology._support.values.mappings import without
+from .....topology._support.values.scalars import plain_number
 from .....topology.data_graphs import MOST_PLAYERS
 from .....topology.generators import generator_parameters
 from .....topology.graph import isolated_players, name_some, names_of

@@ -5,7 +5,7 @@ from typing import Any
 
 import networkx as nx
 
-from .....topology._support.scalars import plain_number
+from .....topology._support.values.scalars import plain_number
 from .....topology.graph import TOLERANCE, is_nonnegative, names_of
 from .keys import AlphaSection
 

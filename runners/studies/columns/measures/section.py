@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from .....games.theory.equilibrium import NoClosedFormError
-from .....topology._support.mappings import without
 from .....topology._support.plugins import check_reference
+from .....topology._support.values.mappings import without
 from ....evaluation.columns import examined_players, outcome_rows
 from ....runs.trained.names import planned_models
 from ...definition.selection import Selection, selects

@@ -1,0 +1,1 @@
+"""Helpers for plain Python values: numbers, sequences and mappings."""

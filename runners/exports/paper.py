@@ -1,6 +1,7 @@
 """Exports the figures and tables of a run or a study for a paper."""
 
 import logging
+from dataclasses import replace
 from typing import Any
 
 from ..engines.clocks import Axis
@@ -21,9 +22,9 @@ from ..storage.export import write_latex, write_table
 from ..storage.latex import fitting_columns
 from ..storage.paths import RunPath, run_path
 from ..storage.stored import Stored
-from ..studies.columns.clock_columns import RATES, clocks_of
+from ..studies.columns.clock_columns import RATES
 from ..studies.columns.notes import as_sentence, rows_of_gains
-from ..studies.columns.titles import Titles, reference_of
+from ..studies.columns.titles import Titles
 from ..studies.figures import draw_figure
 from ..studies.page import along_axis
 from ..studies.plots.printing import PAGE, fit_for_print
@@ -112,7 +113,7 @@ def _of_study(study: Study) -> _Material:
     names = dict.fromkeys([*keys, *results[:_FIRST_RESULTS], *texts.method_columns, *results])
     shown = [name for name in names if any(row.get(name) is not None for row in texts.points)]
     words = pd.DataFrame([[texts.cell(row, name) for name in shown] for row in texts.points], columns=shown)
-    titles = Titles(clocks_of(texts.trials), reference_of(texts.trials), size="traffic")
+    titles = replace(Titles.of(texts.trials), size="traffic")
     heads = {}
     for name in shown:
         # The measured and the predicted slope share the label of their axis, but need different headings.

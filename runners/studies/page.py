@@ -19,7 +19,7 @@ from ..storage.stored import Stored
 from .columns.alone import alone_column
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.notes import as_sentence, derived_notes
-from .columns.titles import reference_of
+from .columns.titles import Titles
 from .columns.units import counts_bytes
 from .definition.study_file import StudyError
 from .directory import as_study
@@ -187,7 +187,7 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
         if figure is None:
             notes.append(f"figure {name!r} is left out: no trial has values for it")
             continue
-        caption = caption_of(section, figure, reference_of(successful_trials(study)))
+        caption = caption_of(section, figure, Titles.of(successful_trials(study)))
         drawn.append((caption, svg_markup(figure, caption, f"{study.file.name} {name}")))
     return drawn, notes
 

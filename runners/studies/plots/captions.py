@@ -7,7 +7,7 @@ from ...evaluation.pictures import Picture
 from ...reports.numbers import size_text
 from ..columns.alone import alone_column
 from ..columns.notes import column_notes
-from ..columns.titles import Titles, reference_of
+from ..columns.titles import Titles
 from ..definition.study_file import FigureSection
 from ..ranking.budgets import WITHIN
 from ..results import Study, rows_by, successful_trials
@@ -37,7 +37,7 @@ def describe(figure: Picture, found: Study, section: FigureSection, shows: str, 
     figure.shows = shows
     figure.set_label("; ".join(notes))
     for panel in figure.panels:
-        panel.set_label(caption_of(section, figure, reference_of(trials)))
+        panel.set_label(caption_of(section, figure, Titles.of(trials)))
 
 
 def traffic_note(rows: Rows, section: FigureSection) -> str:
@@ -68,9 +68,9 @@ def remove_notes(figure: Picture) -> None:
     figure.supxlabel("", in_layout=False)
 
 
-def caption_of(section: FigureSection, figure: Picture, reference: str = "equilibrium") -> str:
+def caption_of(section: FigureSection, figure: Picture, titles: Titles) -> str:
     """Returns the caption of a drawn figure, which also explains the markers and the confidence intervals."""
-    labels = Labels(section.labels, Titles(reference=reference))
+    labels = Labels(section.labels, titles)
     by = labels.axis(section.by) if section.by else ""
     panel = (figure.panels or figure.axes)[0]
     shown, over = panel.get_ylabel(), panel.get_xlabel()  # The drawn labels have the units of the trials' clocks.

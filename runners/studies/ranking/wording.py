@@ -5,9 +5,8 @@ from typing import Any, final
 
 from ...reports.numbers import with_error
 from ..columns.alone import alone_column
-from ..columns.clock_columns import clocks_of
 from ..columns.declarations import declaration_of
-from ..columns.titles import Titles, reference_of
+from ..columns.titles import Titles
 from ..columns.units import Unit, unit_of
 from ..rows import ReadOnlyRows
 
@@ -23,8 +22,7 @@ class ColumnWording:
     def __init__(self, column: str, trials: ReadOnlyRows) -> None:
         self._column = column
         self._unit = unit_of(column, (row[column] for row in trials if row.get(column) is not None))
-        titles = Titles(clocks_of(trials), reference_of(trials))
-        self.title = str(titles.column(column)) if declaration_of(column) else column
+        self.title = str(Titles.of(trials).column(column)) if declaration_of(column) else column
 
     def value(self, point: Mapping[str, Any]) -> str:
         """Formats the mean in a row of `Study.points`, followed by that of training alone if all seeds have one."""

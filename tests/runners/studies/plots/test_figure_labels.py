@@ -41,7 +41,7 @@ def drawn(kind: str, *, seeds: int = 3, series: int = 2, missing: int | None = N
     study = Study(Path("nowhere"), parse_study(content), len(trials), *tabulate(trials))
     figure = draw_figure(study, "a")
     assert figure is not None
-    return figure.axes[0], caption_of(study.figures["a"], figure)
+    return figure.axes[0], caption_of(study.figures["a"], figure, Titles())
 
 
 def test_no_key_or_metric_appears_as_an_identifier():

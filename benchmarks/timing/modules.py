@@ -1,11 +1,14 @@
 """Times games of plain torch modules against a hand-written training loop with the same steps and samples.
 
-    python -m benchmarks.timing.modules [--seeds 3]
+    python -m benchmarks.timing.modules one-core|two-actors [--seeds 3] [--steps 375] [--moves 2]
 
-Two players own 1,000 MNIST images each. Both sides use fused Adam, or the module's own optimisers. The row `one core`
-compares the CPU time of `play` on `rounds` with that of the loops of both players. The row `two actors` compares the
-wall-clock time of the moves on Ray, after the first messages, with that of two such loops in independent processes.
-It needs two idle cores.
+Two players own 1,000 MNIST images each. Both sides use fused Adam, or the module's own optimisers. `one-core`
+compares the CPU time of `play` on `rounds` with that of the loops of both players. `two-actors` compares the wall-clock
+time of the moves on Ray, after the first messages, with that of two such loops in independent processes. It needs two
+idle cores.
+
+The default number of steps is that of a game. The speed of a shared machine can vary by more than the game costs. With
+`--steps 10 --moves 20`, the difference of the two times shows that cost more precisely.
 """
 
 import argparse
@@ -23,7 +26,7 @@ from nashgossip.topology import attach_alpha, generate_graph
 
 from ..studies.convergence.networks import GAN
 
-MOVES, STEPS, BATCH, SAMPLES, ROWS = 2, 200, 128, 2000, 1000
+BATCH, SAMPLES, ROWS = 128, 2000, 1000
 NO_MEASUREMENTS = Measurements(rows=0, baseline=False)
 
 
@@ -33,24 +36,24 @@ def private_rows(seed: int) -> list[Batch]:
     return [digits.batch.select(rng.choice(np.flatnonzero(digits.labels // 5 == k), ROWS, False)) for k in range(2)]
 
 
-def game_of(module: type, rows: list[Batch]) -> Game:
+def game_of(module: type, rows: list[Batch], steps: int) -> Game:
     graph = attach_alpha(generate_graph("complete", n=2), 0.5)
-    model = partial(ModuleModel, rows[0].space, module, label="label", steps=STEPS, batch=BATCH)
+    model = partial(ModuleModel, rows[0].space, module, label="label", steps=steps, batch=BATCH)
     return Game(graph, {k: PlayerSpec(model=model, data=rows[k], samples=SAMPLES) for k in graph})
 
 
-def plain_loop(module_class: type, rows: Batch) -> float:
+def plain_loop(module_class: type, steps: int, moves: int, rows: Batch) -> float:
     """Trains and samples one module as a player does, and returns the wall-clock seconds after its first message."""
     torch.set_num_threads(1)
     module = module_class((1, 28, 28), 10)
     optimiser = torch.optim.Adam(module.parameters(), 2e-3, fused=True)
     own_x, own_y = torch.tensor(rows["x"]).float()[:, None], torch.tensor(rows["label"]).long()
     x, y = own_x, own_y
-    for move in range(MOVES + 1):
+    for move in range(moves + 1):
         if move == 1:
             began = time.perf_counter()
         module.train()
-        for picks in torch.randint(len(x), (STEPS, BATCH)):
+        for picks in torch.randint(len(x), (steps, BATCH)):
             if hasattr(module, "train_step"):
                 module.train_step(x[picks], y[picks])
             else:
@@ -64,34 +67,40 @@ def plain_loop(module_class: type, rows: Batch) -> float:
     return time.perf_counter() - began
 
 
-def on_one_core(module: type, rows: list[Batch], seed: int) -> tuple[float, float]:
+def on_one_core(module: type, rows: list[Batch], seed: int, steps: int, moves: int) -> tuple[float, float]:
     began = time.process_time()
-    play(game_of(module, rows), "rounds", moves=MOVES, seed=seed, measurements=NO_MEASUREMENTS)
+    play(game_of(module, rows, steps), "rounds", moves=moves, seed=seed, measurements=NO_MEASUREMENTS)
     played = time.process_time()
     for own in rows:
-        plain_loop(module, own)
+        plain_loop(module, steps, moves, own)
     return played - began, time.process_time() - played
 
 
-def on_two_actors(module: type, rows: list[Batch], seed: int) -> tuple[float, float]:
+def on_two_actors(module: type, rows: list[Batch], seed: int, steps: int, moves: int) -> tuple[float, float]:
     options = {"mode": "synchronous", "deployment": Deployment(players_per_actor=1), "measurements": NO_MEASUREMENTS}
-    times = [time.perf_counter() for _ in cluster(game_of(module, rows), moves=MOVES, seed=seed, every=1, **options)]
+    game = game_of(module, rows, steps)
+    times = [time.perf_counter() for _ in cluster(game, moves=moves, seed=seed, every=1, **options)]
     with multiprocessing.get_context("spawn").Pool(2) as pool:
-        loops = pool.map(partial(plain_loop, module), rows)
+        loops = pool.map(partial(plain_loop, module, steps, moves), rows)
     return times[-1] - times[0], max(loops)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    measures = {"one-core": on_one_core, "two-actors": on_two_actors}
+    parser.add_argument("processes", choices=measures)
     parser.add_argument("--seeds", type=int, default=3)
-    seeds = range(parser.parse_args().seeds)
-    play(game_of(FlowMatching, private_rows(0)), "rounds", moves=1, measurements=NO_MEASUREMENTS)  # It imports all.
-    print("processes,module,seed,game_seconds,loop_seconds,ratio")
-    for title, measure in (("one core", on_one_core), ("two actors", on_two_actors)):
-        for module in (FlowMatching, GAN):
-            for seed in seeds:
-                game, loop = measure(module, private_rows(seed), seed)
-                print(f"{title},{module.__name__},{seed},{game:.2f},{loop:.2f},{game / loop:.3f}", flush=True)
+    parser.add_argument("--steps", type=int, default=375)
+    parser.add_argument("--moves", type=int, default=2)
+    arguments = parser.parse_args()
+    measure = partial(measures[arguments.processes], steps=arguments.steps, moves=arguments.moves)
+    warm_up = game_of(FlowMatching, private_rows(0), steps=10)  # It imports all that a game needs.
+    play(warm_up, "rounds", moves=1, measurements=NO_MEASUREMENTS)
+    print("module,seed,game_seconds,loop_seconds,ratio")
+    for module in (FlowMatching, GAN):
+        for seed in range(arguments.seeds):
+            game, loop = measure(module, private_rows(seed), seed)
+            print(f"{module.__name__},{seed},{game:.2f},{loop:.2f},{game / loop:.3f}", flush=True)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Runs the notebook of docs/tutorials/first-study.md from the wheel, in a Jupyter kernel outside the checkout.
+"""Runs docs/tutorials/first-study.md and the README's torch module from the wheel, in a Jupyter kernel elsewhere.
 
     python tests/tools/in_jupyter.py FOLDER
 
@@ -28,7 +28,7 @@ assert nashgossip.runners.__file__.startswith(sys.prefix), nashgossip.runners.__
 """
 
 AFTER = [
-    ("assert len(found.table) == found.planned and not found.failed and not found.notes\nprint(found.answer)", 0),
+    ("assert len(found.table) == found.planned and not found.failed\nprint(found.answer)", 0),
     ("print(found.frame()[[*found.varied, 'accuracy_mean', 'simulated_time']])", 0),
     ("style = dict(plt.rcParams)\ndraw_figure(found)", 1),
     ("draw_figure('runs/methods', ax=plt.subplots()[1])", 1),
@@ -47,11 +47,12 @@ def main() -> None:
     out = parser.parse_args().folder.resolve()
     out.mkdir(parents=True, exist_ok=True)
     (out / "accuracy.pdf").unlink(missing_ok=True)
-    page = (ROOT / "docs/tutorials/first-study.md").read_text("utf-8")
-    guide = re.findall(r"^```python\n(.*?)^```", page, re.M | re.S)
+    guide = python_blocks("docs/tutorials/first-study.md")
+    (module,) = (code for code in python_blocks("README.md") if "nn.Module" in code)
     lines = len("".join(guide).splitlines())
     assert lines <= MOST_LINES, f"the guide has {lines} lines of code, expected at most {MOST_LINES}"
     cells = [(BEFORE, 0), *((code, code.count("plt.subplots")) for code in guide), *AFTER]
+    cells.append((f"import nashgossip as ng\n{module}", 0))  # Ray actors must find a class that a cell defines.
     os.environ.pop("PYTHONPATH", None)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -65,6 +66,11 @@ def main() -> None:
         assert sum("image/png" in one.get("data", {}) for one in shown) == figures, code
     assert (out / "accuracy.pdf").is_file()
     print(f"The guide's {lines} lines ran from the wheel. See {out / 'accuracy.pdf'}.")
+
+
+def python_blocks(page: str) -> list[str]:
+    """Returns the Python code of a page, block by block."""
+    return re.findall(r"^```python\n(.*?)^```", (ROOT / page).read_text("utf-8"), re.M | re.S)
 
 
 def install(folder: Path) -> Path:

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from nashgossip import agents
+from nashgossip.agents.models.describing.description import describe
 from nashgossip.games import Game, ModelTags
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
@@ -187,7 +188,9 @@ def test_an_empty_subclass_plays_like_its_parent(kind, privacy, experiment, monk
 
 @pytest.mark.slow
 def test_the_suggested_private_kinds_are_those_that_declare_it():
-    assert ", ".join(kind for kind in BLACK_BOXES if find_kind(kind).tags.privacy) == _PRIVATE_KINDS
+    kinds = map(find_kind, BLACK_BOXES)
+    private = [kind.name for kind in kinds if kind.tags.privacy or describe(kind.model).trains_on_release]
+    assert set(_PRIVATE_KINDS.split(", ")) == set(private) - {"synthesizer"}  # It needs the user's class.
 
 
 @pytest.mark.parametrize("model", [Empty, Declared, Classifies, factory, Undeclared])

@@ -107,6 +107,15 @@ class MayStartAnew(Protocol):
     _starts_anew: bool
 
 
+class FitsSubsample(Protocol):
+    """A model that is fitted to a random sample of its sources.
+
+    `_fit_noise` is the variance that this adds to a mean under the model, as a multiple of the variance of one row.
+    """
+
+    _fit_noise: float
+
+
 class PostponesFits(Protocol):
     """A model whose checkpoints need neither a postponed fit nor private rows, because the player supplies the rows."""
 

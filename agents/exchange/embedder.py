@@ -11,7 +11,7 @@ from ...games import Batch, PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
 from ...games.messages.balanced import ClassWeights
-from ...games.model_hooks import DrawsMessages, MayHaveDependentRows, MayStartAnew, implements
+from ...games.model_hooks import DrawsMessages, FitsSubsample, MayHaveDependentRows, MayStartAnew, implements
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
@@ -68,6 +68,8 @@ class Embedder:
             if self._first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
                 variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
             variance = factor * max(variance, 0.0)
+        if implements(self._model, FitsSubsample):  # This noise is new in each move, so it is no error of the model.
+            variance += self._model._fit_noise * max(1 - (mean**2).mean(), 0.0)
         if move == 0:
             self._first = mean.astype(np.float32)
         self.newest = Embedding(mean, variance, self._features.freedom(rows), move, self._is_gradual).packed()

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ...games.metadata.columns import Column
 from ..models.protocol import State
 from .gains import Rows
+from .nash.results import NashCheck
 
 StoreModel: TypeAlias = Callable[[int, State], State | None]
 """A function that writes the state of a model, given the position of its player in the graph.
@@ -65,6 +66,7 @@ class Findings:
         scores: the prediction metrics of a model that has neither test rows nor a baseline, by kind of rows.
         failure: the error that prevented these scores, or None.
         losses: the training losses of the generator; see `RecordsLosses`.
+        nash_check: the comparison of generated rows with the training mixture at the end, or None.
     """
 
     shares: NDArray[np.float64] | None = None
@@ -73,3 +75,4 @@ class Findings:
     scores: Mapping[Rows, Mapping[str, float]] = field(default_factory=dict)
     failure: str | None = None
     losses: Sequence[tuple[int, float]] = ()
+    nash_check: NashCheck | None = None

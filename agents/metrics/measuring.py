@@ -17,6 +17,7 @@ from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
 from .finishing import Findings, Finishing
+from .nash.check import check_player
 from .results import Baseline
 from .scoring.baseline import compare_with_baseline
 from .scoring.comparison import own_predictor, prediction_metrics, scored_label, scored_rows
@@ -38,6 +39,7 @@ class PlayerMeasurement:
         figures: whether to compute the player's metrics, and to score its personal model if that is due.
         first: whether the player has yet to make its first move.
         last: whether the run ends, so that the player is compared with training alone.
+        checks: whether to check the Nash condition.
         streamed: whether a player that has a stream of rows drew new rows for each move.
         states: whether the results may include the states and parameters of models.
         personal: whether any player of the game has a personal model. Only personal models then get scores and gains,
@@ -53,6 +55,7 @@ class PlayerMeasurement:
     figures: bool
     first: bool
     last: bool
+    checks: bool
     streamed: bool
     states: bool
     personal: bool
@@ -89,6 +92,8 @@ class PlayerMeasurement:
                 found["generator"] = self.finishing.store_generator(player.key[1], player.model.state())
         if self.last and implements(player.model, RecordsLosses):
             found["losses"] = player.model._recorded_loss_curve()
+        if self.checks:
+            found["nash_check"] = check_player(player)
         if found:
             results["_findings"] = Findings(**found)
         return results

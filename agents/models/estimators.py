@@ -47,6 +47,7 @@ class _Refitted(ABC):
 
     space: Space
     _starts_anew = True  # One move completes the fit, even that of a network.
+    _fit_noise = 0.0
 
     def __init__(self, space: Space, rows: int) -> None:
         require_at_least(1, rows=rows)
@@ -86,10 +87,11 @@ class _Refitted(ABC):
 
     def state(self) -> State:
         """Returns the training rows and the seed of the last fit."""
-        return {"training": copy.deepcopy(self._training), "seed": self._seed}
+        return {"training": copy.deepcopy(self._training), "seed": self._seed, "fit_noise": self._fit_noise}
 
     def load(self, state: State) -> None:
         """Restores the model by refitting the estimator with the training rows and the seed that `state()` saved."""
+        self._fit_noise = float(state.get("fit_noise", 0.0))
         if state["training"] is None:
             self._fitted = self._training = None
         else:
@@ -133,6 +135,7 @@ class EstimatorModel(_Refitted):
         return density
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
+        self._fit_noise = 1 / self._rows
         return to_matrix(self.space, _resampled(sources, self.space, self._rows, rng))
 
     def _fit_new(self, training: Any, seed: int) -> Any:
@@ -244,7 +247,8 @@ class SynthesizerModel(_Refitted):
         super().load(state)
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:
-        rows = hot_deck(_subsampled(sources, self._rows, rng), self.space, rng)
+        parts, self._fit_noise = _subsampled(sources, self._rows, rng)
+        rows = hot_deck(parts, self.space, rng)
         return copied_arrays(rows.select(rng.permutation(len(rows))))
 
     def _fit_new(self, training: Any, seed: int) -> Any:
@@ -480,18 +484,22 @@ def _resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.G
     return Batch.concatenate(drawn)
 
 
-def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) -> list[Batch]:
+def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) -> tuple[list[Batch], float]:
     """Samples at most `most` rows in proportion to the source weights, without repeating a private row.
 
     A source with m rows and the weight w has enough rows for a sample of total size m / w. The sample is no larger than
     the m / w of any private source. It is also no larger than the largest m / w among all sources. If a source of
     received rows has too few rows for its weight, all its rows are repeated equally often.
+
+    Returns the rows of each source, and the `FitsSubsample._fit_noise` of a stratified sample without replacement.
     """
     parts = [source.batch for source in sources]
     limits = [(len(source.batch) / source.weight, source.own) for source in sources if source.weight > 0]
     size = min(most, max(limit for limit, _ in limits), *(limit for limit, own in limits if own))
     counts = allocate([source.weight for source in sources], int(size + 1e-10), rng)
-    return [rows.select(np.resize(rng.permutation(len(rows)), k)) for rows, k in zip(parts, counts, strict=True) if k]
+    drawn = [(rows, int(k)) for rows, k in zip(parts, counts, strict=True) if k]
+    noise = sum(k * max(1 - k / len(rows), 0.0) for rows, k in drawn) / int(counts.sum()) ** 2
+    return [rows.select(np.resize(rng.permutation(len(rows)), k)) for rows, k in drawn], noise
 
 
 def _whole_rows(batch: Batch, space: Space) -> Batch:

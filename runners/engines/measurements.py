@@ -13,6 +13,7 @@ from ...agents.metrics.finishing import Finishing
 from ...agents.metrics.results import Baseline
 from ...games import Batch, Game
 from ...games.checks.personal_scope import has_personal
+from ...games.embedding.choice import needs_embedding
 
 MeasurePlayer: TypeAlias = Callable[[Player, Batch | Sequence[Batch] | None], dict[str, Any]]
 """A picklable function of a player and its test rows. It returns the player's entry for some fields of `Observation`.
@@ -118,6 +119,7 @@ class Measurements:
             figures=self.asks_figures(first=first, last=last),
             first=first,
             last=last,
+            checks=last and needs_embedding(game),
             streamed=streamed,
             states=states,
             personal=has_personal(game),

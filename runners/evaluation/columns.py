@@ -382,6 +382,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     _field("variety", "copied", "share of passages copied from private texts", limits=FRACTION),
     _field("variety", "unknown", "share of texts of no known class", limits=FRACTION),
     _attribute("training_loss", "pairs of a gradient step and the training loss", kind=list[list[float]] | None),
+    _attribute("nash_check", "check of the Nash condition", kind=dict[str, Any] | None),
     _attribute("verified", "fraction of received rows accepted", limits=FRACTION, written=False),
     *(_shown(counter, _count) for counter in COUNTERS if counter.in_results),
     Column("rejected", "rejected messages, by reason", lambda p: dict(p.rejected), kind=dict[str, int]),

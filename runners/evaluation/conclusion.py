@@ -18,6 +18,7 @@ from ..engines.measurements import Measurements
 from ..engines.observation import LazySequence, Observation
 from .consensus_summary import consensus_figures
 from .diagnosis.comparison import Array, is_certain
+from .diagnosis.nash_condition import player_verdicts, with_nash_condition
 from .diagnosis.outcomes import Diagnosis
 from .diagnosis.small_players import small_player_signatures
 from .diagnosis.uneven_moves import uneven_move_signatures
@@ -65,11 +66,18 @@ def conclude(
     graph, monitor = _at_final_weights(game, monitor)
     assert monitor.last is not None  # The new monitor has the same records.
     curve = distance_curve(monitor)
-    approach = None if curve is None else Approach(curve)
+    approach = None
+    if curve is not None:
+        has_losses = any(found.losses for found in last._findings.values())
+        approach = Approach(curve, keeps_learning=curve.gradual or has_losses)
     errors = monitor.errors() if curve is None else curve.errors
     regrets = monitor.regrets()
     prediction = replayed(monitor) if curve is None else curve.prediction()
     diagnosis = diagnose_run(monitor, prediction, _measured_rows(last), approach)
+    verdicts = {}
+    if isinstance(game, Game):
+        verdicts = player_verdicts(game, last, diagnosis, prediction.spectral_radius)
+        diagnosis = with_nash_condition(diagnosis, game, verdicts)
     uneven = uneven_move_signatures(game, monitor.last, phases, last.aside)
     diagnosis = replace(diagnosis, signatures=(*uneven, *diagnosis.signatures))
     honest = _honest_figures(game, monitor, prediction)
@@ -84,7 +92,8 @@ def conclude(
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)
         players = _players(monitor, last, regrets, errors, prediction.floors)
-        players = list(_with_measurements(players, game, monitor, last, examiner, seed))
+        measured = _with_measurements(players, game, monitor, last, examiner, seed)
+        players = [replace(one, nash_check=verdicts.get(one.player)) for one in measured]
         if measurements is not None:
             players = list(with_constant_answers(players, game, measurements))
     else:

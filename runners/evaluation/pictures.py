@@ -335,9 +335,8 @@ def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None)
     if curves.band is not None:
         expected, low, high = curves.band
         left.fill_between(times, low, high, color="black", alpha=0.15, linewidth=0)
-        left.plot(
-            times, expected, color="black", linestyle="--", linewidth=1, label="predicted ± 2 standard deviations"
-        )
+        label = "fully expressive models ± 2 s.d." if is_mmd else "predicted ± 2 standard deviations"
+        left.plot(times, expected, color="black", linestyle="--", linewidth=1, label=label)
     elif curves.floor:
         since = max(changes, default=times[0])
         left.plot([since, times[-1]], [curves.floor] * 2, color="black", linestyle="--", label="predicted floor")

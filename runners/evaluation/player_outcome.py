@@ -64,6 +64,8 @@ class PlayerOutcome:
             describe its generator, as do its scores before the personal model is trained.
         training_loss: pairs of a gradient step and the mean loss since the previous pair, if its generator is a plain
             torch module.
+        nash_check: the comparison of its generated rows with its training mixture, if it has a black-box model; see
+            docs/reference/outcomes.md#the-check-at-each-player.
     """
 
     player: Hashable
@@ -97,6 +99,7 @@ class PlayerOutcome:
     constant_answer: dict[Rows, dict[str, float]] | None = None
     generator_scored: bool = False
     training_loss: list[list[float]] | None = None
+    nash_check: dict[str, Any] | None = None
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy, "r2": self.r2}

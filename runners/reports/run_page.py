@@ -139,6 +139,7 @@ def page_of(
         regret_note=REGRET_NOTE,
         nat_in_bits=NAT_IN_BITS,
         accuracies=_accuracy_table(view),
+        nash_checks=_nash_table(view),
         gain_note=GAIN_NOTE,
         gain_picture=gains and png_url(gains.encoded(dpi=120)),
         quality=view.table_quality,
@@ -295,6 +296,20 @@ def _accuracy_table(view: Run) -> PageTable | None:
     cells = accuracy_cells(view.players or ())
     shown = cells[:MOST_ROWS]
     return PageTable(ACCURACY_TITLE, list(ACCURACY_HEADS), shown, len(cells) - len(shown)) if cells else None
+
+
+def _nash_table(view: Run) -> PageTable | None:
+    titles = titles_of(view.graph)
+    checks = {row["player"]: row["nash_check"] for row in view.players or () if row.get("nash_check")}
+    cells = [
+        [titles.get(player, player), one["result"], "; ".join(filter(None, (one["detail"], one["omission"])))]
+        for player, one in sorted(checks.items(), key=lambda pair: pair[1]["result"] != "failed")
+    ]
+    caption = "The Nash condition: does each player generate its own training mixture?"
+    shown = cells[:MOST_ROWS]
+    return (
+        PageTable(caption, ["player", "check", "largest difference"], shown, len(cells) - len(shown)) if cells else None
+    )
 
 
 def _troubles_table(view: Run) -> PageTable:

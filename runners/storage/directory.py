@@ -45,7 +45,7 @@ In format 9, the state of a network holds the scales of its variables, and the a
 Runs record hashes of the user's code in `code.json`, and the trials of a study identify their rows. Experiments have
 `after_play`, the state of a synthesizer says whether it standardises, and columns keep the data type of their source.
 Preprocessors hold the column names of frames that stand for arrays, and the summary has `privacy.not_covered_in_rows`.
-Checkpoints may hold plain torch modules, and the results of players have `training_loss`.
+Checkpoints may hold plain torch modules, and the results of players have `training_loss` and `nash_check`.
 """
 
 REQUESTS = "requests"

@@ -13,7 +13,10 @@ from ..mixture.private.rows import stand_in_count, total_weight
 from ..protocol import GenerativeModel, Source, State, accountant_of
 from ..sampling import own_sources
 
-_DELEGATED = ("complete", "class_shares", "generate_classes", "label", "_requested_device", "_recorded_loss_curve")
+_DELEGATED = (
+    *("complete", "class_shares", "generate_classes", "label"),
+    *("_requested_device", "_recorded_loss_curve", "_fit_noise"),
+)
 """The optional members of the generator that this model has too."""
 
 

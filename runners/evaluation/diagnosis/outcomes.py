@@ -53,6 +53,8 @@ class Diagnosis:
             the final weights.
         by_quality: whether the players followed a baseline, so that convergence was not tested.
         tested: whether convergence was tested. If not, `budget reached` does not mean that the players had not settled.
+        failed_check: a clause on the players that fail their check of the Nash condition, which also appears in
+            `reasons`. If the run would have converged otherwise, that clause is among the `objections` instead.
     """
 
     outcome: str
@@ -67,6 +69,7 @@ class Diagnosis:
     final_weights: bool = False
     by_quality: bool = False
     tested: bool = True
+    failed_check: str | None = None
 
 
 def diagnose(
@@ -170,13 +173,16 @@ _WIDER = 2.0
 """The factor by which the variance of a black-box model's rows must change to count as divergence or collapse."""
 
 
-def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
+def judge_variety(
+    diagnosis: Diagnosis, game: Game, varieties: Sequence[float], *, came_nearer: bool = False
+) -> Diagnosis:
     """Detects divergence or collapse of black-box models, whose parameters are unknown, from their generated rows.
 
     Arguments:
         diagnosis: the diagnosis based on the records.
         varieties: at each measurement, the variance of generated rows divided by that of real rows, averaged over the
             players.
+        came_nearer: whether the distance to the equilibrium has fallen, which rules out divergence.
     """
     black_boxes = all(game.specs[player].family is None for player in game.players)
     if diagnosis.outcome != "budget reached" or not black_boxes or len(varieties) < 2:
@@ -185,7 +191,7 @@ def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) 
     lost = unreached_by_real_data(game)
     # An adaptive release keeps the noise of its means, so rows spread further as the releases of more players mix.
     has_noisy_means = any(spec.private is not None and spec.private.adaptive for spec in game.specs.values())
-    if last > _WIDER * max(first, 1.0) and not has_noisy_means:
+    if last > _WIDER * max(first, 1.0) and not has_noisy_means and not came_nearer:
         outcome = "diverging"
     elif last < min(first, 1.0) / _WIDER and lost:
         outcome = "collapsing"

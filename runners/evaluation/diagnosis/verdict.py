@@ -48,7 +48,7 @@ def diagnose_run(monitor: Monitor, prediction: Prediction, rows: int, approach: 
         return diagnose(reference.game, monitor.trace, prediction)
     if reference.kind == "quality":
         return Diagnosis("budget reached", (str(reference.reason),), by_quality=True, tested=False)
-    run = _Run(reference.game, reference, monitor, prediction, rows)
+    run = _Run(reference.game, reference, monitor, prediction, rows, approach)
     diagnosis = _TESTS[reference.kind](run) if approach is None else _of_embeddings(run, approach)
     for check in _CHECKS:
         diagnosis = check(run, diagnosis)
@@ -64,6 +64,7 @@ class _Run:
     monitor: Monitor
     prediction: Prediction
     rows: int
+    approach: Approach | None
 
     @cached_property
     def final(self) -> Game:
@@ -360,7 +361,9 @@ def _variety(run: _Run, diagnosis: Diagnosis) -> Diagnosis:
     if run.reference.phases is not None:
         return diagnosis
     diversities = ([v.diversity for v in one.varieties if v is not None] for one in run.monitor.measurements)
-    return judge_variety(diagnosis, run.game, [float(np.mean(values)) for values in diversities if values])
+    varieties = [float(np.mean(values)) for values in diversities if values]
+    came_nearer = run.approach is not None and run.approach.closed_share > 0
+    return judge_variety(diagnosis, run.game, varieties, came_nearer=came_nearer)
 
 
 def _silent_edges(run: _Run, diagnosis: Diagnosis) -> Diagnosis:

@@ -45,6 +45,9 @@ _STANDS_OUT = 2.5
 _PACE = 0.3
 """A distance still falls if its late speed is at least this fraction of its mean speed."""
 
+_MOSTLY_CLOSED = 0.75
+"""Players that settle before they have closed this share of their distance get a warning about their models."""
+
 _MOST_ROUNDS = 2000
 """The longest time for which the further moves are estimated."""
 
@@ -71,9 +74,21 @@ class Convergence:
 
 @dataclass(frozen=True, eq=False)
 class Approach:
-    """The approach to the last equilibrium of a run."""
+    """The approach to the last equilibrium of a run.
+
+    Arguments:
+        keeps_learning: whether a model is a network that keeps its weights between moves. No run shows that such a
+            model has stopped improving, because it may learn some of its parameters arbitrarily slowly.
+    """
 
     curve: DistanceCurve
+    keeps_learning: bool = False
+
+    @property
+    def closed_share(self) -> float:
+        """The share of the first distance that is gone in the final records. It is negative if the distance grew."""
+        first = _root(self.curve.squares[0])
+        return 1 - _root(self.curve.squares[self.curve.is_final].mean()) / first if first else 0.0
 
     @cached_property
     def verdict(self) -> Convergence:
@@ -99,7 +114,11 @@ class Approach:
         if late.sum() < _FEWEST:
             return self._too_short(level, missing=_FEWEST - int(late.sum()))
         if trend := self._trend(late):
-            return Convergence(f"the distance to the {self._goal} is still {trend}")
+            return Convergence(f"{self._progress(level)}, and that distance is still {trend}")
+        if self.keeps_learning:
+            return Convergence(
+                f"{self._progress(level)}; that has changed little of late, but a network may still be learning"
+            )
         return Convergence(self._settled(level), stationary=True, model_error=_root(level - expected))
 
     def rates(self) -> tuple[float | None, Comparison | None]:
@@ -171,31 +190,36 @@ class Approach:
             phrase = f"the players are still approaching the {self._goal}, as predicted{more}"
         else:
             phrase = (
-                f"the players are at a distance of {measured:.2g} from the {self._goal}, where fully expressive "
-                f"models would be at {expected:.2g}{more}{' for a verdict' * bool(more)}"
+                f"{self._progress(measured**2)}, where fully expressive models would be at "
+                f"{expected:.2g}{more}{' for a verdict' * bool(more)}"
             )
         return Convergence(phrase, moves_needed=needed)
 
     def _too_short(self, level: float, missing: int) -> Convergence:
         needed = math.ceil(2 * missing * self._spacing)  # Half of the further records fall into the last half.
-        phrase = (
-            f"the players are at a distance of {_root(level):.2g} from the {self._goal}; about {needed} more moves "
-            "are needed to tell whether they have settled"
-        )
+        phrase = f"{self._progress(level)}; about {needed} more moves are needed to tell whether they have settled"
         return Convergence(phrase, moves_needed=needed)
 
     def _settled(self, level: float) -> str:
         squares = self.curve.final.squares
         worst = int(np.nanargmax(squares))
         stands_out = squares[worst] > _STANDS_OUT * level
-        cause = "a model cannot represent its training mixture exactly, or hardly learns it"
+        phrase = self._progress(level, "settled")
         if self.curve.disturbed:
-            cause = "of attacks, defences or their models"
-        phrase = (
-            f"the players settled at a distance of {_root(level):.2g} from the {self._goal} "
-            f"({_root(self.curve.squares[0]):.2g} at first), because {cause}"
-        )
+            phrase += ", because of attacks, defences or their models"
+        elif self.closed_share < _MOSTLY_CLOSED:
+            phrase += ", because a model cannot represent its training mixture exactly, or hardly learns it"
         return f"{phrase}; player {player_titles(self._game)[worst]} is the farthest" if stands_out else phrase
+
+    def _progress(self, level: float, verb: str = "are") -> str:
+        """Returns a clause on the share of the distance that was closed, and on the squared distance `level`."""
+        if self.closed_share < _CLOSE:
+            first = _root(self.curve.squares[0])
+            return (
+                f"the players {verb} at a distance of {_root(level):.2g} from the {self._goal} ({first:.2g} at first)"
+            )
+        closed = f"closed {min(100 * self.closed_share, 99):.0f} % of their distance to the {self._goal}"
+        return f"the players {closed}, and {verb} at a distance of {_root(level):.2g}"
 
     def _far_players(self, usual: float) -> NDArray[np.bool_]:
         """Returns a mask of the players whose squared distance is far above both the `usual` one and their own."""

@@ -33,6 +33,7 @@ class DistanceCurve:
         is_final: a mask of the records in the last quarter of the run, and in the last half of the time after `since`.
         final: the estimates of each player, averaged over these records.
         disturbed: whether attacks or defences may move the players away from the equilibrium.
+        gradual: whether a model is a network whose moves only approach a best response.
         replay: the distances of fully expressive models, or None. Its deviations include the noise of the measurement.
         unpredicted: a clause that says why the replay is missing or is no prediction for these models, or None.
     """
@@ -47,6 +48,7 @@ class DistanceCurve:
     is_final: NDArray[np.bool_]
     final: Estimates
     disturbed: bool
+    gradual: bool
     replay: Replay | None = None
     unpredicted: str | None = None
 
@@ -63,8 +65,8 @@ class DistanceCurve:
         """Returns the prediction of the run, with the noise floors of its final records."""
         formulas = self.reference.prediction
         prediction = Prediction(formulas.schedule, formulas.spectral_radius, long_run=formulas.long_run)
-        if self.replay is None or self.unpredicted:
-            return prediction
+        if self.replay is None or self.unpredicted:  # Plots still show the replay, for reference.
+            return replace(prediction, replay=self.replay)
         # On graphs that keep changing, the players never stop following them.
         lasting = self.replay.squares if self.reference.recurring else self.replay.variances
         squares = lasting[self.is_final].mean(axis=0)
@@ -97,7 +99,9 @@ def distance_curve(monitor: Monitor) -> DistanceCurve | None:
     defended = weights_change(meter.game) or bool(reference.changing and clip_bounds(meter.game))
     uncertainty = float(meter.uncertainty.mean())
     disturbed = defended or monitor.honest is not None
-    curve = DistanceCurve(reference, times, squares, variance, freedom, uncertainty, since, is_final, final, disturbed)
+    curve = DistanceCurve(
+        reference, times, squares, variance, freedom, uncertainty, since, is_final, final, disturbed, meter.gradual
+    )
     if defended:
         return replace(curve, unpredicted="a defence changes the weights during play")
     try:

@@ -39,6 +39,8 @@ def measure_reach(
     expects for the moves that were made. There is no prediction if the target is a Nash gap.
     """
     trace, limit, replay = aggregates_of(outcome.trace), _target(outcome, gap, error, floors), outcome.prediction.replay
+    if outcome.mmd is not None and outcome.mmd.get("predicted") is None:  # The replay of a network predicts nothing.
+        replay = None
     expected = None if replay is None or gap is not None else _first_to_stay(replay.band()[0].tolist(), limit)
     predicted = (None, None) if expected is None else (trace[expected].simulated_time, trace[expected].time)
     at = _first_to_stay([record.error_rms if gap is None else record.nash_gap for record in trace], limit)

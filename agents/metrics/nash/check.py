@@ -1,0 +1,81 @@
+"""Checks whether a player generates its own training mixture, as every player does at an equilibrium."""
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from ....games import Batch
+from ....games.model_hooks import DelegatesRelease, implements
+from ....games.player_spec import numeric_target
+from ....topology._support.phrases import first_names
+from ...models.protocol import ModelError, Request, Source, limited_threads
+from ...player import Player
+from ...streams import PURPOSES, keyed_stream
+from ..views import mean_parameters
+from .distributions import distribution_differences
+from .results import Difference, NashCheck
+from .rows import FEWEST_ROWS, ROWS, compared_rows, is_compared
+from .utility import utility_differences
+
+_MOST_REPORTED = 3
+
+
+def check_player(player: Player) -> NashCheck | None:
+    """Compares rows like those of the player's messages with the mixture on which its next move would train.
+
+    The result is None for an attacker, for a shared pool, and for an exponential family, whose best response is exact.
+    """
+    spec, model = player.spec, player.model
+    if not player.ready or spec.conduct is not None or spec.commons or mean_parameters(player) is not None:
+        return None
+    label = spec.label or numeric_target(spec)
+    left_out = [v.name for v in model.space if v.gap_of is None and not is_compared(v)]
+    omission = f"texts are not compared ({first_names(left_out, _MOST_REPORTED)})" if left_out else None
+    count = min(ROWS, spec.samples * max(player.moves // 2, 1))  # Sampling must not take longer than it did in play.
+    if left_out and not any(is_compared(v) and v.name != label for v in model.space):
+        return NashCheck(omission=omission)
+    if spec.private is not None and not implements(model, DelegatesRelease):
+        return NashCheck(omission="a privacy budget protects the rows")
+    if count < FEWEST_ROWS:
+        return NashCheck(omission="the messages have too few rows")
+
+    rng = keyed_stream(*player.key, PURPOSES.index("inspect"), player.moves)
+    try:
+        sources = player.mixture() if spec.private is None else _released_mixture(player, rng)
+        generated = Request(player.name, player.moves, model, "generate", count, rng, for_message=True).answer()
+    except ModelError as error:  # Play does not need these rows.
+        return NashCheck(omission=str(error))
+    differences = compare(sources, generated, label, rng)
+    return NashCheck(differences, omission if differences else "there are no training rows")
+
+
+@limited_threads(1)  # The rounding must not depend on the engine.
+def compare(
+    sources: Sequence[Source], generated: Batch, label: str | None, rng: np.random.Generator
+) -> tuple[Difference, ...]:
+    """Returns `NashCheck.differences` for generated rows and the sources of a mixture.
+
+    A variable with wrong values also spoils the predictions of others, so distributions come first, and then the label.
+    """
+    rows = compared_rows(sources, generated, rng)
+    if rows is None:
+        return ()
+    found = [*distribution_differences(rows, rng), *utility_differences(rows, label, rng)]
+    found.sort(key=lambda one: -one.value / one.limit)
+    failed = [one for one in found if one.value > one.limit]
+    failed.sort(key=lambda one: (one.measure == "utility", one.measure == "utility" and one.variable != label))
+    worst: dict[tuple[str, str], Difference] = {}
+    for one in failed or found[:1]:
+        worst.setdefault((one.variable, one.measure), one)
+    return tuple(worst.values())[:_MOST_REPORTED]
+
+
+def _released_mixture(player: Player, rng: np.random.Generator) -> list[Source]:
+    """Returns the training mixture with rows of the private release in place of the private rows."""
+    assert implements(player.model, DelegatesRelease)
+    sources = player.mixture()
+    received = [source for source in sources if not source.own]
+    if not any(source.own and source.weight for source in sources):
+        return received
+    released = player.model._delegated_releaser._generate_message(ROWS, rng)
+    return [Source(released, 1 - sum(source.weight for source in received), own=True), *received]

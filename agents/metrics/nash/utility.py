@@ -1,0 +1,121 @@
+"""Compares how the variables depend on each other, by training on synthetic rows and testing on real ones (TSTR).
+
+Each variable is predicted from the others, once by a model of the generated rows, and once by a cross-validated model
+of the training mixture. Both are tested on the mixture, and on the private rows alone. The second test still finds an
+error that all neighbours repeat. The learners have a closed form, because every player runs them.
+
+Source: Esteban, Hyland & Rätsch, *Real-valued (medical) time series generation with recurrent conditional GANs*, 2017.
+"""
+
+from collections.abc import Iterator, Sequence
+from itertools import permutations
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...models.protocol import Array
+from ...models.sampling import allocated_indices
+from .learners import relevance, residuals
+from .results import Difference
+from .rows import FEWEST_ROWS, Block, ComparedRows, Matrix, effective_size
+
+_TOLERANCE, _TOLERANCE_OF_LABEL = 0.25, 0.15
+"""The share of the explained variance that may be lost with any number of rows."""
+
+_OTHER_SOURCES = 0.5
+"""The tolerance grows by this multiple of the weight of the sources that lack the variables. They add other rows."""
+
+_LEAST_EXPLAINED, _LEAST_OF_LABEL = 0.5, 0.2
+"""A loss is measured against at least this share of the variance, even if less is explained."""
+
+_LEAST_VARIANCE = 0.05
+"""The variance that is assumed for an almost constant variable, such as a rare class."""
+
+_STANDARD_ERRORS = 4.0
+
+_MOST_VIEWS, _MOST_COLUMNS = 4, 160
+
+
+def utility_differences(rows: ComparedRows, label: str | None, rng: np.random.Generator) -> Iterator[Difference]:
+    """Yields the loss of each prediction, on the variables of the private rows and of some messages."""
+    for names, has_names in list(rows.views.items())[:_MOST_VIEWS]:
+        blocks = [block for block in rows.blocks if block.variable.name in names]
+        if has_names.sum() < FEWEST_ROWS or sum(block.variable.size for block in blocks) < 2:
+            continue
+        weights = rows.weights[has_names]
+        mixture = rows.mixture[has_names]
+        columns, blocks = _narrowed(blocks, mixture, label)
+        mixture = mixture[:, columns]
+        generated = _with_gaps(rows.generated[:, columns], mixture, weights, rng)
+        yield from _differences(blocks, label, mixture, weights, rows.is_private[has_names], generated, rng)
+
+
+def _differences(
+    blocks: Sequence[Block],
+    label: str | None,
+    mixture: Matrix,
+    weights: Array,
+    is_private: NDArray[np.bool_],
+    generated: Matrix,
+    rng: np.random.Generator,
+) -> Iterator[Difference]:
+    is_known = ~np.isnan(mixture)
+    centre = (weights @ np.nan_to_num(mixture) / np.maximum(weights @ is_known, 1e-12)).astype(np.float32)
+    mixture = np.where(is_known, mixture - centre, 0)
+    found = residuals(blocks, label, np.nan_to_num(generated - centre), mixture)
+    reference = np.empty_like(found)
+    for held_out, others in permutations(np.array_split(rng.permutation(len(mixture)), 2)):
+        training = others[allocated_indices(weights[others] / weights[others].sum(), len(generated), rng)]
+        reference[:, held_out] = residuals(blocks, label, mixture[training], mixture[held_out])
+
+    # From here on, the last axis is that of the variables.
+    firsts = [block.columns[0] for block in blocks]
+    spread, of_generated, of_mixture = (np.add.reduceat(one**2, firsts, axis=-1) for one in (mixture, found, reference))
+    known = weights[:, None] * is_known[:, firsts]
+    is_label = np.array([block.variable.name == label for block in blocks])
+    least = np.where(is_label, _LEAST_OF_LABEL, _LEAST_EXPLAINED) * np.maximum(_means(spread, known), _LEAST_VARIANCE)
+    tolerance = np.where(is_label, _TOLERANCE_OF_LABEL, _TOLERANCE) + _OTHER_SOURCES * (1 - weights.sum())
+    for tested in (known, known * is_private[:, None]):
+        explained = np.maximum(_means(spread - of_mixture, tested), least)
+        losses = (of_generated - of_mixture) / explained[:, None]
+        means = _means(losses, tested)
+        sizes = effective_size(tested)
+        errors = np.sqrt(_means((losses - means[:, None]) ** 2, tested) / np.maximum(sizes, 1))
+        limits = np.maximum(tolerance + errors, _STANDARD_ERRORS * errors)
+        for k in np.flatnonzero(sizes >= FEWEST_ROWS):
+            worst = np.argmax(means[:, k] / limits[:, k])
+            yield Difference(blocks[k].variable.name, "utility", float(means[worst, k]), float(limits[worst, k]))
+
+
+def _means(values: NDArray[Any], weights: Array) -> Array:
+    """Returns the weighted means over the rows, given values `[..., n, k]` and weights `[n, k]`."""
+    return np.asarray((values * weights).sum(axis=-2) / np.maximum(weights.sum(axis=0), 1e-12))
+
+
+def _narrowed(blocks: Sequence[Block], mixture: Matrix, label: str | None) -> tuple[NDArray[np.intp], list[Block]]:
+    """Returns at most about `_MOST_COLUMNS` columns, and the blocks among these. The label keeps all its columns.
+
+    Half are evenly spaced, with as many for each variable. The others are those that depend most on the label.
+    """
+    columns = np.concatenate([block.columns for block in blocks])
+    if len(columns) > _MOST_COLUMNS:
+        target = next((block.columns for block in blocks if block.variable.name == label), columns[:0])
+        spaced = _MOST_COLUMNS // 2 if len(target) else _MOST_COLUMNS
+        chosen = [_spaced(block.columns, max(spaced // len(blocks), 1)) for block in blocks]
+        filled = np.nan_to_num(mixture)
+        relevant = columns[np.argsort(-relevance(filled[:, columns], filled[:, target]), kind="stable")]
+        columns = np.unique(np.r_[_spaced(np.concatenate(chosen), spaced), relevant[: _MOST_COLUMNS - spaced], target])
+    kept = [Block(variable, np.flatnonzero(np.isin(columns, own))) for variable, own in blocks]
+    return columns, [block for block in kept if len(block.columns)]
+
+
+def _spaced(columns: NDArray[np.intp], most: int) -> NDArray[np.intp]:
+    count = min(most, len(columns))
+    return columns[np.arange(count) * len(columns) // count]
+
+
+def _with_gaps(generated: Matrix, mixture: Matrix, weights: Array, rng: np.random.Generator) -> Matrix:
+    """Gives complete columns the gaps of the mixture. A learner that has seen none would fail on them."""
+    gaps = np.isnan(mixture)[rng.permutation(allocated_indices(weights / weights.sum(), len(generated), rng))]
+    return np.where(gaps & ~np.isnan(generated).any(axis=0), np.float32(np.nan), generated)

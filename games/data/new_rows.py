@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
-from ...topology._support.values.mappings import only
+from ...topology._support.values.mappings import only, without
 from ..space import Space, is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
@@ -17,7 +17,7 @@ from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
 from .preprocessing.matching import with_parts
 from .preprocessing.preprocessor import Preprocessor
-from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, table_of_parts
+from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, split_arrays, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
 from .readers.arrays.npz import read_archive
 from .readers.media.folders import files_in
@@ -137,7 +137,9 @@ class NewRows:
             raise DatasetCorrupt("the input holds no row, expected at least one")
         if all(starmap(self._is_array, frames_in(parts).items())):
             return self._arrays(parts, place)
-        return as_table(table_of_parts(parts, own.spec.label), "the frame", self._rules)
+        arrays = only(split_arrays(parts, own.spec.label)[1], [v.name for v in self.space if v.shape])
+        table = as_table(table_of_parts(without(parts, *arrays), own.spec.label), "the frame", self._rules)
+        return replace(table, arrays=arrays_of_parts(arrays))
 
     def _knows_class_numbers(self, dataset: Any) -> bool:
         """Returns whether the run has read a `ClassLabel` feature as numbers, as a Parquet file holds it."""

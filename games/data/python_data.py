@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.extras import is_instance
+from ...topology._support.values.mappings import without
 from .coding import ColumnOrders
 from .dataset import has_items
 from .errors import DataSpecError, abridged
@@ -23,10 +24,7 @@ from .values import as_array
 Parts: TypeAlias = Mapping[str, Any]
 """Pandas frames, and values that numpy takes for arrays, by name."""
 
-_SEVERAL = (
-    "to join a dictionary of the sites' tables, pass pd.concat(tables, names=['site']).reset_index('site') with "
-    "player='site'; test rows go into the setting data.test"
-)
+_SEVERAL = "`run_data` takes the data of several sites as {site: data}, and test rows in the setting data.test"
 
 
 def is_data(value: Any) -> bool:
@@ -112,6 +110,12 @@ def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False
 def frames_in(parts: Parts) -> Parts:
     """Returns the parts that are frames."""
     return {name: part for name, part in parts.items() if _is_frame(part)}
+
+
+def split_arrays(parts: Parts, label: str) -> tuple[Parts, Parts]:
+    """Returns the parts that are columns of a table, and the arrays with several values in each row."""
+    arrays = {name: part for name, part in parts.items() if not _is_frame(part) and np.ndim(part) > 1 and name != label}
+    return without(parts, *arrays), arrays
 
 
 def needs_table(parts: Parts, label: str) -> bool:

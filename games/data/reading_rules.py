@@ -70,6 +70,8 @@ class DataRule(StrEnum):
     """Classes are matched by name if sources number them differently."""
     MATCHED_SCALES = auto()
     """The pixels of all sources are brought to one scale."""
+    MATCHED_UNITS = auto()
+    """Numbers that separate sources share get one resolution, and the same bounds."""
     COMMON_TEST_ROWS = auto()
     """Players with separate files are all tested on the rows that `data.test_share` takes from these files."""
     KNOWN_TEST_COLUMNS = auto()

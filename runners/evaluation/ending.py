@@ -23,7 +23,7 @@ _UNTESTED = "the run finished"
 
 def ending_sentence(run: RunResults) -> str:
     """Returns the sentence with which the headline of a run begins."""
-    phrase = "; ".join(filter(None, (_ending(run), run.diagnosis.failed_check)))
+    phrase = "; ".join(filter(None, (_ending(run), run.diagnosis.nash_checks)))
     return f"{phrase[0].upper()}{phrase[1:]}."
 
 

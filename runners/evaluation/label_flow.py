@@ -25,6 +25,7 @@ class LabelFlow:
         edges: the variables that each edge (sender, receiver) can carry.
         unreached: the players that cannot learn how the label depends on their own variables.
         titles: how warnings refer to each player; by default by its name.
+        indicators: the variables that only mark missing values.
     """
 
     label: str | None
@@ -32,6 +33,7 @@ class LabelFlow:
     edges: Mapping[tuple[Hashable, Hashable], tuple[str, ...]]
     unreached: tuple[Hashable, ...]
     titles: Mapping[Hashable, str] = field(default_factory=dict)
+    indicators: frozenset[str] = frozenset()
 
     @property
     def label_only(self) -> list[tuple[Hashable, Hashable]]:
@@ -54,6 +56,25 @@ class LabelFlow:
                 "these neighbours learn nothing from each other but class shares; connect them through a player whose "
                 "rows hold variables of both"
             )
+
+    def description(self) -> str:
+        """Returns a text on what the edges carry, and on the players that can learn nothing from the others."""
+        by_variables: dict[frozenset[str], list[tuple[Hashable, Hashable]]] = {}
+        for edge, names in self.edges.items():
+            by_variables.setdefault(frozenset(names), []).append(edge)
+        clauses = []
+        for edges in list(by_variables.values())[:_MOST_NAMED]:
+            titles = edge_names((self.title(j), self.title(i)) for j, i in edges)
+            names = [name for name in self.edges[edges[0]] if name not in self.indicators]
+            clauses.append(f"{first_names(names, _MOST_NAMED)} on {first_names(titles, _MOST_NAMED // 2)}")
+        if len(by_variables) > _MOST_NAMED:
+            clauses.append("`nashgossip topology` lists the other edges")
+        informed = {i for (_, i), names in self.edges.items() if names != (self.label,)}
+        if idle := [self.title(player) for player in self.own if player not in informed]:
+            clauses.append(f"{names_of(idle, _MOST_NAMED)} can learn nothing from the others but class shares")
+        if unreached := [self.title(player) for player in self.unreached if player in informed]:
+            clauses.append(f"no label can reach {names_of(unreached, _MOST_NAMED)}")
+        return "; ".join(clauses)
 
     def figures(self) -> dict[str, Any]:
         """Returns the flow as plain values for JSON."""
@@ -100,7 +121,9 @@ def label_flow(game: Game) -> LabelFlow | None:
         return label in own[player] or any(label in group and group & inputs for group in linked[player])
 
     unreached = () if label is None else tuple(p for p in game.players if not reached(p))
-    return LabelFlow(label, own, edges, unreached, {player: title_of(game.graph, player) for player in game.players})
+    titles = {player: title_of(game.graph, player) for player in game.players}
+    indicators = frozenset(v.name for space in spaces for v in space if v.gap_of is not None)
+    return LabelFlow(label, own, edges, unreached, titles, indicators)
 
 
 def own_variables(spec: PlayerSpec) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ from .answer.in_python import as_html, as_text, titled_texts
 from .columns import MOST_PLAYERS, OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import Diagnosis
 from .ending import agreement_with_theory, ending_sentence
+from .label_flow import label_flow
 from .model_names import generator_names, has_predictor, model_names
 from .player_outcome import PlayerOutcome as PlayerOutcome
 from .quality.accuracy_summary import accuracy_sentence
@@ -253,11 +254,20 @@ class Outcome:
             "headline": self.headline,
             "status": self._status(),
             "theory": agreement_with_theory(self),
+            "flow": self._flow(),
             "reasons": list(diagnosis.reasons),
             "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
             "warnings": list(self._warnings()),
             "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
         }
+
+    def _flow(self) -> str | None:
+        """Describes what the edges carry, if the players model different variables."""
+        game = None if self.examiner is None else self.examiner.game
+        if game is None or len({frozenset(spec.variables.names) for spec in game.specs.values()}) == 1:
+            return None
+        flow = label_flow(game)
+        return None if flow is None else flow.description()
 
     def _warnings(self) -> Iterator[str]:
         """Yields the warnings that the other stored results do not imply."""

@@ -1,6 +1,6 @@
 """The table of default generators, and the choice among them when an experiment is loaded."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from ... import agents
@@ -10,14 +10,18 @@ from .._compat.rule_versions import without_versions
 
 
 class Default(NamedTuple):
-    """A default generator: its name in experiments, and a function that imports its class."""
+    """A default generator: its name in experiments, a function that imports its class, and its options beside others.
+
+    These options stand in for its recommendation in a game whose common generator is another, unless it has a budget.
+    """
 
     name: str
     load: Callable[[], Any]
+    beside_others: Mapping[str, Any] = {}
 
 
 DEFAULTS = {
-    "table": Default("trees", lambda: agents.TreeModel),
+    "table": Default("trees", lambda: agents.TreeModel, {"clusters": True}),
     "arrays": Default("low-rank-mixture", lambda: agents.LowRankMixtureModel),
 }
 """The generator for each form of data. All else that a run needs to know of it is in its description."""
@@ -49,9 +53,7 @@ def default_kind(content: dict[str, Any]) -> str | None:
 
     The data counts as arrays if any player has arrays, media or encoded features. The mapping is not validated yet.
     """
-    data = content["data"] if isinstance(content.get("data"), dict) else {}
-    players = data["players"].values() if isinstance(data.get("players"), dict) else ()
-    entries = [data, *(own for own in players if isinstance(own, dict))]
+    entries = _data_entries(content)
     if any(own.get("source") in _SOURCES_OF_ARRAYS or own.get("encoders") for own in entries):
         return DEFAULTS["arrays"].name
     if all(own.get("source") != "table" for own in entries):
@@ -66,6 +68,31 @@ def default_kind(content: dict[str, Any]) -> str | None:
     return DEFAULTS["table"].name
 
 
+def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> dict[str, Any]:
+    """Gives the default of tables to the players that have only a table, if the common default is that of arrays.
+
+    Released versions played a table of numbers with the common default, so it changes only with `numeric_too`.
+    """
+    model = content.get("model", {})
+    entries = model.get("players", {}) if isinstance(model, dict) else None
+    if not isinstance(entries, dict) or model.get("kind", "default") != "default" or model.get("family") is not None:
+        return content
+    if exchange_of(content) not in _EXCHANGES_OF_ROWS or default_kind(content) != DEFAULTS["arrays"].name:
+        return content
+    if not any(own.get("source") == "table" for own in _data_entries(content)):
+        return content
+    from .sections.data.media_tables import players_with_tables
+
+    default = DEFAULTS["table"]
+    entries = {str(name): entry for name, entry in entries.items()}
+    for name in players_with_tables(without_versions(content)["data"], numeric_too=numeric_too):
+        entry = entries.get(name, {})
+        if isinstance(entry, dict) and "kind" not in entry:
+            options = {} if content.get("privacy") else dict(default.beside_others)
+            entries[name] = {"kind": default.name, "options": options, **entry}
+    return {**content, "model": {**model, "players": entries}} if entries else content
+
+
 def release_kind(space: Space, label: str | None) -> str:
     """Returns the default generator that makes the private release of rows over these variables."""
     values = [v for v in space if v.name != label]
@@ -75,7 +102,7 @@ def release_kind(space: Space, label: str | None) -> str:
 
 def default_loaders() -> dict[str, Callable[[], Any]]:
     """Returns the function that imports each default generator, by name."""
-    return dict(DEFAULTS.values())
+    return {default.name: default.load for default in DEFAULTS.values()}
 
 
 def default_description(kind: str) -> Description:
@@ -94,3 +121,10 @@ def exchange_of(content: Any) -> Any:
     play = content.get("play") if isinstance(content, dict) else None
     exchange = play.get("exchange", "data") if isinstance(play, dict) else "data"
     return exchange.get("kind") if isinstance(exchange, dict) else exchange
+
+
+def _data_entries(content: dict[str, Any]) -> list[dict[str, Any]]:
+    """Returns the section `data`, and the entries of its players."""
+    data = content["data"] if isinstance(content.get("data"), dict) else {}
+    players = data["players"].values() if isinstance(data.get("players"), dict) else ()
+    return [data, *(own for own in players if isinstance(own, dict))]

@@ -11,7 +11,7 @@ from ...games.data.spec import Preprocessing
 from .._compat.rule_versions import without_versions
 from ..evaluation.quality.gain_summary import CaresAbout
 from ..storage.paths import RunPath
-from .default_models import default_kind, exchange_of
+from .default_models import default_kind, exchange_of, with_table_models
 from .files.inputs import Inputs
 from .files.quantities import without_units
 from .left_out import DEFAULT_KIND, LeftOut, without_default
@@ -123,7 +123,10 @@ class Experiment(Section):
         if not isinstance(model, dict) or "kind" in model or model.get("family") is not None:
             return value
         kind = default_kind(value)
-        return value if kind is None else {**value, "model": {**model, "kind": kind}}
+        if kind is None:
+            return value
+        value = with_table_models(value)
+        return {**value, "model": {**value.get("model", {}), "kind": kind}}
 
     @model_validator(mode="before")
     @classmethod

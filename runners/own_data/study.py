@@ -2,6 +2,7 @@
 
 import warnings
 from collections.abc import Hashable, Mapping
+from pathlib import Path
 from typing import Any
 
 from ...games import Game
@@ -71,7 +72,8 @@ def study_data(
         draft = draft_study(path, with_options(given, changes), graph_choices(compared))
         require_outside_data(draft.experiment, out)
         tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
-        tell_assumptions(checked_data_notes(draft, f"nashgossip data {path}"))
+        more = f"nashgossip data {path}" if isinstance(path, Path) else "nashgossip data RUN, after `run_data`"
+        tell_assumptions(checked_data_notes(draft, more))
     return study(draft.content, out=out, **options)
 
 

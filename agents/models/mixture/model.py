@@ -11,6 +11,7 @@ from scipy.special import logsumexp, softmax
 
 from ....games import Batch, Privacy, Space, SpaceError, Variable
 from ....games.exchange.forwarding import Part, Sampler
+from ....games.player_spec import label_of
 from ....games.space import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import (
@@ -24,6 +25,7 @@ from ..protocol import (
     require_choice,
 )
 from ..sampling import MessageNoise, has_label_skew
+from .categories import OneHot
 from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Indices, Scale
 from .description import DESCRIPTION
@@ -84,8 +86,10 @@ class LowRankMixtureModel:
     tight budget.
 
     Arguments:
-        space: real-valued and binary variables of any shape, and at most one scalar categorical variable, which is the
-            class. Unless the covariance is `shared`, the values of a discrete variable or an image share one scale.
+        space: real-valued and binary variables of any shape, and scalar categorical variables. Unless the covariance is
+            `shared`, the values of a discrete variable or an image share one scale.
+        label: the class variable. By default it is the categorical variable, if there is exactly one. The others are
+            modelled as one bit for each category, and rule out `resample`.
         rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
             samples, and reveal more about the private rows. A class that is known only from received rows has at most
             125 rows per cluster.
@@ -131,6 +135,7 @@ class LowRankMixtureModel:
         self,
         space: Space,
         *,
+        label: str | None = None,
         rows_per_cluster: int = 300,
         max_clusters: int = MAX_CLUSTERS,
         rank: int = 20,
@@ -145,19 +150,23 @@ class LowRankMixtureModel:
         require_count("max_clusters is", max_clusters)
         require_count("rank is", rank)
         require_at_least(10, rows_per_cluster=rows_per_cluster)
-        if not self.supports(space):
+        label = label or label_of(space)
+        if label is not None and label not in space.labels:
+            raise SpaceError(f"the class {label!r} is not a scalar categorical variable among {', '.join(space.names)}")
+        self._one_hot = OneHot(space, [name for name in space.labels if name != label])
+        if not self.supports(self._one_hot.space):
             raise SpaceError(
-                f"a low-rank mixture is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected real or "
-                "binary variables and at most one scalar categorical one; select them with the option `variables`"
+                f"a low-rank mixture is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected real, binary "
+                "or scalar categorical variables, and one beside the class; select them with the option `variables`"
             )
         self.space = space
         self._rows_per_cluster = rows_per_cluster
         self._max_clusters = max_clusters
         self._rank = rank
-        self._values = tuple(v for v in space if v.kind != "categorical")
-        self._label = next((v for v in space if v.kind == "categorical"), None)
+        self._values = tuple(v for v in self._one_hot.space if v.name != label)
+        self._label = None if label is None else space[label]
         self._covariance = covariance
-        self._resamples = resample
+        self._resamples = resample and self._one_hot.space == space
         self._pool: Pool | None = None
         self._mixture: Mixture | None = None
         self._equal_priors = False
@@ -170,7 +179,7 @@ class LowRankMixtureModel:
 
     @staticmethod
     def supports(space: Space) -> bool:
-        """Returns whether the model can be built over these variables."""
+        """Returns whether the model takes these variables as they are, without encoding any as bits."""
         others = [v for v in space if v.kind not in ("real", "binary")]
         return len(others) < len(space.names) and [v.name for v in others] == list(space.labels[:1])
 
@@ -185,6 +194,7 @@ class LowRankMixtureModel:
         """
         self._discriminants = {}
         sources = [s for s in sources if len(s.batch) and s.weight > 0 and self.space.intersection(s.batch.space)]
+        sources = [source._replace(batch=self._one_hot.encode(source.batch)) for source in sources]
         own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
         if sources:
             self._pool = None
@@ -215,8 +225,9 @@ class LowRankMixtureModel:
         return self.complete(labels, rng) if self._pool is None else self._pool.draw(labels, rng)
 
     def _part_format(self) -> object:
-        """Returns the class whose parts this model reads, or None if a subclass generates other rows than its parts."""
-        return LowRankMixtureModel if type(self).generate is LowRankMixtureModel.generate else None
+        """Returns the class whose parts this model reads, or None if it generates other rows than its parts."""
+        is_plain = type(self).generate is LowRankMixtureModel.generate and self._one_hot.space == self.space
+        return LowRankMixtureModel if is_plain else None
 
     def _parts(self, mass: float, max_bytes: int) -> list[Part]:
         """Returns the components for flooding."""
@@ -265,6 +276,7 @@ class LowRankMixtureModel:
         """
         membership = self._membership()
         mixture = self._fitted
+        batch = self._one_hot.encode(batch)
         seen = mixture.columns.mask(batch.space)
         if self._discriminates and seen.any():
             return self._discriminated(batch, seen)
@@ -273,6 +285,7 @@ class LowRankMixtureModel:
     def log_density(self, batch: Batch) -> Array:
         """Returns the log-density of the variables that the rows have under the mixture of Gaussians, `[n]`."""
         mixture, labels = self._fitted, self._labels(batch)
+        batch = self._one_hot.encode(batch)
         seen = mixture.columns.mask(batch.space)
         guess = np.where(labels == ANY_CLASS, 0.0, -np.log(self._classes))
         density = logsumexp(mixture.log_joint(batch, labels), axis=1) + guess * (mixture.labels[0] == ANY_CLASS)
@@ -423,7 +436,8 @@ class LowRankMixtureModel:
         mixture = self._fitted
         if not len(given):
             return self.space.empty()
-        values, labels = mixture.draw(given, self._labels(given), rng)
+        values, labels = mixture.draw(self._one_hot.encode(given), self._labels(given), rng)
+        self._one_hot.decode(values, labels, rng)
         if self._label is not None:
             values[self._label.name] = np.where(
                 labels == ANY_CLASS, rng.integers(self._classes, size=len(given)), labels

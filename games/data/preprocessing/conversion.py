@@ -1,6 +1,6 @@
 """Converts raw data to variables, with the kinds, categories and scales that its own rows suggest."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -34,7 +34,11 @@ def are_joined(sources: Sequence[Source], spec: DataSpec) -> bool:
 def converted_together(raw: Sequence[RawData], spec: DataSpec) -> list[Dataset]:
     """Converts each source. Tables that are not separate are converted as one."""
     if not are_joined([one.source for one in raw], spec):
-        return [converted(one, spec) for one in raw]
+        datasets = [converted(one, spec) for one in raw]
+        if not (spec.preprocessing.separate and spec.preprocessing.compares_sources):
+            return datasets
+        numbers = {v.name for one in datasets for v in one.batch.space if v.kind == "real" and v.name != one.predicted}
+        return [_with_numbers(one, dataset, numbers, spec) for one, dataset in zip(raw, datasets, strict=True)]
 
     tables = [one.content for one in raw if isinstance(one.content, Table)]
     with naming_options("data.players"):
@@ -56,6 +60,17 @@ def converted(raw: RawData, spec: DataSpec) -> Dataset:
         dataset = with_encoders(dataset, encoders_of(source, spec))
         dataset = with_real_integers(dataset, how)
     return with_noise(dataset, source, spec)
+
+
+def _with_numbers(raw: RawData, dataset: Dataset, numbers: Collection[str], spec: DataSpec) -> Dataset:
+    """Converts a table again if its few distinct values made categories of what other sources read as `numbers`."""
+    declared = raw.source.options.get("kinds") or {}
+    inferred = [one for one in dataset.columns if one.words and one.decimals is not None and not one.public]
+    kinds = {one.name: "real" for one in inferred if one.name in numbers and one.name not in declared}
+    if not kinds or not isinstance(raw.content, Table):
+        return dataset
+    source = replace(raw.source, options={**raw.source.options, "kinds": {**declared, **kinds}})
+    return converted(RawData(source, raw.content), spec)
 
 
 def _of_table(table: Table, source: Source, spec: DataSpec) -> Dataset:

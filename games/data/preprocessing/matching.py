@@ -8,7 +8,7 @@ import numpy as np
 
 from ....topology._support.notes import Note
 from ....topology._support.values.mappings import only
-from ...space import COUNTS, INTEGERS, BatchError, Space, Variable, batch_with_pixels, holds_integers
+from ...space import COUNTS, INTEGERS, BatchError, Space, Units, Variable, batch_with_pixels, holds_integers
 from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
 from ..values import Values
@@ -52,6 +52,20 @@ def with_same_kinds(datasets: Sequence[Dataset]) -> list[Dataset]:
         wide = Space(tuple(_widest(v, [other[v.name] for other in spaces if v.name in other]) for v in space))
         widened.append(with_space(dataset, wide))
     return widened
+
+
+def with_same_units(datasets: Sequence[Dataset]) -> list[Dataset]:
+    """Gives the real variables of one name and scale the finest resolution and the widest bounds of any data set."""
+    found: dict[str, list[Units | None]] = {}
+    for variable in (v for dataset in datasets for v in dataset.batch.space if v.kind == "real"):
+        found.setdefault(variable.name, []).append(variable.units)
+    common = {
+        name: _common_units([one or Units() for one in units]) for name, units in found.items() if len(set(units)) > 1
+    }
+    spaces = (
+        Space(tuple(replace(v, units=common.get(v.name) or v.units) for v in one.batch.space)) for one in datasets
+    )
+    return list(map(with_space, datasets, spaces))
 
 
 def coded_like(rows: Dataset, private: Dataset, options: Mapping[str, Any] | None = None) -> Dataset:
@@ -133,6 +147,15 @@ def _widest(variable: Variable, namesakes: Sequence[Variable]) -> Variable:
         return replace(variable, kind="real", units=widest)
     counted = variable.kind == "binary" and any(other.kind == "count" for other in namesakes)
     return replace(variable, kind="count") if counted else variable
+
+
+def _common_units(units: Sequence[Units]) -> Units | None:
+    steps, means, deviations, names, lows, highs = zip(*units, strict=True)
+    if len(set(means)) > 1 or len(set(deviations)) > 1:
+        return None
+    low = None if None in lows else min(lows)
+    high = None if None in highs else max(highs)
+    return Units(min(steps), means[0], deviations[0], max(names), low, high)
 
 
 def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:

@@ -6,11 +6,13 @@ from typing import Any
 
 import numpy as np
 
+from ....topology._support.values.mappings import only
 from ...metadata.inferences import Inference
 from ...metadata.same_encoders import require_same_encoders
 from ...space import is_text
-from ..dataset import Dataset
+from ..dataset import Dataset, values_by_name
 from ..errors import abridged, warn_misread
+from ..readers.arrays.conversion import dataset_of_arrays
 from ..readers.groups import column_keys
 from ..readers.media import variables
 from ..readers.media.paired import column_values, media_columns
@@ -20,7 +22,7 @@ from ..readers.sources import RawData
 from ..reading_rules import DataRule
 from ..spec import OWN_FILES, DataSpec, Source
 from ..values import Values
-from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, separate_rows_like
+from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, restricted, separate_rows_like
 from .agreement.pixel_scales import scaled_like
 from .columns.columns import Table, key_of
 from .columns.known_columns import table_like
@@ -153,6 +155,10 @@ class Preprocessor:
             elif medium := media_columns(cells, [name], encoders).get(name):
                 raw, missing = column_values(cells, name, medium, Path(source.options["file"]).parent)
                 parts[name] = self.media_values(name, raw, missing, source)
+        if arrays := only(table.arrays, space.names):
+            of_arrays = replace(self, template=restricted(template, arrays))
+            stored = dataset_of_arrays(Path(table.name), arrays)
+            parts |= values_by_name(of_arrays._matched_rows(RawData(source, stored)))
         if {space[name].gap_of or name for name in parts} <= {template.predicted}:
             raise no_variable(table.name, template)
 

@@ -68,6 +68,7 @@ def final_answer(
     gain_notes = [gain["note"], *_few_rows_notes(_counted(players), _GROUP_NAMES if grouped else _ROW_NAMES)]
     metrics = summary.get("metrics") or {}
     facts = {
+        "edges": diagnosis.get("flow"),
         "gain": "; ".join(filter(None, gain_notes)),
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),
         "cost": cost_text(figures, clock),

@@ -7,7 +7,6 @@ from typing import Any, TypeAlias
 from ....agents.metrics.nash.results import Difference, NashCheck
 from ....games import Game
 from ....games.game import title_of
-from ....topology._support.phrases import counted
 from ....topology.graph import names_of
 from ...engines.observation import Observation
 from .outcomes import Diagnosis, with_objections
@@ -32,23 +31,29 @@ def player_verdicts(game: Game, last: Observation, diagnosis: Diagnosis, radius:
 
 def with_nash_condition(diagnosis: Diagnosis, game: Game, verdicts: Mapping[Hashable, Verdict]) -> Diagnosis:
     """Objects to convergence if a player has failed its check, and says which players a confirmation leaves out."""
-    failed = {player: one for player, one in verdicts.items() if one["result"] == "failed"}
-    if failed:
-        worst = max(failed, key=lambda player: failed[player]["value"] / failed[player]["limit"])
-        others = f" (nor {'does' if len(failed) == 2 else 'do'} {counted(len(failed) - 1, 'other')})" * (
-            len(failed) > 1
-        )
-        title = title_of(game.graph, worst)
-        clause = f"player {title} does not generate its training mixture{others}: {failed[worst]['detail']}"
-        if diagnosis.outcome == "converged":  # Its first reason says so.
-            return with_objections(replace(diagnosis, reasons=diagnosis.reasons[1:]), (clause,))
-        return replace(diagnosis, failed_check=clause, reasons=(*diagnosis.reasons, clause))
+    clause = _failures(game, verdicts)
+    if clause and diagnosis.outcome == "converged":  # The first reason, which says so, is withdrawn.
+        return with_objections(replace(diagnosis, reasons=diagnosis.reasons[1:]), (clause,))
     omitted = {player: one["omission"] for player, one in verdicts.items() if one["omission"]}
-    if diagnosis.outcome != "converged" or not omitted:
-        return diagnosis
-    names = names_of([title_of(game.graph, player) for player in omitted])
-    clause = f"the check at each player does not cover {names}, because {next(iter(omitted.values()))}"
-    return replace(diagnosis, reasons=(f"{diagnosis.reasons[0]}; {clause}", *diagnosis.reasons[1:]))
+    if diagnosis.outcome == "converged" and omitted:
+        names = names_of([title_of(game.graph, player) for player in omitted])
+        clause = f"the check at each player does not cover {names}, because {next(iter(omitted.values()))}"
+    all_passed = sum(one["result"] == "passed" for one in verdicts.values()) == len(game.specs)
+    if all_passed and not omitted and not diagnosis.tested:
+        clause = "each player generates its training mixture, as far as its own check can tell"
+    return replace(diagnosis, nash_checks=clause, reasons=(*diagnosis.reasons, clause)) if clause else diagnosis
+
+
+def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> str | None:
+    """Returns a clause on the player that has failed most clearly, or None if none has failed."""
+    failed = {player: one for player, one in verdicts.items() if one["result"] == "failed"}
+    if not failed:
+        return None
+    worst = max(failed, key=lambda player: failed[player]["value"] / failed[player]["limit"])
+    clause = f"player {title_of(game.graph, worst)} does not generate its training mixture: {failed[worst]['detail']}"
+    if others := [title_of(game.graph, player) for player in failed if player != worst]:
+        clause += f"; the check also fails at {names_of(others)}"
+    return clause
 
 
 def _verdict(check: NashCheck, lag: float) -> Verdict:

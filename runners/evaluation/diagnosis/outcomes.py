@@ -53,8 +53,8 @@ class Diagnosis:
             the final weights.
         by_quality: whether the players followed a baseline, so that convergence was not tested.
         tested: whether convergence was tested. If not, `budget reached` does not mean that the players had not settled.
-        failed_check: a clause on the players that fail their check of the Nash condition, which also appears in
-            `reasons`. If the run would have converged otherwise, that clause is among the `objections` instead.
+        nash_checks: a clause on the players' checks of the Nash condition, if it adds to the first reason. It also
+            appears in `reasons`. If failed checks alone prevent convergence, they are among the `objections` instead.
     """
 
     outcome: str
@@ -69,7 +69,7 @@ class Diagnosis:
     final_weights: bool = False
     by_quality: bool = False
     tested: bool = True
-    failed_check: str | None = None
+    nash_checks: str | None = None
 
 
 def diagnose(

@@ -76,11 +76,11 @@ def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None
 
 
 def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
-    frame = read_cells(file, **only(options, _CELL_OPTIONS), **width_options(options)).frame
+    table = read_cells(file, **only(options, _CELL_OPTIONS), **width_options(options))
     columns = {}
     paths = {}
     values = {}
-    for name, column in frame.items():
+    for name, column in table.frame.items():
         cells = list(map(str.strip, map(str, column.dropna().tolist())))
         if medium_of_paths(column):
             paths[name] = [file.parent / cell.replace("\\", "/") for cell in cells if cell]
@@ -88,7 +88,8 @@ def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
             distinct = dict.fromkeys(cells)
             columns[name] = len(distinct.keys() - {""})
             values[name] = _distinct(distinct)
-    return Contents(columns, paths, _images_among(paths), values=values)
+    of_arrays = _of_part(table.arrays, table.arrays)
+    return replace(of_arrays, columns=columns, paths=paths, images=_images_among(paths), values=values)
 
 
 def _of_arrays(file: Path) -> Contents:

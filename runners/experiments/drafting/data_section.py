@@ -14,10 +14,11 @@ from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups
 from .contents import Contents, Inspect
-from .file_kinds import MEDIA, Kind
+from .file_kinds import MEDIA, Kind, kind_of
 from .image_form import common_size, has_colour, needs_features, require_common_form
 from .layout import FOLDERS_ARE_CLASSES, Layout, class_names
 from .roles import label_column, site_column
+from .sites import Site
 from .withheld_labels import has_one_class, lack_of_labels
 
 TEST_SHARE = 0.2
@@ -87,7 +88,10 @@ class DataDraft:
         return [file for table in tables for column in table.paths.values() for file in column]
 
     def _contents(self, path: Path) -> Contents:
-        return self._inspect(self._layout.kind, path)
+        return self._inspect(self._kind_of(path), path)
+
+    def _kind_of(self, path: Path) -> Kind:
+        return (kind_of(path) if self._layout.separate else None) or self._layout.kind
 
     def _all_contents(self) -> list[Contents]:
         paths = dict.fromkeys([*(site.train for site in self._sites), *self._tests])
@@ -101,9 +105,24 @@ class DataDraft:
             self.notes.append(
                 Detail(f"found: a table in {place}") if kind is Kind.TABLE else f"found: {kind} in {place}"
             )
+        elif self._layout.separate:
+            self.keys["source"] = "mixed"
+            self.keys["players"] = {site.name: self._entry_of(site) for site in self._sites}
         else:
             self.keys["players"] = {site.name: {"file": str(site.train)} for site in self._sites}
             self.notes.append(f"found: {kind} of {len(self._sites)} sites ({abridged(list(self.keys['players']), 6)})")
+
+    def _entry_of(self, site: Site) -> dict[str, Any]:
+        """Returns the keys of a separate source, which inherits neither `drop` nor `columns`."""
+        entry: dict[str, Any] = {"source": _SOURCES[self._kind_of(site.train)], "file": str(site.train)}
+        for key in ("drop", "columns"):
+            if self._given.get(key):
+                names = self._contents(site.train).names
+                entry[key] = [name for name in self._given[key] if key_of(name) in names]
+        if entry["source"] == "table":
+            for name in self._contents(site.train).arrays:  # The key shows that the experiment has arrays.
+                self._encode(name, None)
+        return entry if site.test is None else {**entry, "test": {"file": str(site.test)}}
 
     def _use_class_folders(self) -> None:
         for role in ("label", "player", "group"):
@@ -130,12 +149,14 @@ class DataDraft:
         if "label" in self._given:
             self.keys["label"] = self._given["label"]
         else:
-            file = self._sites[0].train
-            self.keys["label"] = label_column(file, self._contents(file).columns, private=self._private)
+            files = [site.train for site in (self._sites if self._layout.separate else self._sites[:1])]
+            columns = {name: count for file in files for name, count in self._contents(file).columns.items()}
+            self.keys["label"] = label_column(files[0], columns, private=self._private)
             self.notes.append(
                 Note(f"assumed: {self.keys['label']!r} is the label; ", Remedy("data.label"), " names another")
             )
-        if len(self._sites) > 1 and self._layout.kind is Kind.TABLE and self.keys["label"] is not None:
+        are_like_tables = len(self._sites) > 1 and self._layout.kind is Kind.TABLE and not self._layout.separate
+        if are_like_tables and self.keys["label"] is not None:
             self._require_labelled_sites()
 
     def _require_labelled_sites(self) -> None:
@@ -174,7 +195,7 @@ class DataDraft:
             )
 
     def _choose_test_rows(self) -> None:
-        if "test" in self._given:
+        if "test" in self._given or (self._layout.separate and self._tests):
             return
         part = self._test_part()
         if "test_share" in self._given:
@@ -311,8 +332,12 @@ class DataDraft:
         return None
 
     def _choose_image_form(self) -> None:
-        first = self._contents(self._sites[0].train)
-        for column in filter(self._is_feature, first.paths):
+        for site in self._sites if self._layout.separate else self._sites[:1]:
+            self._choose_form_of(self._contents(site.train))
+        self.notes = list(dict.fromkeys(self.notes))
+
+    def _choose_form_of(self, contents: Contents) -> None:
+        for column in filter(self._is_feature, contents.paths):
             self._encode(column, None)
             self.notes.append(
                 Note(
@@ -321,10 +346,10 @@ class DataDraft:
                     " leaves a column out",
                 )
             )
-        for array, shape in first.byte_shapes.items():
+        for array, shape in contents.byte_shapes.items():
             if needs_features(shape) and self._is_feature(array):
                 self._use_patches(array)
-        if variables := list(filter(self._is_feature, first.images)):
+        if variables := list(filter(self._is_feature, contents.images)):
             self._choose_decoding(variables)
 
     def _choose_decoding(self, variables: list[str]) -> None:

@@ -18,7 +18,7 @@ from ....agents.garbage import allocating_in_bulk
 from ....games.data.readers.parsed_files import parsing_once
 from ....topology._support.notes import Note, Remedy
 from ...storage.credentials import without_credentials
-from ..default_models import DEFAULTS
+from ..default_models import DEFAULTS, with_table_models
 from ..experiment import Experiment, ExperimentError
 from ..files.inputs import Search, locate
 from ..files.loading import experiment_of, file_name
@@ -95,14 +95,16 @@ class Draft:
 
 @parsing_once()
 @allocating_in_bulk()
-def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
-    """Drafts an experiment for a data file or folder. The `settings`, as `key=value`, replace its assumptions.
+def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft:
+    """Drafts an experiment for a data file or folder, or for the files of a known layout.
+
+    The `settings`, as `key=value`, replace its assumptions.
 
     Raises:
         ExperimentError: the data is ambiguous, or a setting is invalid. The message gives the next step.
         DatasetError: a file cannot be read.
     """
-    name = _name_of(path)
+    name = _name_of(path) if isinstance(path, Path) else "data"
     given = _given_keys(name, settings)
     given_data = given.get("data", {})
     inspect = _inspector(given_data)
@@ -116,7 +118,9 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
                 f" both name {roles[0]!r}, expected two different columns",
             )
         )
-    layout = find_layout(path, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
+    layout = path
+    if isinstance(layout, Path):
+        layout = find_layout(layout, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given), pixels=needs_pixels(given.get("model")))
     defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}
     content = _merged(defaults, given)
@@ -126,7 +130,7 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
         content["data"].pop("player", None)
     notes = list(data.notes)
     inputs = [Path(one.path) for one in locate(content, Search())[1].entries]
-    if unread := passed_over(path, [*inputs, *data.listed_files(inputs)]):
+    if isinstance(path, Path) and (unread := passed_over(path, [*inputs, *data.listed_files(inputs)])):
         notes.append(f"passed over: {', '.join(unread)}")
     if sites := _real_sites(content):
         description = f"Data of {len(sites)} sites."
@@ -138,6 +142,8 @@ def draft_experiment(path: Path, settings: Sequence[str] = ()) -> Draft:
     if _addresses_sites(given, sites) and "file" not in content["topology"]:
         content["data"].setdefault("players", {site: {} for site in sites})  # They name the numbered nodes.
     content.setdefault("after_play", ["plots", "leak", "report"])
+    if layout.separate:
+        content = with_table_models(content, numeric_too=True)
     content, assumptions = with_checked_data(content, given_data)
     return Draft(with_default(content), (*notes, *assumptions), layout, _leaves_engine_open(given))
 

@@ -39,12 +39,14 @@ class Layout:
         sites: the owners of separate files. There is only one if the names of the files show no owners.
         nested: whether the class folders may keep their files in subfolders.
         doubts: warnings about roles that the paths leave in doubt.
+        separate: whether each site's file is a source of its own, which may be a table or arrays with any variables.
     """
 
     kind: Kind
     sites: tuple[Site, ...]
     nested: bool = False
     doubts: tuple[str, ...] = ()
+    separate: bool = False
 
 
 def find_layout(

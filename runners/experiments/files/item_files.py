@@ -101,7 +101,8 @@ def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
     if classes is not None and training.classes is not None:
         rows[label] = _numbered_like(rows[label], classes, training.classes)
     orders = training.orders or column_orders(parts)  # Test rows have been put in the order of the training rows.
-    keys = {"source": "npz", "file": _archive(data, rows, orders), **keys}
+    title = type(data).__name__ if has_items(data) else "arrays"
+    keys = {"source": "npz", "file": archive_file(rows, orders, title), **keys}
     return keys, replace(training, label=label, source="npz", orders=orders, classes=classes)
 
 
@@ -178,9 +179,8 @@ def _numbered_like(labels: Any, own: Mapping[str, int], classes: Mapping[str, in
     return labels
 
 
-def _archive(given: Any, arrays: dict[str, Any], orders: ColumnOrders) -> str:
-    """Writes the arrays of the object `given` to a file that is named after their content, and returns its path."""
-    title = type(given).__name__ if has_items(given) else "arrays"
+def archive_file(arrays: dict[str, Any], orders: ColumnOrders, title: str) -> str:
+    """Writes arrays to a file that is named after the `title` and their content, and returns its path."""
     checksum = hashlib.sha256()
     for name, array in arrays.items():
         checksum.update(repr((name, array.dtype.str, array.shape)).encode())

@@ -17,6 +17,7 @@ from typing import Any
 import networkx as nx
 
 from ....games.data.python_data import frame_of, has_columns, has_rows
+from ....games.data.readers.tables.array_columns import with_array_columns
 from ....topology import write_graph
 from ....topology._support.cache import cache_folder
 from ....topology._support.extras import is_instance
@@ -62,25 +63,37 @@ def with_object_files(value: Any, key: str) -> Any:
     return value
 
 
-def table_file(frame: Any) -> str:
-    """Saves a pandas frame as Parquet, and returns the path."""
+def table_file(frame: Any, arrays: Mapping[str, Any] | None = None, title: str = "table") -> str:
+    """Saves a pandas frame as Parquet, with any `arrays` of the same rows, and returns the path.
+
+    The name of the file begins with the `title`.
+    """
     frame = frame.rename(columns=str)
     for name, dtype in frame.dtypes.items():
         if dtype == "category" and dtype.categories.inferred_type == "interval":  # Parquet cannot hold bins of `cut`.
             frame[name] = frame[name].cat.rename_categories(str)
     try:
-        content = frame.to_parquet(index=False)
+        content = _with_arrays(frame, arrays) if arrays else frame.to_parquet(index=False)
     except (ValueError, TypeError, NotImplementedError) as error:
         raise ExperimentError(
             f"the table cannot be saved ({error!s:.200}); give each column its own name and values of one type"
         ) from error
-    return _cached_file(content, "datasets", "table-{}.parquet")
+    return _cached_file(content, "datasets", title + "-{}.parquet")
 
 
 def lists_files(value: Any) -> bool:
     """Returns whether a value is a sequence of paths or tables, as the values of a varied key are."""
     is_sequence = isinstance(value, list | tuple) or getattr(value, "ndim", 0) == 1
     return is_sequence and all(isinstance(one, str | PurePath | None) or has_columns(one) for one in value)
+
+
+def _with_arrays(frame: Any, arrays: Mapping[str, Any]) -> bytes:
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    content = io.BytesIO()
+    pq.write_table(with_array_columns(pa.Table.from_pandas(frame, preserve_index=False), arrays), content)
+    return content.getvalue()
 
 
 def _csv_file(table: Any) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 from ....games.data.readers.parsed_files import parsing_once
 from ...experiments.drafting.draft import Draft, draft_experiment, save_as_new
 from ...experiments.drafting.file_kinds import has_generic_suffix, holds_results, names_data
+from ...experiments.drafting.layout import Layout
 from ...experiments.files.built_in import built_in_list
 from ...experiments.files.overrides import override_text, with_settings
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
@@ -57,7 +58,7 @@ def names_study_data(argument: str) -> bool:
 
 @parsing_once()
 def draft_study(
-    path: Path, settings: Sequence[str] = (), graphs: dict[str, dict[str, Any]] | None = None
+    path: Path | Layout, settings: Sequence[str] = (), graphs: dict[str, dict[str, Any]] | None = None
 ) -> StudyDraft:
     """Drafts a paired study for a data file or folder. `settings` are those of `load_study`.
 

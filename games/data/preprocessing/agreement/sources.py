@@ -5,10 +5,11 @@ from collections.abc import Iterable, Sequence
 from .....topology import require_name
 from ...dataset import Dataset
 from ...errors import abridged
+from ...reading_rules import DataRule
 from ...spec import DataSpec, Source
 from ..classes import classes_of, common_classes, with_classes
 from ..conversion import are_joined
-from ..matching import with_same_kinds, with_same_words
+from ..matching import with_same_kinds, with_same_units, with_same_words
 from ..targets import with_same_target
 from .class_numbers import with_same_numbers
 from .label_values import as_integers, has_integer_labels, integer_classes
@@ -55,6 +56,8 @@ def in_agreement(
     are_arrays = all(source.kind in ("npz", "images") for source in sources)
     if how.separate or (are_arrays and how.matches_kinds):
         datasets = with_same_kinds(datasets)
+    if how.separate and DataRule.MATCHED_UNITS in how.rules:
+        datasets = with_same_units(datasets)
     if how.separate:
         require_agreement(dict(zip(_titles(datasets), map(Holding.of, datasets), strict=True)))
     return list(datasets)

@@ -38,6 +38,7 @@ class Table:
         index: the columns that contain the index of a pandas frame.
         source_dtypes: the `Column.source_dtype` of each column by name, if it is known.
         sheet: the name of the sheet, if the file is a workbook.
+        arrays: further variables with several values in each row, `[n, *shape]` each; see `array_columns`.
     """
 
     name: str
@@ -50,6 +51,7 @@ class Table:
     index: frozenset[str] = frozenset()
     source_dtypes: Mapping[str, str] = field(default_factory=dict)
     sheet: str | None = None
+    arrays: Mapping[str, NDArray[Any]] = field(default_factory=dict)
 
     def find(self, name: str) -> str:
         """Returns the column that matches a name, ignoring case, surrounding spaces and Unicode normalisation."""

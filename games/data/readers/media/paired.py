@@ -18,6 +18,7 @@ from ...errors import DatasetCorrupt, is_whole, require_option
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values
+from ..arrays.conversion import dataset_of_arrays
 from ..tables.table import OF_FILES, cells_of
 from .images import check_image_options, medium_of_paths
 from .values import Medium, RawValues
@@ -49,7 +50,8 @@ def dataset_of_paired(
 
     Paths are recognised by their suffixes. Any other column in `encoders` holds texts. An empty cell is a missing
     value. The remaining columns are read as by `load_table`, but numbers keep their own units unless a schema declares
-    them, so that the tables of several players agree without being read together.
+    them, so that the tables of several players agree without being read together. `Table.arrays` are read as by
+    `load_npz`.
 
     Arguments:
         encoders: the encoder of each column by name, or None for the default; see `converted`.
@@ -84,11 +86,16 @@ def dataset_of_paired(
         parts.append(values)
         notes.append(note)
         identities |= own
+    arrays = dataset_of_arrays(Path(table.name), table.arrays) if table.arrays else None
+    if arrays is not None:
+        parts += values_of(arrays)
+        notes += arrays.notes
+        dataset = replace(dataset, origins={**dataset.origins, **arrays.origins}, missing_cells=arrays.missing_cells)
     if not parts:
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {'; '.join(notes)}")
     described = tuple(column for column in dataset.columns if column.name != _FILLER)
     scales = {name: INTENSITIES for name in media if media[name] == "image" and binarize is None}
-    coding = replace(dataset.coding, scales=scales)
+    coding = replace(dataset.coding, scales=scales if arrays is None else {**scales, **arrays.coding.scales})
     return with_values(dataset, parts, notes=tuple(notes), columns=described, encoders=identities, coding=coding)
 
 

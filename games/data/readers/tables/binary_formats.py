@@ -11,6 +11,7 @@ from ...errors import DatasetCorrupt, DatasetOptionError
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.columns.identifiers import is_saved_index
 from ...reading_rules import DataRule
+from .array_columns import split_array_columns
 from .column_names import distinct
 from .hugging_face import with_missing_labels
 from .layout import SAMPLE_ROWS, find_layout, finished_table, with_empty_rows
@@ -63,7 +64,7 @@ def read_parquet(file: TableFile) -> Table:
 
     parquet = pq.ParquetFile(io.BytesIO(file.data))
     file.require_width(len(parquet.schema_arrow))
-    table = parquet.read()
+    table, arrays = split_array_columns(parquet.read())
     if DataRule.MISSING_CLASS_LABELS in file.rules:
         table = with_missing_labels(table)
     columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
@@ -72,7 +73,7 @@ def read_parquet(file: TableFile) -> Table:
     frame = frame.set_axis(names, axis=1)
     dtypes = _pandas_dtypes(table, frame)
     if DataRule.STORED_TYPES not in file.rules:
-        return Table(file.name, frame, source_dtypes=dtypes)
+        return Table(file.name, frame, source_dtypes=dtypes, arrays=arrays)
     types = {}
     for name, column in zip(names, table.columns, strict=True):
         whole = pa.types.is_integer(column.type) or (pa.types.is_decimal(column.type) and column.type.scale == 0)
@@ -84,7 +85,7 @@ def read_parquet(file: TableFile) -> Table:
             types[name] = "date"
     index = (table.schema.pandas_metadata or {}).get("index_columns", ())
     saved_index = frozenset(name for name in names if name in index)
-    return Table(file.name, frame, types=types, index=saved_index, source_dtypes=dtypes)
+    return Table(file.name, frame, types=types, index=saved_index, source_dtypes=dtypes, arrays=arrays)
 
 
 def _pandas_dtypes(table: Any, frame: Any) -> dict[str, str]:

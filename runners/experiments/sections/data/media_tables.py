@@ -1,18 +1,21 @@
-"""Finds out whether the tables of an experiment list images or recordings, for the choice of its default model."""
+"""Finds out what the tables of an experiment hold, for the choice of its default models."""
 
+import warnings
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
-from .....games.data.preprocessing.columns.columns import key_of
+from .....games.data.dataset import dataset_of
+from .....games.data.preprocessing.columns.columns import Table, key_of
 from .....games.data.readers.media.images import medium_of_paths
+from .....games.data.readers.media.paired import media_columns
 from .....games.data.readers.tables.cells import read_cells
+from .....topology._support.values.mappings import without
 from .keys import DataSection
 
 
 def lists_only_media(data: Mapping[str, Any]) -> bool:
     """Returns whether all features in the tables of the section `data`, which is not validated yet, are files.
-
-    Any other column may be categorical, which the default model of images refuses.
 
     With `data.where: players`, the driver may not read the tables, so the result is False.
     """
@@ -20,25 +23,57 @@ def lists_only_media(data: Mapping[str, Any]) -> bool:
         section = DataSection.model_validate(data)
         if not section.separate or section.where == "players":
             return False
-        tables = _tables(section)
+        tables = _tables(section).values()
         return bool(tables) and all(map(_lists_media, tables))
     except (TypeError, ValueError):  # Validation and the loaders report these errors, with their context.
         return False
 
 
-def _tables(section: DataSection) -> list[dict[str, Any]]:
-    """Returns the options of each table that the section names."""
+def players_with_tables(data: Mapping[str, Any], *, numeric_too: bool) -> list[str]:
+    """Returns the entries of `data.players` whose tables have only ordinary columns; see `lists_only_media`.
+
+    Without `numeric_too`, one of these columns must hold categories.
+    """
+    try:
+        section = DataSection.model_validate(data)
+        tables = {} if section.where == "players" else _tables(section)
+        tables = without(tables, None, "default")
+        return [str(name) for name, own in tables.items() if _is_ordinary(own, section.encoders, numeric_too)]
+    except (TypeError, ValueError):
+        return []
+
+
+def _tables(section: DataSection) -> dict[str | None, dict[str, Any]]:
+    """Returns the options of each table that the section names, by player. Those of `data.file` are under None."""
     common = {"source": section.source, "label": section.label}
     if section.source == "table":
         common |= section.model_dump(include={"file", "player", "columns", "drop"}) | section.options
-    entries = [common, *({**common, **own} for own in section.players.values())]
-    return [options for options in entries if options["source"] == "table" and options.get("file")]
+    entries = {None: common, **{name: {**common, **own} for name, own in section.players.items()}}
+    return {name: own for name, own in entries.items() if own["source"] == "table" and own.get("file")}
+
+
+def _features(options: Mapping[str, Any]) -> Table:
+    """Returns the cells of a table without its label, its owners, and the columns that are left out."""
+    table = read_cells(options["file"], **{key: options.get(key) for key in ("header", "encoding", "sheet", "decimal")})
+    kept = set(map(table.find, options.get("columns") or table.frame.columns))
+    kept -= set(map(table.find, options.get("drop", ())))
+    roles = {key_of(str(name)) for name in (options["label"] or "label", options.get("player")) if name}
+    features = [name for name in table.frame if name in kept and key_of(name) not in roles]
+    return replace(table, frame=table.frame[features])
 
 
 def _lists_media(options: Mapping[str, Any]) -> bool:
-    table = read_cells(options["file"], **{key: options.get(key) for key in ("header", "encoding", "sheet", "decimal")})
-    kept = set(map(table.find, options.get("columns") or table.frame.columns))
-    dropped = set(map(table.find, options.get("drop", ())))
-    roles = {key_of(str(name)) for name in (options["label"] or "label", options.get("player")) if name}
-    features = [name for name in kept - dropped if key_of(name) not in roles]
-    return bool(features) and all(medium_of_paths(table.frame[name]) for name in features)
+    columns = [cells for _, cells in _features(options).frame.items()]
+    return bool(columns) and all(map(medium_of_paths, columns))
+
+
+def _is_ordinary(options: Mapping[str, Any], encoders: Mapping[str, Any], numeric_too: bool) -> bool:
+    table = _features(options)
+    encoded = dict.fromkeys({**encoders, **options.get("encoders", {})})
+    if table.arrays or media_columns(table, list(table.frame), encoded):
+        return False
+    if numeric_too:
+        return True
+    kinds = {name: kind for name, kind in (options.get("kinds") or {}).items() if name in table.frame}
+    with warnings.catch_warnings(action="ignore"):  # The loader issues them.
+        return bool(dataset_of(table, kinds=kinds).batch.space.labels)

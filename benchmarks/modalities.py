@@ -30,7 +30,12 @@ def accuracies(name: str, seed: int, folder: str) -> tuple[float, float]:
     ready = prepare(load_experiment(name, settings))
     sites = {site: dict(spec.data.arrays) for site, spec in ready.game.specs.items()}
     run = ng.run_data(
-        sites, label="label", graph=nx.path_graph(list(sites)), settings={"seed": seed}, out=f"{folder}/own", progress=False
+        sites,
+        label="label",
+        graph=nx.path_graph(list(sites)),
+        settings={"seed": seed},
+        out=f"{folder}/own",
+        progress=False,
     )
     last = list(sites)[-1]
     test = ready.measurements.test_of(last)

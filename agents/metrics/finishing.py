@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ...games.metadata.columns import Column
 from ..models.protocol import State
 from .gains import Rows
-from .nash.results import NashCheck
+from .results import NashCheck
 
 StoreModel: TypeAlias = Callable[[int, State], State | None]
 """A function that writes the state of a model, given the position of its player in the graph.

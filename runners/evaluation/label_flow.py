@@ -65,8 +65,8 @@ class LabelFlow:
         clauses = []
         for edges in list(by_variables.values())[:_MOST_NAMED]:
             titles = edge_names((self.title(j), self.title(i)) for j, i in edges)
-            names = [name for name in self.edges[edges[0]] if name not in self.indicators]
-            clauses.append(f"{first_names(names, _MOST_NAMED)} on {first_names(titles, _MOST_NAMED // 2)}")
+            carried = [name for name in self.edges[edges[0]] if name not in self.indicators]
+            clauses.append(f"{first_names(carried, _MOST_NAMED)} on {first_names(titles, _MOST_NAMED // 2)}")
         if len(by_variables) > _MOST_NAMED:
             clauses.append("`nashgossip topology` lists the other edges")
         informed = {i for (_, i), names in self.edges.items() if names != (self.label,)}

@@ -11,9 +11,9 @@ from ....topology._support.phrases import first_names
 from ...models.protocol import ModelError, Request, Source, limited_threads
 from ...player import Player
 from ...streams import PURPOSES, keyed_stream
+from ..results import Difference, NashCheck
 from ..views import mean_parameters
 from .distributions import distribution_differences
-from .results import Difference, NashCheck
 from .rows import FEWEST_ROWS, ROWS, compared_rows, is_compared
 from .utility import utility_differences
 
@@ -55,7 +55,7 @@ def compare(
 ) -> tuple[Difference, ...]:
     """Returns `NashCheck.differences` for generated rows and the sources of a mixture.
 
-    A variable with wrong values also spoils the predictions of others, so distributions come first, and then the label.
+    A variable with wrong values also spoils the predictions of others, so distributions come first.
     """
     rows = compared_rows(sources, generated, rng)
     if rows is None:
@@ -63,7 +63,7 @@ def compare(
     found = [*distribution_differences(rows, rng), *utility_differences(rows, label, rng)]
     found.sort(key=lambda one: -one.value / one.limit)
     failed = [one for one in found if one.value > one.limit]
-    failed.sort(key=lambda one: (one.measure == "utility", one.measure == "utility" and one.variable != label))
+    failed.sort(key=lambda one: (one.measure == "utility", -one.value))
     worst: dict[tuple[str, str], Difference] = {}
     for one in failed or found[:1]:
         worst.setdefault((one.variable, one.measure), one)

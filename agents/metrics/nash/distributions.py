@@ -12,7 +12,7 @@ import numpy as np
 
 from ...models.protocol import Array
 from ...models.sampling import allocated_indices
-from .results import Difference
+from ..results import Difference
 from .rows import ROWS, ComparedRows, Matrix, effective_size
 
 _TOLERANCE = 0.15

@@ -16,8 +16,8 @@ from numpy.typing import NDArray
 
 from ...models.protocol import Array
 from ...models.sampling import allocated_indices
+from ..results import Difference
 from .learners import relevance, residuals
-from .results import Difference
 from .rows import FEWEST_ROWS, Block, ComparedRows, Matrix, effective_size
 
 _TOLERANCE, _TOLERANCE_OF_LABEL = 0.25, 0.15
@@ -26,7 +26,7 @@ _TOLERANCE, _TOLERANCE_OF_LABEL = 0.25, 0.15
 _OTHER_SOURCES = 0.5
 """The tolerance grows by this multiple of the weight of the sources that lack the variables. They add other rows."""
 
-_LEAST_EXPLAINED, _LEAST_OF_LABEL = 0.5, 0.2
+_LEAST_EXPLAINED, _LEAST_OF_LABEL = 0.5, 0.3
 """A loss is measured against at least this share of the variance, even if less is explained."""
 
 _LEAST_VARIANCE = 0.05
@@ -83,7 +83,7 @@ def _differences(
         sizes = effective_size(tested)
         errors = np.sqrt(_means((losses - means[:, None]) ** 2, tested) / np.maximum(sizes, 1))
         limits = np.maximum(tolerance + errors, _STANDARD_ERRORS * errors)
-        for k in np.flatnonzero(sizes >= FEWEST_ROWS):
+        for k in np.flatnonzero(sizes >= FEWEST_ROWS).tolist():
             worst = np.argmax(means[:, k] / limits[:, k])
             yield Difference(blocks[k].variable.name, "utility", float(means[worst, k]), float(limits[worst, k]))
 

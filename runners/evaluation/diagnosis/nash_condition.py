@@ -4,7 +4,7 @@ from collections.abc import Hashable, Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from ....agents.metrics.nash.results import Difference, NashCheck
+from ....agents.metrics.results import Difference, NashCheck
 from ....games import Game
 from ....games.game import title_of
 from ....topology.graph import names_of
@@ -49,7 +49,7 @@ def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> str | None:
     failed = {player: one for player, one in verdicts.items() if one["result"] == "failed"}
     if not failed:
         return None
-    worst = max(failed, key=lambda player: failed[player]["value"] / failed[player]["limit"])
+    worst = max(failed, key=lambda player: failed[player]["value"] - failed[player]["limit"])
     clause = f"player {title_of(game.graph, worst)} does not generate its training mixture: {failed[worst]['detail']}"
     if others := [title_of(game.graph, player) for player in failed if player != worst]:
         clause += f"; the check also fails at {names_of(others)}"
@@ -66,7 +66,10 @@ def _verdict(check: NashCheck, lag: float) -> Verdict:
     result = "passed"
     if shown.value > shown.limit:
         result = "failed" if failed else "too early"
-    return {"result": result, **shown._asdict(), "detail": _detail(shown), "omission": check.omission}
+    detail = _detail(shown)
+    if others := dict.fromkeys(repr(one.variable) for one in failed if one.variable != shown.variable):
+        detail += f" ({' and '.join(others)} cannot pass either)"
+    return {"result": result, **shown._asdict(), "detail": detail, "omission": check.omission}
 
 
 def _detail(difference: Difference) -> str:

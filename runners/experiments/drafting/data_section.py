@@ -7,8 +7,10 @@ from typing import Any, final
 from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.spec import ALL_FEATURES, FOLDER
+from ....topology import require_name
 from ....topology._support.notes import Note, Remedy
 from ....topology._support.phrases import Detail
+from ....topology._support.values.mappings import only
 from ..default_models import DEFAULTS
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
@@ -106,19 +108,21 @@ class DataDraft:
                 Detail(f"found: a table in {place}") if kind is Kind.TABLE else f"found: {kind} in {place}"
             )
         elif self._layout.separate:
-            self.keys["source"] = "mixed"
             self.keys["players"] = {site.name: self._entry_of(site) for site in self._sites}
         else:
             self.keys["players"] = {site.name: {"file": str(site.train)} for site in self._sites}
             self.notes.append(f"found: {kind} of {len(self._sites)} sites ({abridged(list(self.keys['players']), 6)})")
 
     def _entry_of(self, site: Site) -> dict[str, Any]:
-        """Returns the keys of a separate source, which inherits neither `drop` nor `columns`."""
+        """Returns the keys of a separate source, with those of the user's choices of columns that apply to it."""
         entry: dict[str, Any] = {"source": _SOURCES[self._kind_of(site.train)], "file": str(site.train)}
-        for key in ("drop", "columns"):
-            if self._given.get(key):
-                names = self._contents(site.train).names
-                entry[key] = [name for name in self._given[key] if key_of(name) in names]
+        names = self._contents(site.train).names
+        everywhere = {name for other in self._sites for name in self._contents(other.train).names}
+        choices = only(self._given, ("drop", "columns")) | only(self._given.get("options", {}), ("kinds",))
+        for key, chosen in choices.items():
+            if chosen:
+                own = [name for name in chosen if require_name(f"column in {key},", key_of(name), everywhere) in names]
+                entry[key] = only(chosen, own) if key == "kinds" else own
         if entry["source"] == "table":
             for name in self._contents(site.train).arrays:  # The key shows that the experiment has arrays.
                 self._encode(name, None)

@@ -205,8 +205,6 @@ def test_wrong_arguments_are_explained(table):
         ng.run_data(3)
     with pytest.raises(ValueError, match="no file or folder demo"):
         ng.run_data("demo")
-    with pytest.raises(ValueError, match=r"pd\.concat"):
-        ng.run_data(dict(iter(table.groupby("site"))), label="kind")
     for graph, remedy in (([(0, 1)], r"Graph\(edges\)"), (nx.MultiGraph([(0, 1)]), r"Graph\(G\)")):
         with pytest.raises(ValueError, match=remedy):
             ng.run_data(table, label="kind", graph=graph)

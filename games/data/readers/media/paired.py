@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.notes import Note, as_note, not_about
-from .....topology._support.values.mappings import without
+from .....topology._support.values.mappings import only, without
 from ....metadata.columns import with_units
 from ....space import Variable
 from ...coding import INTENSITIES
@@ -68,8 +68,10 @@ def dataset_of_paired(
         present = {key_of(name) for name in table.frame.columns}
         declared = {name: one for name, one in schema["columns"].items() if key_of(str(name)) in present}
         options["schema"] = {**schema, "columns": declared} if declared else None
-    listed = options.pop("columns", None)
-    dropped = set(map(table.find, options.pop("drop", ())))
+    listed, omitted = options.pop("columns", None), options.pop("drop", ())
+    stored = without(table.arrays if listed is None else only(table.arrays, listed), *omitted)
+    listed = listed and [name for name in listed if name not in table.arrays]
+    dropped = {table.find(name) for name in omitted if name not in table.arrays}
     roles = {table.find(name) for name in (label, options.get("player")) if name is not None}
     kept = [name for name in (table.frame.columns if listed is None else map(table.find, listed)) if name not in roles]
     media = media_columns(table, [name for name in kept if name not in dropped], encoders or {})
@@ -86,7 +88,7 @@ def dataset_of_paired(
         parts.append(values)
         notes.append(note)
         identities |= own
-    arrays = dataset_of_arrays(Path(table.name), table.arrays) if table.arrays else None
+    arrays = dataset_of_arrays(Path(table.name), stored) if stored else None
     if arrays is not None:
         parts += values_of(arrays)
         notes += arrays.notes

@@ -48,15 +48,17 @@ def _tables(section: DataSection) -> dict[str | None, dict[str, Any]]:
     common = {"source": section.source, "label": section.label}
     if section.source == "table":
         common |= section.model_dump(include={"file", "player", "columns", "drop"}) | section.options
-    entries = {None: common, **{name: {**common, **own} for name, own in section.players.items()}}
+    entries: dict[str | None, dict[str, Any]] = {name: {**common, **own} for name, own in section.players.items()}
+    entries[None] = common
     return {name: own for name, own in entries.items() if own["source"] == "table" and own.get("file")}
 
 
 def _features(options: Mapping[str, Any]) -> Table:
     """Returns the cells of a table without its label, its owners, and the columns that are left out."""
     table = read_cells(options["file"], **{key: options.get(key) for key in ("header", "encoding", "sheet", "decimal")})
-    kept = set(map(table.find, options.get("columns") or table.frame.columns))
-    kept -= set(map(table.find, options.get("drop", ())))
+    listed, dropped = options.get("columns") or table.frame.columns, options.get("drop", ())
+    kept = {table.find(name) for name in listed if name not in table.arrays}
+    kept -= {table.find(name) for name in dropped if name not in table.arrays}
     roles = {key_of(str(name)) for name in (options["label"] or "label", options.get("player")) if name}
     features = [name for name in table.frame if name in kept and key_of(name) not in roles]
     return replace(table, frame=table.frame[features])

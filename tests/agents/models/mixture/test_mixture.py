@@ -176,8 +176,8 @@ def test_bad_input_is_refused():
     all_patterns = IMAGES.batch({"c": [0] * 256, "x": (np.arange(256)[:, None] >> np.arange(64) & 1).reshape(-1, 8, 8)})
     with pytest.raises(ValueError, match="drew copies of its training rows 100 times"):
         fitted(private(all_patterns)).generate(1, np.random.default_rng(0))
-    for variables in ((LABEL,), (A, Variable("n", "count")), (A, LABEL, Variable("d", "categorical", categories=2))):
-        with pytest.raises(SpaceError, match="expected real or binary variables and at most one scalar categorical"):
+    for variables in ((LABEL,), (A, Variable("n", "count")), (A, Variable("d", "categorical", (3,), categories=2))):
+        with pytest.raises(SpaceError, match="expected real, binary or scalar categorical"):
             LowRankMixtureModel(Space(variables))
     with pytest.raises(ValueError, match="rows_per_cluster is 2, expected at least 10"):
         LowRankMixtureModel(IMAGES, rows_per_cluster=2)

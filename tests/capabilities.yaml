@@ -137,5 +137,6 @@ a program of the oldest release: releases/test_programs.py::test_a_page_runs_fro
 files of all releases: releases/test_programs.py::test_old_experiment_and_study_files_are_read_and_built_in_names_stay
 
 # The manual
+modalities from Python: manual/test_data.py::test_the_guide_to_modalities_brings_labels_to_a_table_in_fifteen_lines
 the README: manual/test_pages.py::test_the_readme[python]
 the first tutorial: manual/test_first_game.py::test_the_first_game

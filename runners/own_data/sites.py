@@ -82,7 +82,7 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any) -> tuple[
         file = _saved(rows, rows.names, site, as_table=site in tables)
         has_tests = site in tests and tests[site].names & rows.names - {name}
         test_file = (
-            _saved(tests[site], rows.names | {name}, f"{site}-test", as_table=site in tables) if has_tests else None
+            _saved(tests[site], rows.names | {name}, f"{site}_test", as_table=site in tables) if has_tests else None
         )
         saved.append(Site(site, file, test_file))
     if tests and not any(site.test for site in saved):
@@ -131,7 +131,7 @@ def _require_same_shapes(sites: Mapping[str, _Rows]) -> None:
 
 def _saved(rows: _Rows, names: frozenset[str], site: str, *, as_table: bool) -> Path:
     """Saves the variables with these names as a table or as arrays. Messages call the rows by their file."""
-    title = re.sub(r"[^A-Za-z0-9-]", "_", site)[:40]
+    title = re.sub(r"[^A-Za-z0-9]", "_", site)[:40]
     frame = rows.frame[[name for name in rows.frame if name in names]]
     arrays = only(rows.arrays, names)
     if as_table:

@@ -1,5 +1,6 @@
 """The tutorial and the guides on a reader's own data."""
 
+import sys
 from pathlib import Path
 
 import numpy as np
@@ -10,7 +11,7 @@ from PIL import Image
 
 from nashgossip.runners import read_run
 
-from .pages import walk
+from .pages import DOCS, blocks, walk
 
 QUICK = "--set play.moves=1 --set play.samples=60 --set play.measure=60 --set model.kind=naive-bayes --runner rounds"
 ILLNESSES = ["asthma", "flu", "pneumonia"]
@@ -75,6 +76,15 @@ def _patients(rng, n=120):
     table["oxygen"] = rng.normal(95 - 2 * illness, 2).round(1)
     table["diagnosis"] = np.take(ILLNESSES, illness)
     return table
+
+
+@pytest.mark.slow
+def test_the_guide_to_modalities_brings_labels_to_a_table_in_fifteen_lines(require_data):
+    require_data("mfeat")
+    walk("guides/modalities.md")
+    ((_, code),) = blocks(DOCS / "guides/modalities.md", "python")
+    assert len(code.splitlines()) <= 15
+    assert all(row["accuracy"] > 0.6 for row in sys.modules["page"].run.players)
 
 
 def _write_modalities(rng):

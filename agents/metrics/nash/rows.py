@@ -10,7 +10,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Variable
-from ....games.embedding.features import numbers_of
 from ....games.metadata.grid import PRESENT
 from ...models.protocol import Array, Source
 from ...models.sampling import allocate
@@ -22,6 +21,9 @@ FEWEST_ROWS = 20
 
 _MOST_CATEGORIES = 50
 """The number of categories of a variable that get a column. The rarer ones count as one."""
+
+_MOST_PIXELS, _MOST_VALUES = 300, 2048
+"""The number of evenly spaced values of an image, and of a vector, that are compared."""
 
 _SMALLEST_SCALE = 0.5
 """The smallest scale of an image's pixel relative to the typical one, so that nearly constant pixels count little."""
@@ -101,6 +103,12 @@ def effective_size(weights: Array) -> Array:
     return np.asarray(weights.sum(axis=0) ** 2 / np.maximum((weights**2).sum(axis=0), 1e-300))
 
 
+def spaced(indices: NDArray[np.intp], most: int) -> NDArray[np.intp]:
+    """Returns at most `most` of the indices, evenly spaced."""
+    count = min(most, len(indices))
+    return indices[np.arange(count) * len(indices) // count]
+
+
 def _sample(sources: Sequence[Source], rng: np.random.Generator) -> list[Source]:
     """Draws at most `ROWS` distinct rows, in proportion to the weights of their sources."""
     total = math.fsum(source.weight for source in sources)
@@ -115,10 +123,13 @@ def _sample(sources: Sequence[Source], rng: np.random.Generator) -> list[Source]
 
 
 def _values(variable: Variable, rows: Batch, indicators: Mapping[str | None, str]) -> Array:
-    """Returns the values of a variable, `[n, size]`, with NaN for missing ones. `indicators` mark them, by variable."""
+    """Returns the compared values of a variable, `[n, k]`, with NaN for missing ones, which `indicators` mark."""
+    kept = spaced(np.arange(variable.size), _MOST_PIXELS if len(variable.shape) > 1 else _MOST_VALUES)
     if variable.name not in rows.space:
-        return np.full((len(rows), variable.size), np.nan)
-    values = numbers_of(variable, rows)
+        return np.full((len(rows), len(kept)), np.nan)
+    values = rows[variable.name].reshape(len(rows), -1)[:, kept].astype(np.float64)
+    if variable.kind == "count":  # Counts often have a long tail.
+        values = np.log1p(values)
     indicator = indicators.get(variable.name)
     return values if indicator is None else np.where(rows[indicator][:, None] == PRESENT, values, np.nan)
 

@@ -18,12 +18,12 @@ from ...models.protocol import Array
 from ...models.sampling import allocated_indices
 from ..results import Difference
 from .learners import relevance, residuals
-from .rows import FEWEST_ROWS, Block, ComparedRows, Matrix, effective_size
+from .rows import FEWEST_ROWS, Block, ComparedRows, Matrix, effective_size, spaced
 
 _TOLERANCE, _TOLERANCE_OF_LABEL = 0.25, 0.15
 """The share of the explained variance that may be lost with any number of rows."""
 
-_OTHER_SOURCES = 0.5
+_OTHER_SOURCES = 0.4
 """The tolerance grows by this multiple of the weight of the sources that lack the variables. They add other rows."""
 
 _LEAST_EXPLAINED, _LEAST_OF_LABEL = 0.5, 0.3
@@ -63,8 +63,9 @@ def _differences(
     is_known = ~np.isnan(mixture)
     centre = (weights @ np.nan_to_num(mixture) / np.maximum(weights @ is_known, 1e-12)).astype(np.float32)
     mixture = np.where(is_known, mixture - centre, 0)
-    found = residuals(blocks, label, np.nan_to_num(generated - centre), mixture)
-    reference = np.empty_like(found)
+    candidates = _candidates(np.nan_to_num(generated - centre), weights.sum())
+    found = np.stack([residuals(blocks, label, training, mixture) for training in candidates])
+    reference = np.empty_like(found[0])
     for held_out, others in permutations(np.array_split(rng.permutation(len(mixture)), 2)):
         training = others[allocated_indices(weights[others] / weights[others].sum(), len(generated), rng)]
         reference[:, held_out] = residuals(blocks, label, mixture[training], mixture[held_out])
@@ -79,6 +80,8 @@ def _differences(
     for tested in (known, known * is_private[:, None]):
         explained = np.maximum(_means(spread - of_mixture, tested), least)
         losses = (of_generated - of_mixture) / explained[:, None]
+        best = _means(losses, tested).argmin(axis=0)
+        losses = np.take_along_axis(losses, best[None, :, None], axis=0)[0]
         means = _means(losses, tested)
         sizes = effective_size(tested)
         errors = np.sqrt(_means((losses - means[:, None]) ** 2, tested) / np.maximum(sizes, 1))
@@ -86,6 +89,20 @@ def _differences(
         for k in np.flatnonzero(sizes >= FEWEST_ROWS).tolist():
             worst = np.argmax(means[:, k] / limits[:, k])
             yield Difference(blocks[k].variable.name, "utility", float(means[worst, k]), float(limits[worst, k]))
+
+
+def _candidates(generated: Matrix, share: float) -> list[Matrix]:
+    """Returns the sets of generated rows of which one must pass, given the `share` of the sources with the variables.
+
+    The other sources may have another population. The second set leaves out the rows that differ most from the tested
+    ones, whose mean is 0, by a linear discriminant.
+    """
+    count = max(round(share * len(generated)), FEWEST_ROWS)
+    if count > 0.95 * len(generated):
+        return [generated]
+    covariance = np.cov(generated.T) + np.eye(generated.shape[1])
+    scores = generated @ np.linalg.solve(covariance, generated.mean(axis=0))
+    return [generated, generated[np.argsort(scores, kind="stable")[:count]]]
 
 
 def _means(values: NDArray[Any], weights: Array) -> Array:
@@ -101,18 +118,13 @@ def _narrowed(blocks: Sequence[Block], mixture: Matrix, label: str | None) -> tu
     columns = np.concatenate([block.columns for block in blocks])
     if len(columns) > _MOST_COLUMNS:
         target = next((block.columns for block in blocks if block.variable.name == label), columns[:0])
-        spaced = _MOST_COLUMNS // 2 if len(target) else _MOST_COLUMNS
-        chosen = [_spaced(block.columns, max(spaced // len(blocks), 1)) for block in blocks]
+        count = _MOST_COLUMNS // 2 if len(target) else _MOST_COLUMNS
+        chosen = [spaced(block.columns, max(count // len(blocks), 1)) for block in blocks]
         filled = np.nan_to_num(mixture)
         relevant = columns[np.argsort(-relevance(filled[:, columns], filled[:, target]), kind="stable")]
-        columns = np.unique(np.r_[_spaced(np.concatenate(chosen), spaced), relevant[: _MOST_COLUMNS - spaced], target])
+        columns = np.unique(np.r_[spaced(np.concatenate(chosen), count), relevant[: _MOST_COLUMNS - count], target])
     kept = [Block(variable, np.flatnonzero(np.isin(columns, own))) for variable, own in blocks]
     return columns, [block for block in kept if len(block.columns)]
-
-
-def _spaced(columns: NDArray[np.intp], most: int) -> NDArray[np.intp]:
-    count = min(most, len(columns))
-    return columns[np.arange(count) * len(columns) // count]
 
 
 def _with_gaps(generated: Matrix, mixture: Matrix, weights: Array, rng: np.random.Generator) -> Matrix:

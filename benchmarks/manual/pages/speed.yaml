@@ -71,6 +71,9 @@ timings:
   python benchmarks/timing/peers.py: 12 8 17 7 21 58
   python benchmarks/timing/default_games.py: 60 1.3 77 1.1
   python benchmarks/timing/default_games.py --memory letters fashion --set play.moves=2 --set play.mode=synchronous --set cluster.players_per_actor=20: 1.00 0.90
+  python -m benchmarks.timing.modules one-core: 0.99 0.82 1.04 1.12 0.97
+  python -m benchmarks.timing.modules two-actors: 1.05 1.28 1.33 1.23 1.54 1.47
+  python -m benchmarks.timing.modules two-actors --steps 10 --moves 20 --seeds 1: 0.2 0.7
   python benchmarks/timing/own_data.py --layouts heart: 13
   python benchmarks/cluster/sleeping_players.py: 0.5 88 77 90 83 86
   python benchmarks/timing/simulated_time.py: 1.72 1.99 263 2.7

@@ -205,3 +205,22 @@ def test_it_is_the_default_if_the_model_section_names_no_kind(tmp_path):
     )
     model = load_experiment(tmp_path / "e.yaml", ["model.options.rank=5", "model.personal.kind=cnn"]).model
     assert (model.kind, model.options, model.personal.kind) == ("low-rank-mixture", {"rank": 5}, "cnn")
+
+
+@pytest.mark.parametrize("covariance", ["pooled", "separate", "shared"])
+def test_categories_beside_the_class_keep_their_shares_in_each_class_over_many_fits(covariance):
+    rng = np.random.default_rng(0)
+    space = Space((Variable("x", "real", (8,)), Variable("pen", "categorical", categories=4), LABEL))
+    shares = np.array([[0.8, 0.1, 0.1, 0.0], [0.1, 0.1, 0.8, 0.0]])
+    classes = np.arange(4000) % 2
+    pens = np.array([rng.choice(4, p=shares[c]) for c in classes])
+    rows = space.batch({"x": rng.normal(size=(4000, 8)), "pen": pens, "c": classes})
+    model = LowRankMixtureModel(space, label="c", covariance=covariance)
+    for _ in range(4):
+        model.learn([private(rows)], rng)
+        rows = model.generate(4000, rng)
+    found = [np.bincount(rows["pen"][rows["c"] == c], minlength=4) / (rows["c"] == c).sum() for c in (0, 1)]
+    np.testing.assert_allclose(found, shares, atol=3 * np.sqrt(9 * 0.16 / 2000))  # The rows were drawn nine times.
+    given = Space((space["pen"],)).batch({"pen": [0, 2]})
+    assert model.class_probabilities(given).argmax(axis=1).tolist() == [0, 1]
+    assert model.complete(given, rng)["pen"].tolist() == [0, 2]

@@ -1,0 +1,134 @@
+"""`run_data` and `study_data` take another kind of data for each site."""
+
+import networkx as nx
+import numpy as np
+import pandas as pd
+import pytest
+
+import nashgossip as ng
+from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.own_data.arguments import path_and_settings
+from nashgossip.runners.own_data.sites import is_by_site
+
+QUICK = {"play.moves": 3, "play.samples": 400, "play.measure": 0, "after_play": []}
+PENS = np.array(["biro", "felt", "quill"])
+
+
+@pytest.fixture(autouse=True)
+def _somewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def rows(seed, n=150):
+    """Returns images whose bright row is their class, a table that shows the class too, and the classes."""
+    rng = np.random.default_rng(seed)
+    label = np.arange(n) % 3
+    x = rng.integers(25, size=(n, 4, 4), dtype=np.uint8)
+    x[np.arange(n), label] += 200
+    pen = np.where(rng.random(n) < 0.8, PENS[label], "chalk")
+    return x, pd.DataFrame({"ink": rng.normal(10 + 6 * label).round(seed % 3), "pen": pen}), label
+
+
+def three_sites():
+    (x, _, label), (paired, table, _), (_, own, _) = map(rows, range(3))
+    return {"eye": {"x": x, "kind": label}, "both": {"x": paired, "table": table}, "clerk": own}
+
+
+def game_of(sites, settings=(), label="kind"):
+    path, given, changes = path_and_settings(sites, label, None, None, settings)
+    return prepare(draft_experiment(path, [*given, *changes]).experiment()).game
+
+
+def test_labels_cross_from_images_to_a_table_and_each_site_generates_its_own_variables():
+    sites = three_sites()
+    x, table, label = rows(5)
+    settings = QUICK | {"data.test": {"x": x, "table": table, "kind": label}}
+    run = ng.run_data(sites, label="kind", graph=nx.path_graph(list(sites)), settings=settings, progress=False)
+
+    assert run.experiment.model.kind == "low-rank-mixture"
+    assert run.experiment.model.players["clerk"]["kind"] == "trees"
+    assert min(row["accuracy"] for row in run.players) > 0.9
+    assert "eye ↔ both" in str(run)
+    for site, new in {"both": {"x": x[:6], "table": table[:6]}, "clerk": table[:6]}.items():
+        assert ng.predict(run, new, player=site).to_numpy().argmax(axis=1).tolist() == label[:6].tolist()
+        made = ng.generate(run, site, rows=3000).table()
+        assert (made["pen"] == "chalk").mean() == pytest.approx(0.2, abs=0.08)
+        assert made.groupby("kind")["ink"].mean().tolist() == pytest.approx([10, 16, 22], abs=1)
+
+
+def test_the_answer_names_a_site_that_can_learn_nothing():
+    (x, _, label), (_, table, _) = map(rows, range(2))
+    run = ng.run_data({"eye": (x, label), "clerk": (table, label)}, settings=QUICK, progress=False)
+    assert "players clerk, eye can learn nothing" in run.diagnosis["flow"]
+
+
+def test_frames_with_the_same_columns_are_one_table():
+    frames = {site: table.assign(kind=label) for site, (_, table, label) in zip("ab", map(rows, (1, 4)), strict=True)}
+    joined = pd.concat(frames, names=["site"]).reset_index("site")
+    by_site, by_column = game_of(frames), game_of(joined, {"data.player": "site"})
+    assert by_site.space(by_site.players[0]) == by_column.space(by_column.players[0])
+    assert [spec.rows for spec in by_site.specs.values()] == [spec.rows for spec in by_column.specs.values()]
+
+
+def test_few_distinct_numbers_at_one_site_are_no_categories_if_they_are_amounts_at_another():
+    x, _, label = rows(0)
+    sites = {"few": {"age": label + 20, "kind": label}, "many": {"x": x, "age": np.arange(150) * 7 % 61, "kind": label}}
+    game = game_of(sites)
+    assert game.edge_space("few", "many")["age"].kind == "real"
+    assert set(game.specs["few"].data["age"]) == {20, 21, 22}
+
+
+def test_choices_of_columns_reach_the_sites_that_have_them():
+    game = game_of(three_sites(), {"data.drop": ["pen"], "data.options.kinds.ink": "real"})
+    assert {site: set(game.space(site).names) for site in game.players} == {
+        "eye": {"x", "kind"},
+        "both": {"x", "ink", "kind"},
+        "clerk": {"ink", "kind"},
+    }
+    with pytest.raises(ValueError, match="'pan'"):
+        game_of(three_sites(), {"data.drop": ["pan"]})
+
+
+def test_an_experiment_gives_a_frame_of_words_the_table_model_and_shares_its_numbers_with_arrays():
+    (x, table, label), (_, own, _) = map(rows, (1, 2))
+    sources = {"both": {"x": x, "ink": table["ink"].to_numpy(), "label": label}, "clerk": own.assign(label=label)}
+    data = {"label": "label", "players": {site: {"source": source} for site, source in sources.items()}}
+    plan = {"topology": nx.path_graph(list(sources)), "data": data, "play": {"runner": "rounds", "moves": 1}}
+    assert ng.run_experiment(plan, progress=False).experiment.model.players["clerk"]["kind"] == "trees"
+
+
+def test_dictionaries_of_variables_are_not_taken_for_sites():
+    x, table, label = rows(0)
+    assert not is_by_site({"x": x, "kind": label}, "kind")
+    assert not is_by_site({"x": x, "numbers": table[["ink"]], "kind": label}, "kind")
+    assert not is_by_site({"features": table, "classes": pd.DataFrame({"kind": label})}, "kind")
+    assert is_by_site({"a": table.assign(kind=label), "b": x}, "kind")
+
+
+@pytest.mark.parametrize(
+    ("change", "named"),
+    [
+        ({"clerk": {"x": np.zeros((9, 5))}}, "'x' has the shape"),
+        ({"clerk": {"x": np.zeros((9, 4, 4)), "kind": np.zeros(8)}}, "rows of clerk"),
+        ({"clerk": "clerk.csv"}, "data of clerk"),
+        ({"default": np.zeros((9, 4, 4))}, "'default'"),
+    ],
+)
+def test_sites_that_do_not_fit_are_explained(change, named):
+    with pytest.raises(ValueError, match=named):
+        ng.run_data(three_sites() | change, label="kind")
+
+
+@pytest.mark.slow
+def test_a_study_compares_graphs_of_sites_and_ray_gives_the_checks_of_rounds():
+    sites = three_sites()
+    graphs = {"path": nx.path_graph(list(sites)), "complete": nx.complete_graph(list(sites))}
+    study = ng.study_data(sites, label="kind", graph=graphs, settings={"play.moves": 2, "seeds": 1}, jobs=1)
+    assert not study.failed
+    assert list(study.frame("points")["topology"]) == list(graphs)
+
+    engines = ({"play.runner": "rounds"}, {"play.runner": "ray", "play.mode": "synchronous"})
+    runs = [ng.run_data(sites, label="kind", settings=QUICK | engine, progress=False) for engine in engines]
+    here, on_ray = ([row["nash_check"] for row in run.players] for run in runs)
+    assert here == on_ray

@@ -8,11 +8,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
+from .columns import Indices
+from .mixture import Mixture
 
 _SCALINGS = 30
 
 _UNSET = 0.01
-"""The odds of a category whose bit is not set, relative to its share of the bits that are set in all rows."""
+"""The odds of a category whose bit is not set, relative to its share."""
 
 
 @final
@@ -35,11 +37,24 @@ class OneHot:
         bits = {name: batch[name][:, None] == np.arange(self.space[name].size) for name in names}
         return self._encoded_space(batch.space).batch({**batch.arrays, **bits})
 
-    def decode(self, values: dict[str, NDArray[Any]], classes: NDArray[Any], rng: np.random.Generator) -> None:
-        """Replaces the generated bits in `values` by categories, given the class of each row, `[n]`."""
-        for name in self._names:
-            if name in values:
-                values[name] = _categories(values[name], classes, rng)
+    def draw(
+        self, mixture: Mixture, given: Batch, classes: Indices, rng: np.random.Generator
+    ) -> tuple[dict[str, NDArray[Any]], Indices]:
+        """Calls `Mixture.draw`, and returns categories in place of the generated bits."""
+        values, classes = mixture.draw(self.encode(given), classes, rng)
+        is_conditional = mixture.columns.mask(given.space).any()
+        for variable, scale, columns in mixture.columns:
+            if variable.name not in self._names or variable.name not in values:
+                continue
+            bits = values[variable.name]
+            means = np.stack([one.mean[columns] for one in mixture.components]) * scale.spread + scale.centre
+            values[variable.name] = np.zeros(len(bits), np.int32)
+            for label in np.unique(classes):
+                own = bits[classes == label]
+                # Rounding a Gaussian distorts the frequency of a bit, so the model's own mean is better if it applies.
+                shares = own.mean(axis=0) if is_conditional else (mixture.shares * (mixture.labels == label)) @ means
+                values[variable.name][classes == label] = _categories(own, shares, rng)
+        return values, classes
 
     def _encoded_space(self, space: Space) -> Space:
         return Space(tuple(_bits(v) if v.name in self._names else v for v in space))
@@ -49,18 +64,15 @@ def _bits(variable: Variable) -> Variable:
     return replace(variable, kind="binary", shape=(variable.categories or 1,), categories=None)
 
 
-def _categories(bits: NDArray[Any], classes: NDArray[Any], rng: np.random.Generator) -> NDArray[np.int32]:
+def _categories(bits: NDArray[Any], shares: NDArray[Any], rng: np.random.Generator) -> NDArray[np.intp]:
     """Draws one category for each row of bits, `[n, k]`, which may have none or several of them set.
 
     Taking any set bit would favour frequent categories, and more so in each move. Iterative proportional fitting
-    therefore gives the categories of each class the shares of their bits.
+    therefore gives the categories the wanted `shares`, `[k]`, which need not sum to 1.
     """
-    odds = bits + _UNSET * bits.mean(axis=0) + 1e-12
-    for label in np.unique(classes):
-        own = odds[classes == label]
-        wanted = own.sum(axis=0)
-        for _ in range(_SCALINGS):
-            own /= own.sum(axis=1, keepdims=True)
-            own *= wanted / own.sum(axis=0)
-        odds[classes == label] = own
-    return np.asarray((np.log(odds) + rng.gumbel(size=odds.shape)).argmax(axis=1), np.int32)
+    shares = shares.clip(min=0) + 1e-12
+    odds = bits + _UNSET * shares / shares.sum()
+    for _ in range(_SCALINGS):
+        odds /= odds.sum(axis=1, keepdims=True)
+        odds *= shares / odds.sum(axis=0)
+    return np.asarray((np.log(odds) + rng.gumbel(size=odds.shape)).argmax(axis=1))

@@ -436,8 +436,7 @@ class LowRankMixtureModel:
         mixture = self._fitted
         if not len(given):
             return self.space.empty()
-        values, labels = mixture.draw(self._one_hot.encode(given), self._labels(given), rng)
-        self._one_hot.decode(values, labels, rng)
+        values, labels = self._one_hot.draw(mixture, given, self._labels(given), rng)
         if self._label is not None:
             values[self._label.name] = np.where(
                 labels == ANY_CLASS, rng.integers(self._classes, size=len(given)), labels

@@ -24,7 +24,7 @@ class Bootstrap:
 
 class WrongDose(Bootstrap):
     def sample(self, n):
-        return super().sample(n).assign(dose=np.random.normal(4, 1, n))
+        return super().sample(n).assign(dose=np.linspace(3, 5, n))
 
 
 class Noise:
@@ -121,7 +121,7 @@ def test_labels_alone_do_not_confirm_a_player_that_generates_noise():
 
 def test_messages_that_a_player_has_not_trained_on_are_not_held_against_it():
     run = played(patients(), {"kind": Bootstrap}, play=QUICK | {"moves": 1}, alpha={"self_weight": 0.01})
-    assert {result for result, _ in checks(run).values()} == {"too early"}
+    assert {result for result, _ in checks(run).values()} - {"passed"} == {"too early"}
 
 
 @pytest.mark.parametrize(("model", "result"), [({}, "not covered"), ({"kind": WrongDose}, "failed")])

@@ -125,7 +125,7 @@ class NewRows:
     def _content(self, item: Any, place: Path) -> Table | Dataset:
         if isinstance(item, Path):
             return self._arrays(read_archive(item), item) if item.suffix.lower() == ".npz" else self._cells(item)
-        name = self.variable or "x"
+        name = self.variable or self._default_name(item)
         own = self.preprocessor
         is_tabular = own.source.kind == "table"
         if isinstance(item, Mapping) and not is_tabular:
@@ -140,6 +140,11 @@ class NewRows:
         arrays = only(split_arrays(parts, own.spec.label)[1], [v.name for v in self.space if v.shape])
         table = as_table(table_of_parts(without(parts, *arrays), own.spec.label), "the frame", self._rules)
         return replace(table, arrays=arrays_of_parts(arrays))
+
+    def _default_name(self, item: Any) -> str:
+        """Returns the variable that an array without a name stands for."""
+        arrays = [v.name for v in self.space if v.shape]
+        return arrays[0] if len(arrays) == 1 and hasattr(item, "ndim") and not is_table(item) else "x"
 
     def _knows_class_numbers(self, dataset: Any) -> bool:
         """Returns whether the run has read a `ClassLabel` feature as numbers, as a Parquet file holds it."""

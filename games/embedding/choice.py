@@ -42,7 +42,7 @@ def why_not_embedded(game: Game) -> str | None:
     if not _is_anchored(game):
         return "real data does not reach all players"
     if not _common_variables(game):
-        return "no variable other than a text is both observed and published by all players"
+        return "no numeric or categorical variable is both observed and published by all players"
     return None
 
 

@@ -71,7 +71,9 @@ class LabelFlow:
             clauses.append("`nashgossip topology` lists the other edges")
         informed = {i for (_, i), names in self.edges.items() if names != (self.label,)}
         if idle := [self.title(player) for player in self.own if player not in informed]:
-            clauses.append(f"{names_of(idle, _MOST_NAMED)} can learn nothing from the others but class shares")
+            clauses.append(
+                f"{names_of(idle, _MOST_NAMED)} can learn nothing from the others but the distribution of the label"
+            )
         if unreached := [self.title(player) for player in self.unreached if player in informed]:
             clauses.append(f"no label can reach {names_of(unreached, _MOST_NAMED)}")
         return "; ".join(clauses)

@@ -71,7 +71,8 @@ def default_kind(content: dict[str, Any]) -> str | None:
 def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> dict[str, Any]:
     """Gives the default of tables to the players that have only a table, if the common default is that of arrays.
 
-    Released versions played a table of numbers with the common default, so it changes only with `numeric_too`.
+    Released versions played a table of numbers with the common default, and options may select these numbers. Such a
+    player changes only with `numeric_too`. So does one under a privacy budget, whose cells must not choose its model.
     """
     model = content.get("model", {})
     entries = model.get("players", {}) if isinstance(model, dict) else None
@@ -81,15 +82,18 @@ def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> 
         return content
     if not any(own.get("source") == "table" for own in _data_entries(content)):
         return content
+    if not numeric_too and (content.get("privacy") or model.get("options")):
+        return content
     from .sections.data.media_tables import players_with_tables
 
     default = DEFAULTS["table"]
     entries = {str(name): entry for name, entry in entries.items()}
     for name in players_with_tables(without_versions(content)["data"], numeric_too=numeric_too):
         entry = entries.get(name, {})
-        if isinstance(entry, dict) and "kind" not in entry:
-            options = {} if content.get("privacy") else dict(default.beside_others)
-            entries[name] = {"kind": default.name, "options": options, **entry}
+        if not isinstance(entry, dict) or "kind" in entry or ("options" in entry and not numeric_too):
+            continue
+        options = {} if content.get("privacy") else dict(default.beside_others)
+        entries[name] = {**entry, "kind": default.name, "options": options | entry.get("options", {})}
     return {**content, "model": {**model, "players": entries}} if entries else content
 
 

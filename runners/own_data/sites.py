@@ -22,6 +22,7 @@ from ...games.data.python_data import (
 from ...topology._support.values.mappings import only
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
+from ..experiments.drafting.part_names import part_named
 from ..experiments.drafting.sites import Site
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.item_files import archive_file
@@ -40,18 +41,34 @@ class _Rows(NamedTuple):
 
 
 def is_by_site(data: Any, label: str | None) -> bool:
-    """Returns whether the keys of a dictionary are sites, because its values cannot be parts of the same rows."""
+    """Returns whether the keys of a dictionary are sites, because its values cannot be parts of the same rows.
+
+    Raises:
+        ExperimentError: they could be either.
+    """
     if not isinstance(data, dict):
         return False
-    if any(map(_has_parts, data.values())):
-        return True
+    has_parts = any(map(_has_parts, data.values()))
     frames = [frame_of(part) for part in data.values() if is_table(part)]
-    if not frames or label in data:
+    if not has_parts and (not frames or label in data):
         return False
+    if all(part_named(str(key)) for key in data):  # Test rows must not become a site.
+        return False
+    if has_parts:
+        return True
     columns = [str(name) for frame in frames for name in frame]
-    if len(frames) < len(data):
-        return label in columns and any(np.ndim(part) > 1 and not is_table(part) for part in data.values())
-    return len(set(columns)) < len(columns) or len(set(map(len, frames))) > 1
+    others = [part for part in data.values() if not is_table(part)]
+    if not others:
+        return len(set(columns)) < len(columns) or len(set(map(len, frames))) > 1
+    if label not in columns or all(np.shape(part)[1:] in ((), (1,)) for part in others):
+        return False
+    if len(set(map(len, data.values()))) == 1:
+        raise ExperimentError(
+            f"{abridged(list(map(repr, data)), 6)} have equally many rows, so they may be sites or parts of the same "
+            "rows; name the arrays of a site, as in {'a': frame, 'b': {'image': x}}, or divide such parts among sites, "
+            "as in {'a': {'table': frame, 'image': x}, 'b': …}"
+        )
+    return True
 
 
 def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any) -> tuple[Layout, bool]:
@@ -71,6 +88,8 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any) -> tuple[
         )
     _require_same_shapes(sites)
     tables = {site for site, rows in sites.items() if set(rows.frame) - {name} or not rows.arrays}
+    if tables:  # An archive would number the classes False and True, which a table names.
+        tables |= {site for site, rows in sites.items() if name in rows.frame and rows.frame[name].dtype == bool}
     are_alike = len({rows.names for rows in sites.values()}) == 1 and not any(sites[site].arrays for site in tables)
     tests: dict[str, _Rows] = {}
     if isinstance(test, Mapping) and test and sites.keys() >= set(map(str, test)):

@@ -7,8 +7,8 @@ import numpy as np
 from ....games import Batch
 from ....games.model_hooks import DelegatesRelease, implements
 from ....games.player_spec import numeric_target
-from ....topology._support.phrases import first_names
-from ...models.protocol import ModelError, Request, Source, limited_threads
+from ....topology._support.phrases import error_text, first_names
+from ...models.protocol import Request, Source, limited_threads
 from ...player import Player
 from ...streams import PURPOSES, keyed_stream
 from ..results import Difference, NashCheck
@@ -17,7 +17,12 @@ from .distributions import distribution_differences
 from .rows import FEWEST_ROWS, ROWS, compared_rows, is_compared
 from .utility import utility_differences
 
-_MOST_REPORTED = 3
+_MOST_REPORTED = 2
+
+_LOOSEST = 0.5
+"""A comparison with a larger limit would let gross faults pass, so passing it counts for nothing."""
+
+_TOO_FEW_ROWS = "there are too few rows"
 
 
 def check_player(player: Player) -> NashCheck | None:
@@ -37,16 +42,16 @@ def check_player(player: Player) -> NashCheck | None:
     if spec.private is not None and not implements(model, DelegatesRelease):
         return NashCheck(omission="a privacy budget protects the rows")
     if count < FEWEST_ROWS:
-        return NashCheck(omission="the messages have too few rows")
+        return NashCheck(omission=_TOO_FEW_ROWS)
 
     rng = keyed_stream(*player.key, PURPOSES.index("inspect"), player.moves)
     try:
         sources = player.mixture() if spec.private is None else _released_mixture(player, rng)
         generated = Request(player.name, player.moves, model, "generate", count, rng, for_message=True).answer()
-    except ModelError as error:  # Play does not need these rows.
-        return NashCheck(omission=str(error))
-    differences = compare(sources, generated, label, rng)
-    return NashCheck(differences, omission if differences else "there are no training rows")
+        differences = compare(sources, generated, label, rng)
+    except Exception as error:  # The run has finished, and its other results must not be lost.
+        return NashCheck(omission=f"the comparison failed ({error_text(error)})")
+    return NashCheck(differences, omission if differences else _TOO_FEW_ROWS)
 
 
 @limited_threads(1)  # The rounding must not depend on the engine.
@@ -61,13 +66,14 @@ def compare(
     if rows is None:
         return ()
     found = [*distribution_differences(rows, rng), *utility_differences(rows, label, rng)]
-    found.sort(key=lambda one: -one.value / one.limit)
-    failed = [one for one in found if one.value > one.limit]
-    failed.sort(key=lambda one: (one.measure == "utility", -one.value))
-    worst: dict[tuple[str, str], Difference] = {}
-    for one in failed or found[:1]:
-        worst.setdefault((one.variable, one.measure), one)
-    return tuple(worst.values())[:_MOST_REPORTED]
+    failed = sorted((one for one in found if one.value > one.limit), key=lambda one: -one.value)
+    if not failed:
+        decisive = [one for one in found if one.limit <= _LOOSEST]
+        return (max(decisive, key=lambda one: one.value / one.limit),) if decisive else ()
+    worst: dict[str, dict[str, Difference]] = {"distribution": {}, "utility": {}}
+    for one in failed:
+        worst[one.measure].setdefault(one.variable, one)
+    return tuple(one for by_name in worst.values() for one in list(by_name.values())[:_MOST_REPORTED])
 
 
 def _released_mixture(player: Player, rng: np.random.Generator) -> list[Source]:

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
@@ -23,7 +23,7 @@ _MOST_CATEGORIES = 50
 """The number of categories of a variable that get a column. The rarer ones count as one."""
 
 _MOST_PIXELS, _MOST_VALUES = 300, 2048
-"""The number of evenly spaced values of an image, and of a vector, that are compared."""
+"""The number of values of an image, and of a vector, that are compared."""
 
 _SMALLEST_SCALE = 0.5
 """The smallest scale of an image's pixel relative to the typical one, so that nearly constant pixels count little."""
@@ -103,10 +103,10 @@ def effective_size(weights: Array) -> Array:
     return np.asarray(weights.sum(axis=0) ** 2 / np.maximum((weights**2).sum(axis=0), 1e-300))
 
 
-def spaced(indices: NDArray[np.intp], most: int) -> NDArray[np.intp]:
-    """Returns at most `most` of the indices, evenly spaced."""
-    count = min(most, len(indices))
-    return indices[np.arange(count) * len(indices) // count]
+@lru_cache(maxsize=64)
+def scattered(count: int, most: int) -> NDArray[np.intp]:
+    """Returns at most `most` sorted positions below `count`. Even spacing would line up with the rows of an image."""
+    return np.sort(np.random.default_rng(0).permutation(count)[:most])
 
 
 def _sample(sources: Sequence[Source], rng: np.random.Generator) -> list[Source]:
@@ -124,7 +124,7 @@ def _sample(sources: Sequence[Source], rng: np.random.Generator) -> list[Source]
 
 def _values(variable: Variable, rows: Batch, indicators: Mapping[str | None, str]) -> Array:
     """Returns the compared values of a variable, `[n, k]`, with NaN for missing ones, which `indicators` mark."""
-    kept = spaced(np.arange(variable.size), _MOST_PIXELS if len(variable.shape) > 1 else _MOST_VALUES)
+    kept = scattered(variable.size, _MOST_PIXELS if len(variable.shape) > 1 else _MOST_VALUES)
     if variable.name not in rows.space:
         return np.full((len(rows), len(kept)), np.nan)
     values = rows[variable.name].reshape(len(rows), -1)[:, kept].astype(np.float64)

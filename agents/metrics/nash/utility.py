@@ -18,7 +18,7 @@ from ...models.protocol import Array
 from ...models.sampling import allocated_indices
 from ..results import Difference
 from .learners import relevance, residuals
-from .rows import FEWEST_ROWS, Block, ComparedRows, Matrix, effective_size, spaced
+from .rows import FEWEST_ROWS, Block, ComparedRows, Matrix, effective_size, scattered
 
 _TOLERANCE, _TOLERANCE_OF_LABEL = 0.25, 0.15
 """The share of the explained variance that may be lost with any number of rows."""
@@ -113,16 +113,16 @@ def _means(values: NDArray[Any], weights: Array) -> Array:
 def _narrowed(blocks: Sequence[Block], mixture: Matrix, label: str | None) -> tuple[NDArray[np.intp], list[Block]]:
     """Returns at most about `_MOST_COLUMNS` columns, and the blocks among these. The label keeps all its columns.
 
-    Half are evenly spaced, with as many for each variable. The others are those that depend most on the label.
+    Half are scattered, with as many for each variable. The others are those that depend most on the label.
     """
     columns = np.concatenate([block.columns for block in blocks])
     if len(columns) > _MOST_COLUMNS:
         target = next((block.columns for block in blocks if block.variable.name == label), columns[:0])
         count = _MOST_COLUMNS // 2 if len(target) else _MOST_COLUMNS
-        chosen = [spaced(block.columns, max(count // len(blocks), 1)) for block in blocks]
+        chosen = np.concatenate([own[scattered(len(own), max(count // len(blocks), 1))] for _, own in blocks])
         filled = np.nan_to_num(mixture)
         relevant = columns[np.argsort(-relevance(filled[:, columns], filled[:, target]), kind="stable")]
-        columns = np.unique(np.r_[spaced(np.concatenate(chosen), count), relevant[: _MOST_COLUMNS - count], target])
+        columns = np.unique(np.r_[chosen[scattered(len(chosen), count)], relevant[: _MOST_COLUMNS - count], target])
     kept = [Block(variable, np.flatnonzero(np.isin(columns, own))) for variable, own in blocks]
     return columns, [block for block in kept if len(block.columns)]
 

@@ -9,7 +9,8 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
 from .columns import Indices
-from .mixture import Mixture
+from .copies import ONE_HOT
+from .mixture import ANY_CLASS, Mixture
 
 _SCALINGS = 30
 
@@ -52,7 +53,9 @@ class OneHot:
             for label in np.unique(classes):
                 own = bits[classes == label]
                 # Rounding a Gaussian distorts the frequency of a bit, so the model's own mean is better if it applies.
-                shares = own.mean(axis=0) if is_conditional else (mixture.shares * (mixture.labels == label)) @ means
+                shares = (mixture.shares * np.isin(mixture.labels, (label, ANY_CLASS))) @ means
+                if is_conditional:
+                    shares = own.sum(axis=0) + _UNSET * shares
                 values[variable.name][classes == label] = _categories(own, shares, rng)
         return values, classes
 
@@ -61,7 +64,7 @@ class OneHot:
 
 
 def _bits(variable: Variable) -> Variable:
-    return replace(variable, kind="binary", shape=(variable.categories or 1,), categories=None)
+    return replace(variable, kind="binary", shape=(variable.categories or 1,), categories=None, units=ONE_HOT)
 
 
 def _categories(bits: NDArray[Any], shares: NDArray[Any], rng: np.random.Generator) -> NDArray[np.intp]:

@@ -8,15 +8,19 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Variable
+from ....games.space import Units
 
 Fingerprints: TypeAlias = NDArray[np.uint64]
+
+ONE_HOT = Units(unit="category")
+"""The units of the bits that stand for a category. However many they are, they identify no row."""
 
 _FEWEST_VALUES = 64
 
 
 def identifying(variables: Iterable[Variable]) -> list[Variable]:
     """Returns the variables that are large enough to identify a row. Smaller ones equal a training row by chance."""
-    return [v for v in variables if v.size >= _FEWEST_VALUES]
+    return [v for v in variables if v.size >= _FEWEST_VALUES and v.units != ONE_HOT]
 
 
 def fingerprints(values: NDArray[Any]) -> Fingerprints:

@@ -11,6 +11,8 @@ from ....topology.graph import names_of
 from ...engines.observation import Observation
 from .outcomes import Diagnosis, with_objections
 
+_MOST_REASONS = 3
+
 Verdict: TypeAlias = dict[str, Any]
 """The value of `PlayerOutcome.nash_check`."""
 
@@ -37,7 +39,8 @@ def with_nash_condition(diagnosis: Diagnosis, game: Game, verdicts: Mapping[Hash
     omitted = {player: one["omission"] for player, one in verdicts.items() if one["omission"]}
     if diagnosis.outcome == "converged" and omitted:
         names = names_of([title_of(game.graph, player) for player in omitted])
-        clause = f"the check at each player does not cover {names}, because {next(iter(omitted.values()))}"
+        reasons = " or ".join(list(dict.fromkeys(omitted.values()))[:_MOST_REASONS])
+        clause = f"the check at each player is incomplete for {names}, because {reasons}"
     all_passed = sum(one["result"] == "passed" for one in verdicts.values()) == len(game.specs)
     if all_passed and not omitted and not diagnosis.tested:
         clause = "each player generates its training mixture, as far as its own check can tell"
@@ -49,7 +52,9 @@ def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> str | None:
     failed = {player: one for player, one in verdicts.items() if one["result"] == "failed"}
     if not failed:
         return None
-    worst = max(failed, key=lambda player: failed[player]["value"] - failed[player]["limit"])
+    # Wrong values of a sender also spoil the dependences that its receivers learn, so they are named first.
+    ranks = {player: (one["measure"] == "distribution", one["value"] - one["limit"]) for player, one in failed.items()}
+    worst = max(ranks, key=ranks.__getitem__)
     clause = f"player {title_of(game.graph, worst)} does not generate its training mixture: {failed[worst]['detail']}"
     if others := [title_of(game.graph, player) for player in failed if player != worst]:
         clause += f"; the check also fails at {names_of(others)}"
@@ -74,8 +79,8 @@ def _verdict(check: NashCheck, lag: float) -> Verdict:
 
 def _detail(difference: Difference) -> str:
     name, measure, value, limit = difference
-    share = f"{100 * min(max(value, 0), 1):.0f} %"
-    allowed = f"up to {100 * limit:.0f} % passes"
+    share = f"{100 * max(value, 0):.0f} %" if value <= 1 else "all"
+    allowed = f"up to {100 * min(limit, 1):.0f} % passes"
     if measure == "distribution":
         return f"the distribution of {name!r} differs in {share} of the rows, where {allowed}"
     return f"a model of the generated rows loses {share} of its utility for predicting {name!r}, where {allowed}"

@@ -13,6 +13,7 @@ from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ....games.player_spec import row_spaces
 from ....games.space import is_text
 from ....topology._support.values.mappings import without
+from ..default_models import default_loaders
 from ..experiment import Experiment, derives_per_player, left_out
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import has_own_kinds
@@ -132,14 +133,19 @@ def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     """Returns whether a player would have no accuracy without a predictor, although its generator models the label.
 
     Scores then refer to the predictors of all players. A generator that classifies would lose its own accuracy, so the
-    experiment must have left that choice to `model.kind: default`.
+    experiment must have left that choice to `model.kind: default`. That includes the default of a table beside arrays.
     """
     if not may_add_classifier(experiment) or _have_texts(specs.values()):
         return False
     defaults = default_players(experiment, specs) if derives_per_player(experiment) else {}
     labelled = [player for player, spec in specs.items() if spec.label in spec.variables.names and not spec.commons]
     classifying = {player for player in labelled if describe_player(specs[player]).classifies}
-    return len(classifying) < len(labelled) and classifying.issubset(defaults)
+    entries = by_player(experiment.model.players, list(specs), "model.players")
+    other_defaults = default_loaders().keys() - {experiment.model.kind} if derives_per_player(experiment) else set()
+    named = {
+        player for player in classifying - set(defaults) if entries.get(player, {}).get("kind") not in other_defaults
+    }
+    return len(classifying) < len(labelled) and not named
 
 
 def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, PlayerSpec]) -> Predictor | None:

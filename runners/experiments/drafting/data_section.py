@@ -124,8 +124,8 @@ class DataDraft:
                 own = [name for name in chosen if require_name(f"column in {key},", key_of(name), everywhere) in names]
                 entry[key] = only(chosen, own) if key == "kinds" else own
         if entry["source"] == "table":
-            for name in self._contents(site.train).arrays:  # The key shows that the experiment has arrays.
-                self._encode(name, None)
+            for name in filter(self._is_feature, self._contents(site.train).arrays):
+                self._encode(name, None)  # The key shows that the experiment has arrays.
         return entry if site.test is None else {**entry, "test": {"file": str(site.test)}}
 
     def _use_class_folders(self) -> None:
@@ -155,7 +155,8 @@ class DataDraft:
         else:
             files = [site.train for site in (self._sites if self._layout.separate else self._sites[:1])]
             columns = {name: count for file in files for name, count in self._contents(file).columns.items()}
-            self.keys["label"] = label_column(files[0], columns, private=self._private)
+            place = "the data of the sites" if self._layout.separate else files[0]
+            self.keys["label"] = label_column(place, columns, private=self._private)
             self.notes.append(
                 Note(f"assumed: {self.keys['label']!r} is the label; ", Remedy("data.label"), " names another")
             )

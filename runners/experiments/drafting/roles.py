@@ -24,7 +24,7 @@ _MOST_VALUES = 100
 """The number of distinct values above which a column is not taken for classes or sites, unless the user names it."""
 
 
-def label_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str:
+def label_column(file: Path | str, columns: Mapping[str, int], *, private: bool) -> str:
     """Returns the only column that is named like a label.
 
     Arguments:

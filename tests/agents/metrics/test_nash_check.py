@@ -40,7 +40,7 @@ def rng():
     return np.random.default_rng(0)
 
 
-@pytest.mark.parametrize("make", [table, images, lambda rng: table(rng, 150), lambda rng: table(rng, n=25)])
+@pytest.mark.parametrize("make", [table, images, lambda rng: table(rng, 150), lambda rng: table(rng, n=60)])
 def test_rows_of_the_same_distribution_pass(make, rng):
     assert failures(make(rng), make(rng), make(rng)) == []
 
@@ -83,3 +83,13 @@ def test_rows_that_lack_a_variable_may_be_completed_in_any_way(rng):
     generated = {"c0": rng.normal(6 * far), "c1": rng.normal(-4 * far)}
     assert failures(own, received, generated) == []
     assert failures(own, received, generated | {"c1": rng.normal(-4, size=600)})[0] == ("c1", "distribution")
+
+
+def test_the_compared_pixels_do_not_line_up_with_a_colour_channel(rng):
+    own, received, generated = ({"x": rng.random((100, 30, 30, 3))} for _ in range(3))
+    generated["x"][..., 1] = 99
+    assert failures(own, received, generated)[0] == ("x", "distribution")
+
+
+def test_too_few_rows_give_no_verdict(rng):
+    assert compare([Source(rows(table(rng, n=5)), 1.0, own=True)], rows(table(rng)), "y", rng) == ()

@@ -7,11 +7,14 @@ import pytest
 
 import nashgossip as ng
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.files.item_files import with_item_files
+from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.own_data.arguments import path_and_settings
 from nashgossip.runners.own_data.sites import is_by_site
 
 QUICK = {"play.moves": 3, "play.samples": 400, "play.measure": 0, "after_play": []}
+RING = {"generator": "ring"}
 PENS = np.array(["biro", "felt", "quill"])
 
 
@@ -50,6 +53,7 @@ def test_labels_cross_from_images_to_a_table_and_each_site_generates_its_own_var
     assert run.experiment.model.players["clerk"]["kind"] == "trees"
     assert min(row["accuracy"] for row in run.players) > 0.9
     assert "eye ↔ both" in str(run)
+    assert ng.predict(run, x[:3], player="both").to_numpy().argmax(axis=1).tolist() == [0, 1, 2]
     for site, new in {"both": {"x": x[:6], "table": table[:6]}, "clerk": table[:6]}.items():
         assert ng.predict(run, new, player=site).to_numpy().argmax(axis=1).tolist() == label[:6].tolist()
         made = ng.generate(run, site, rows=3000).table()
@@ -59,7 +63,7 @@ def test_labels_cross_from_images_to_a_table_and_each_site_generates_its_own_var
 
 def test_the_answer_names_a_site_that_can_learn_nothing():
     (x, _, label), (_, table, _) = map(rows, range(2))
-    run = ng.run_data({"eye": (x, label), "clerk": (table, label)}, settings=QUICK, progress=False)
+    run = ng.run_data({"eye": (x, label > 0), "clerk": (table, label > 0)}, settings=QUICK, progress=False)
     assert "players clerk, eye can learn nothing" in run.diagnosis["flow"]
 
 
@@ -86,6 +90,8 @@ def test_choices_of_columns_reach_the_sites_that_have_them():
         "both": {"x", "ink", "kind"},
         "clerk": {"ink", "kind"},
     }
+    x, table, label = rows(0)
+    assert "x" not in game_of({"a": {"x": x, "t": table, "kind": label}, "b": table}, {"data.drop": ["x"]}).space("a")
     with pytest.raises(ValueError, match="'pan'"):
         game_of(three_sites(), {"data.drop": ["pan"]})
 
@@ -96,6 +102,16 @@ def test_an_experiment_gives_a_frame_of_words_the_table_model_and_shares_its_num
     data = {"label": "label", "players": {site: {"source": source} for site, source in sources.items()}}
     plan = {"topology": nx.path_graph(list(sources)), "data": data, "play": {"runner": "rounds", "moves": 1}}
     assert ng.run_experiment(plan, progress=False).experiment.model.players["clerk"]["kind"] == "trees"
+    # Released versions played the second with the mixture, and under a budget no cell may choose the model.
+    for keys in ({"privacy": {"epsilon": 4}}, {"model": {"players": {"clerk": {"options": {"variables": ["ink"]}}}}}):
+        assert "kind" not in experiment_of(
+            with_item_files(plan | keys | {"topology": RING, "name": "two"})
+        ).model.players.get("clerk", {})
+
+
+def test_all_sites_get_the_predictor_if_one_generator_does_not_classify():
+    game = game_of(three_sites(), {"model.players.eye.kind": "flow-matching"})
+    assert {spec.personal.kind for spec in game.specs.values()} == {"ensemble"}
 
 
 def test_dictionaries_of_variables_are_not_taken_for_sites():
@@ -103,7 +119,12 @@ def test_dictionaries_of_variables_are_not_taken_for_sites():
     assert not is_by_site({"x": x, "kind": label}, "kind")
     assert not is_by_site({"x": x, "numbers": table[["ink"]], "kind": label}, "kind")
     assert not is_by_site({"features": table, "classes": pd.DataFrame({"kind": label})}, "kind")
-    assert is_by_site({"a": table.assign(kind=label), "b": x}, "kind")
+    labelled = table.assign(kind=label)
+    assert not is_by_site({"table": labelled, "extra": label[:, None]}, "kind")
+    assert not is_by_site({"train": labelled, "test": labelled}, "kind")
+    assert is_by_site({"a": labelled, "b": x[:99]}, "kind")
+    with pytest.raises(ValueError, match="may be sites or parts"):
+        is_by_site({"table": labelled, "image": x}, "kind")
 
 
 @pytest.mark.parametrize(

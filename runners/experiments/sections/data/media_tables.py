@@ -32,11 +32,13 @@ def lists_only_media(data: Mapping[str, Any]) -> bool:
 def players_with_tables(data: Mapping[str, Any], *, numeric_too: bool) -> list[str]:
     """Returns the entries of `data.players` whose tables have only ordinary columns; see `lists_only_media`.
 
-    Without `numeric_too`, one of these columns must hold categories.
+    Without `numeric_too`, one of these columns must hold categories, as far as the cells alone decide that.
     """
     try:
         section = DataSection.model_validate(data)
         tables = {} if section.where == "players" else _tables(section)
+        if not numeric_too and (section.schema or section.observed):
+            return []
         tables = without(tables, None, "default")
         return [str(name) for name, own in tables.items() if _is_ordinary(own, section.encoders, numeric_too)]
     except (TypeError, ValueError):
@@ -72,10 +74,11 @@ def _lists_media(options: Mapping[str, Any]) -> bool:
 def _is_ordinary(options: Mapping[str, Any], encoders: Mapping[str, Any], numeric_too: bool) -> bool:
     table = _features(options)
     encoded = dict.fromkeys({**encoders, **options.get("encoders", {})})
-    if table.arrays or media_columns(table, list(table.frame), encoded):
+    arrays = set(table.arrays).intersection(options.get("columns") or table.arrays).difference(options.get("drop", ()))
+    if arrays or media_columns(table, list(table.frame), encoded):
         return False
-    if numeric_too:
-        return True
+    if numeric_too or options.get("schema"):
+        return numeric_too
     kinds = {name: kind for name, kind in (options.get("kinds") or {}).items() if name in table.frame}
     with warnings.catch_warnings(action="ignore"):  # The loader issues them.
         return bool(dataset_of(table, kinds=kinds).batch.space.labels)

@@ -224,3 +224,15 @@ def test_categories_beside_the_class_keep_their_shares_in_each_class_over_many_f
     given = Space((space["pen"],)).batch({"pen": [0, 2]})
     assert model.class_probabilities(given).argmax(axis=1).tolist() == [0, 1]
     assert model.complete(given, rng)["pen"].tolist() == [0, 2]
+
+
+@pytest.mark.parametrize("labelled", [True, False])
+def test_many_categories_are_not_taken_for_copies(labelled):
+    rng = np.random.default_rng(0)
+    space = Space((Variable("x", "real", (8,)), Variable("town", "categorical", categories=80), LABEL))
+    towns = np.where(rng.random(2000) < 0.7, 0, rng.integers(80, size=2000))
+    rows = space.batch({"x": rng.normal(size=(2000, 8)), "town": towns, "c": np.arange(2000) % 2})
+    model = LowRankMixtureModel(space, label="c")
+    model.learn([private(rows if labelled else only(rows, space["x"], space["town"]))], rng)
+    made = model.complete(only(rows, LABEL), rng)
+    assert (made["town"] == 0).mean() == pytest.approx((towns == 0).mean(), abs=4 * np.sqrt(0.21 / 2000))

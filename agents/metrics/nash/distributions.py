@@ -21,13 +21,16 @@ _TOLERANCE = 0.15
 _SLACK = 0.1
 """Numbers count as equal if they differ by this many standard deviations, so that rounding makes no difference."""
 
+_OF_IMAGE = 0.9
+"""The quantile of its pixels' shortfalls that stands for an image, in which single pixels matter little."""
+
 _QUANTILES = 32
 
 _SIGNIFICANCE = 1e-3
 
 
 def distribution_differences(rows: ComparedRows, rng: np.random.Generator) -> Iterator[Difference]:
-    """Yields the shortfall of each variable. That of an array is the largest of its values."""
+    """Yields the shortfall of each variable. That of a vector is the largest of its values."""
     mixture = rows.mixture[allocated_indices(rows.weights, ROWS, rng)]
     shares = 1 - np.isnan(mixture).mean(axis=0)
     of_numbers = _shortfalls(mixture, rows.generated, shares)
@@ -46,7 +49,7 @@ def distribution_differences(rows: ComparedRows, rng: np.random.Generator) -> It
             value = np.maximum(wanted - generated.sum(axis=0) / max(len(generated), 1), 0).sum()
             noise += np.sqrt(variance * wanted / (2 * np.pi)).sum()  # Each category adds its mean shortfall.
         else:
-            value = of_numbers[columns].max()
+            value = np.quantile(of_numbers[columns], _OF_IMAGE if len(variable.shape) > 1 else 1.0)
         yield Difference(variable.name, "distribution", float(value), max(_TOLERANCE, float(noise)))
 
 

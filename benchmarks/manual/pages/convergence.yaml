@@ -49,6 +49,19 @@ tables:
       | GAN | 0.5 | {equilibrium_error_rms("gan", 0.5):.3±} | {mmd_predicted("gan", 0.5):.3} | {sum(trials.outcome("gan", 0.5) == "converged"):.0} | {100 * accuracy_mean("gan", 0.5):.1±} | {membership_auc("gan", 0.5):.2} |
       | GAN | 0.2 | {equilibrium_error_rms("gan", 0.2):.3±} | {mmd_predicted("gan", 0.2):.3} | {sum(trials.outcome("gan", 0.2) == "converged"):.0} | {100 * accuracy_mean("gan", 0.2):.1±} | {membership_auc("gan", 0.2):.2} |
       | one of each, on Ray | 0.5 | {convergence-mixed: equilibrium_error_rms():.3} | {convergence-mixed: mmd_predicted():.3} | {convergence-mixed: sum(trials.outcome() == "converged"):.0} of 1 | {convergence-mixed: 100 * accuracy_mean():.1} | {convergence-mixed: membership_auc():.2} |
+  faults:
+    record: nash-faults
+    text: |
+      | fault | runs that converged, of three | players that failed, of twelve | variable that is named |
+      |---|---|---|---|
+      | none | {sum(trials.converged("no fault", "none")):.0} | {sum(trials.failed_players("no fault", "none")):.0} | none |
+      | noise in place of images | {sum(trials.converged("noise images", "x")):.0} | {sum(trials.failed_players("noise images", "x")):.0} | `x` |
+      | shuffled labels, 4 columns | {sum(trials.converged("shuffled labels of 4 columns", "y")):.0} | {sum(trials.failed_players("shuffled labels of 4 columns", "y")):.0} | `y` |
+      | shuffled labels, 30 columns | {sum(trials.converged("shuffled labels of 30 columns", "y")):.0} | {sum(trials.failed_players("shuffled labels of 30 columns", "y")):.0} | `y` |
+      | shuffled labels, 150 columns | {sum(trials.converged("shuffled labels of 150 columns", "y")):.0} | {sum(trials.failed_players("shuffled labels of 150 columns", "y")):.0} | `y` |
+      | independent pixels within each class, 8 × 8 digits | {sum(trials.converged("independent pixels of 8 × 8 digits", "x")):.0} | {sum(trials.failed_players("independent pixels of 8 × 8 digits", "x")):.0} | `x` |
+      | independent pixels within each class, MNIST | {sum(trials.converged("independent pixels of MNIST", "x")):.0} | {sum(trials.failed_players("independent pixels of MNIST", "x")):.0} | `x` |
+      | one of 30 columns shifted by half a standard deviation | {sum(trials.converged("one of 30 columns shifted", "c3")):.0} | {sum(trials.failed_players("one of 30 columns shifted", "c3")):.0} | `c3` |
   scores:
     record: convergence-scores
     text: |
@@ -58,4 +71,9 @@ tables:
       | 2 | {trials.distance("letters", moves=2):.3} / {100 * trials.score("letters", moves=2):.1} | {trials.distance("power-plant", moves=2):.3} / {100 * trials.score("power-plant", moves=2):.1} | {trials.distance("fashion", moves=2):.3} / {100 * trials.score("fashion", moves=2):.1} |
       | 4 | {trials.distance("letters", moves=4):.3} / {100 * trials.score("letters", moves=4):.1} | {trials.distance("power-plant", moves=4):.3} / {100 * trials.score("power-plant", moves=4):.1} | {trials.distance("fashion", moves=4):.3} / {100 * trials.score("fashion", moves=4):.1} |
       | 12 | {trials.distance("letters", moves=12):.3} / {100 * trials.score("letters", moves=12):.1} | {trials.distance("power-plant", moves=12):.3} / {100 * trials.score("power-plant", moves=12):.1} | {trials.distance("fashion", moves=12):.3} / {100 * trials.score("fashion", moves=12):.1} |
+figures:
+  nash-honest:
+    - '{sum(trials.accused()):.0} accused, largest ratio {max(trials.ratio()):.2}'
+  nash-cost:
+    - '{added_percent("letters"):.1} % and {added_percent("fashion"):.1} %'
 constants: 30 15 5 0.2 0.5 0.8

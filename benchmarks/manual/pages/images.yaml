@@ -93,6 +93,13 @@ tables:
       | contours of digits | {100 * accuracy_min("path", "alone"):.1} | {100 * accuracy_min("path", "game"):.1±} | {100 * accuracy_min("path", "pooled"):.1±} |
       | ring of eight with different views, three labelled digits per class | {100 * accuracy_mean("ring", "alone"):.1±} | {100 * accuracy_mean("ring", "game"):.1±} | {100 * accuracy_mean("ring", "pooled"):.1±} |
       | ring of eight languages, two of seven topics each | {eight-languages: 100 * accuracy_mean("alone"):.1±} | {eight-languages: 100 * accuracy_mean("game"):.1±} | {eight-languages: 100 * accuracy_mean("pooled"):.1±} |
+  from-python:
+    record: modalities-from-python
+    text: |
+      | task | built-in experiment | `run_data` |
+      |---|---|---|
+      | speech | {100 * trials.built_in("speech-and-images"):.1±} | {100 * trials.run_data("speech-and-images"):.1±} |
+      | contours of digits | {100 * trials.built_in("six-views"):.1±} | {100 * trials.run_data("six-views"):.1±} |
 figures:
   niid-bench:
     - 'largest standard error {100 * max(errors.accuracy_mean()):.1}'

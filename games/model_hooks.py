@@ -92,6 +92,12 @@ class CompletesMessages(Protocol):
         """Takes the place of `complete` for the rows that are sent."""
 
 
+class MatchesMeans(Protocol):
+    """A generator that knows before training how much less its balanced messages vary than independent rows do."""
+
+    _balanced_variance: float
+
+
 class MayHaveDependentRows(Protocol):
     """A generator that says whether an unbalanced message may have less noise than independent rows."""
 

@@ -43,6 +43,7 @@ from .network.settings import Link as Link
 from .network.settings import Network as Network
 from .network.settings import Partition as Partition
 from .own_data.run import run_data as run_data
+from .own_data.study import forecast as forecast
 from .own_data.study import study_data as study_data
 from .playing import Playthrough as Playthrough
 from .playing import play as play

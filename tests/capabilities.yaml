@@ -21,6 +21,7 @@ loopback only: runners/engines/cluster/test_cluster_loopback.py::test_a_session_
 no telemetry: runners/engines/cluster/test_telemetry.py::test_head_node_sends_no_request_and_leaves_the_home_folder_empty
 GPU settings: runners/engines/cluster/test_gpu_runs.py::test_driver_without_a_gpu_plays_a_cuda_run
 Slurm: runners/slurm/test_job.py::test_job_on_two_nodes_survives_time_limit_preemption_and_scancel
+a forecast of rows on other nodes: runners/own_data/test_forecast.py::test_rows_that_stay_with_their_players_give_a_forecast_unless_they_have_a_budget
 the choice of an engine: runners/cli/test_chosen_engine.py::test_results_do_not_depend_on_the_chosen_engine
 discrete-event simulation: runners/engines/local/test_virtual.py::test_a_run_resumes_exactly_at_every_observation
 barriers and deadlines: runners/engines/local/test_waiting.py::test_a_run_that_waits_resumes_exactly

@@ -103,8 +103,7 @@ def rows_for_error(
             )
         return found
 
-    least = max(max(balanced_classes(spec), 1) for spec in specs.values())
-    return _search(floor, target_error, max(spec.samples for spec in specs.values()), _EXPONENTS[sampling], least)
+    return search_rows(game, floor, target_error, sampling)
 
 
 def require_target_error(target_error: float) -> None:
@@ -128,12 +127,15 @@ def _require_noise_floor(game: Game) -> None:
         )
 
 
-def _search(floor: Callable[[int], float], target: float, rows: int, exponent: float, least: int = 1) -> MessageSize:
-    """Searches for the number of rows per message at which the noise floor falls to the target.
+def search_rows(game: Game, floor: Callable[[int], float], target: float, sampling: str = "independent") -> MessageSize:
+    """Searches for the number of rows per message at which the noise floor of a game falls to the target.
 
     Each evaluation of `floor` can take seconds. To keep the number of evaluations small, the search applies the secant
     method to the logarithms of the number of rows and of the floor.
     """
+    least = max(max(balanced_classes(spec), 1) for spec in game.specs.values())
+    rows = max(spec.samples for spec in game.specs.values())
+    exponent = _EXPONENTS[sampling]
     too_few, enough = least - 1, MAX_ROWS + 1
     floors: dict[int, float] = {}
     previous, rows = None, min(rows, MAX_ROWS)

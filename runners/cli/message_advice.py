@@ -1,17 +1,20 @@
 """The advice of `nashgossip topology --target-error` on the size of messages."""
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any, Literal
 
 from rich.table import Table
 
 from ...games import FleetGame, Game, Prediction, predict
 from ...games.checks.balancing import balanced_classes
+from ...games.embedding.before_play import expected_linear_game
 from ...games.messages.encoding import message_bytes
-from ...games.theory.message_size import rows_for_error
+from ...games.theory.equilibrium import ClosedForm
+from ...games.theory.message_size import MessageSize, rows_for_error, search_rows
 from ...games.theory.schedule import Schedule
 from ..engines.base import BaseEngine
+from ..evaluation.forecast.simulating import expected_run
 from ..evaluation.reference.costs import has_hostile
 from ..evaluation.reference.prediction import predict_as_played
 from ..experiments.experiment import ExperimentError
@@ -34,7 +37,9 @@ def require_players(ready: Prepared) -> Game:
     return ready.game
 
 
-def advise_message_size(ready: Prepared, prediction: Prediction, target_error: float) -> dict[str, Any]:
+def advise_message_size(
+    ready: Prepared, prediction: Prediction, target_error: float, linear: Game | None = None
+) -> dict[str, Any]:
     """For each sampling method, returns the message size that meets the target error, as values for JSON.
 
     The entry of a sampling method is None if the model does not support the method. The key `bytes` of an entry is the
@@ -42,6 +47,7 @@ def advise_message_size(ready: Prepared, prediction: Prediction, target_error: f
 
     Arguments:
         prediction: the result of `predict_as_played` for the experiment with its current message size.
+        linear: the linear game of black-box players, whose sizes are then forecast.
     """
     game, encoding = require_players(ready), ready.experiment.gossip.encoding
     floor = _floor_as_played(ready.engine, game, prediction, ready.experiment.play.moves)
@@ -49,7 +55,14 @@ def advise_message_size(ready: Prepared, prediction: Prediction, target_error: f
     advice: dict[str, Any] = {"target_error": target_error, "encoding": encoding}
     notes, weights = [], 8 * max(map(balanced_classes, game.specs.values()))
     for sampling in _SAMPLINGS:
-        size = rows_for_error(game, target_error, sampling, floor)
+        if linear is not None and sampling == "stratified":
+            advice[sampling] = None
+            notes.append("The noise of stratified rows depends on the model, and is not forecast.")
+            continue
+        if linear is None:
+            size = rows_for_error(game, target_error, sampling, floor)
+        else:
+            size = _forecast_size(ready, game, linear, target_error)
         if size is None:
             advice[sampling] = None
             subject = "Class-balanced messages cannot have" if weights else "The model cannot generate"
@@ -88,6 +101,20 @@ def advice_parts(advice: Mapping[str, Any]) -> Iterator[Table | str]:
             table.add_row(sampling, "–", "–", "–")
     yield table
     yield from advice["notes"]
+
+
+def _forecast_size(ready: Prepared, game: Game, linear: Game, target_error: float) -> MessageSize:
+    """Returns the smallest messages of black-box players whose forecast noise floor meets the target."""
+    experiment = ready.experiment
+    anchors = ClosedForm.of(linear).anchors
+
+    def floor(rows: int) -> float:
+        specs = {player: replace(spec, samples=rows) for player, spec in game.specs.items()}
+        sized = Game(game.graph, specs, anchored=game.anchored)
+        resized = expected_linear_game(sized, anchors)
+        return expected_run(sized, resized, ready.engine, seed=experiment.seed, moves=experiment.play.moves).floor
+
+    return search_rows(game, floor, target_error)
 
 
 def _floor_as_played(engine: BaseEngine, game: Game, known: Prediction, moves: int) -> Callable[[Game], float | None]:

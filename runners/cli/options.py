@@ -61,10 +61,23 @@ Pooled: TypeAlias = Annotated[
     bool, typer.Option("--pooled", help="Also train one model on the rows of all players, and show its scores.")
 ]
 Directory: TypeAlias = Annotated[str, typer.Argument(metavar="RUN", help="Directory or URL of a run.")]
+
+
+def _moves(text: str) -> int | str:
+    if text == "auto":
+        return text
+    if not str(text).isdecimal() or int(text) < 1:
+        raise typer.BadParameter(f"{text!r} is neither a whole number of at least 1 nor auto")
+    return int(text)
+
+
 Moves: TypeAlias = Annotated[
-    int | None,
+    Any,
     typer.Option(
-        min=1, help="Length of the run: rounds, moves per player or mean compute times, depending on the engine."
+        parser=_moves,
+        metavar="N|auto",
+        help="Length of the run: rounds, moves per player or mean compute times, depending on the engine. With auto, "
+        "as long as the forecast needs to reach the noise floor.",
     ),
 ]
 Jobs: TypeAlias = Annotated[
@@ -93,7 +106,7 @@ def overrides(settings: Sequence[str] | None, options: Mapping[str, Any]) -> lis
     return [*(settings or []), *(f"{key}={json.dumps(v)}" for key, v in options.items() if v is not None)]
 
 
-def run_keys(runner: str | None, seed: int | None, moves: int | None, address: str | None) -> dict[str, Any]:
+def run_keys(runner: str | None, seed: int | None, moves: int | str | None, address: str | None) -> dict[str, Any]:
     """Maps the options of `nashgossip run` to the experiment keys that they override."""
     return {"play.runner": runner, "seed": seed, "play.moves": moves, "cluster.address": address}
 

@@ -1,36 +1,36 @@
-"""The implementation of `nashgossip topology`, which describes or optimises a graph."""
+"""The implementation of `nashgossip topology`, which describes a graph and forecasts its game."""
 
 import json
-import math
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from rich.table import Table
-
-from ...games import FleetGame, Game, optimise_graph, predict
-from ...games.game import title_of
+from ...games import FleetGame, Game
+from ...games.embedding.choice import needs_embedding
 from ...games.phases import Change
-from ...games.theory import Design
 from ...games.theory.message_size import require_target_error
-from ...topology import is_graph_file, self_weights, trusted, validate, write_graph
-from ...topology.formats.assembly import keeps_order
+from ...topology import is_graph_file, validate
+from ..evaluation.forecast.expected_run import ExpectedRun
+from ..evaluation.forecast.simulating import NoForecastError
 from ..evaluation.graph_summary import array_figures, graph_figures
 from ..evaluation.label_flow import label_flow
 from ..evaluation.reference.long_run import LONG_RUN_NOTES
-from ..evaluation.reference.prediction import predict_as_played
+from ..evaluation.reference.prediction import predict_as_played, reference_of
 from ..experiments.conditions import require_game
+from ..experiments.drafting.draft import draft_experiment
+from ..experiments.drafting.file_kinds import names_data
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
-from ..experiments.files.overwriting import check_outputs
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.changes.recurring import shown_graph
 from ..experiments.sections.topology.file_roles import topology_roles
 from ..experiments.sections.topology.graph import bare_graph, graph_notes, graph_with_alpha, topology_graph
+from ..forecasts.forecasting import forecast_run, setting_forecast
+from ..forecasts.result import Forecast
 from .message_advice import advice_parts, advise_message_size, require_players
-from .output.cells import MOST_LISTED, bare_table, one_line
+from .output.forecast import forecast_parts
 from .output.prediction import prediction_parts
 from .output.variables import variable_parts
 from .terminal import Terminal
@@ -55,11 +55,12 @@ def describe_topology(
             message size that achieves it.
     """
     flow = None
+    forecast = None
     with term.request():
         if target_error is not None:
             require_target_error(target_error)
-            _require_experiment(source, "--target-error")
-        if is_graph_file(source):  # read as `run` reads it
+            require_experiment(source, settings, "--target-error")
+        if _names_graph(source, settings):  # read as `run` reads it
             file = {"file": source} | ({} if directed is None else {"directed": directed})
             experiment = load_experiment("ring", [f"topology={json.dumps(file)}", *settings, _NO_TRACKERS])
             require_game(experiment)
@@ -70,7 +71,7 @@ def describe_topology(
             figures = {**graph_figures(graph, influenced=full), "changes": []}
             membership: list[Change] = []
         else:
-            experiment = load_experiment(source, [*settings, _NO_TRACKERS])
+            experiment = experiment_in(term, source, settings)
             if experiment.topology.file is not None:
                 with inputs_of(experiment).naming_places():
                     _say_notes(term, topology_graph(experiment), experiment)
@@ -78,10 +79,14 @@ def describe_topology(
                 ready = prepare(experiment, reader, examined=False)
                 for note in ready.derived.notes():
                     term.say(note)
-                figures, graph, membership = _predicted(ready, target_error, influenced=full)
+                forecast = _forecast(term, ready, target_error)
+                figures, graph, membership = _predicted(ready, forecast, target_error, influenced=full)
                 flow = label_flow(ready.game) if isinstance(ready.game, Game) else None
     advice = ["", *advice_parts(figures["message_size"])] if "message_size" in figures else []
     parts = [*prediction_parts(figures, graph, membership), "", *_averaging_lines(figures), *advice]
+    if forecast is not None:
+        figures["forecast"] = {"answer": forecast.result.answer, **forecast.result.rows()[0]}
+        parts += ["", *forecast_parts(forecast.result)]
     if "long_run" in figures:
         parts += ["", LONG_RUN_NOTES[figures["long_run"]["method"]], shown_graph(figures["players"])]
     if experiment.play.exchange != "data":
@@ -98,12 +103,54 @@ def describe_topology(
         term.say(f"warning: {warning}", "yellow")
 
 
-def _require_experiment(source: str, option: str) -> None:
-    if is_graph_file(source):
+def experiment_in(term: Terminal, source: str, settings: Sequence[str]) -> Experiment:
+    """Loads an experiment, or drafts that of data as `nashgossip run` does."""
+    if not names_data(source):
+        return load_experiment(source, [*settings, _NO_TRACKERS])
+    draft = draft_experiment(Path(source).expanduser(), settings)
+    for note in draft.notes:
+        term.say(note)
+    return draft.experiment()
+
+
+def require_experiment(source: str, settings: Sequence[str], option: str) -> None:
+    """Raises `ExperimentError` if an option that needs the players' data is given a graph file."""
+    if _names_graph(source, settings):
         raise ExperimentError(
             f"{source} is a graph file, but {option} needs the players' data; name an experiment, and add "
-            f"--set {shlex.quote(_file_setting(source))}"
+            f"--set {shlex.quote(file_setting(source))}; if the file holds data, add --label or --player"
         )
+
+
+def file_setting(file: str) -> str:
+    """Returns the setting that replaces the graph of an experiment by a file."""
+    return f"topology={{file: {json.dumps(file, ensure_ascii=False)}}}"
+
+
+def _names_graph(source: str, settings: Sequence[str]) -> bool:
+    """Returns whether the source is a graph file. A table is data if a setting gives one of its columns a role."""
+    has_roles = any(setting.startswith(("data.label=", "data.player=")) for setting in settings)
+    return is_graph_file(source) and not has_roles
+
+
+class _Forecast(NamedTuple):
+    """The forecast of black-box players, whose `linear` game takes their place in the formulas."""
+
+    result: Forecast
+    run: ExpectedRun
+    linear: Game
+
+
+def _forecast(term: Terminal, ready: Prepared, target_error: float | None) -> _Forecast | None:
+    """Forecasts a game of black-box players. The result is None for other games, and if there is no forecast."""
+    if not isinstance(ready.game, Game) or not needs_embedding(ready.game):
+        return None
+    try:
+        run, linear = forecast_run(ready, target_error)
+    except NoForecastError as error:
+        term.say(f"there is no forecast, because {error}")
+        return None
+    return _Forecast(Forecast((), [setting_forecast(ready, [run], target_error, {})]), run, linear)
 
 
 def _say_notes(term: Terminal, graph: Any, experiment: Experiment) -> None:
@@ -113,7 +160,7 @@ def _say_notes(term: Terminal, graph: Any, experiment: Experiment) -> None:
 
 
 def _predicted(
-    ready: Prepared, target_error: float | None, *, influenced: bool
+    ready: Prepared, forecast: _Forecast | None, target_error: float | None, *, influenced: bool
 ) -> tuple[dict[str, Any], Any, list[Change]]:
     """Computes the predictions for an experiment without playing it.
 
@@ -127,11 +174,18 @@ def _predicted(
         require_players(ready)
     if isinstance(game, FleetGame):
         return array_figures(game, engine.array_schedule(), runner=runner), None, []
+    linear = None if forecast is None else forecast.linear
+    game = linear or game
     phases = engine.phases(game)
     last = game if phases is None else phases.games[-1]
     validate(last.graph, anchored=last.anchored)
     played = (engine if phases is None else engine.without_graphs()).played_schedule(last)
-    prediction = predict_as_played(engine, game, moves=ready.experiment.play.moves)
+    if forecast is None:
+        prediction = predict_as_played(engine, game, moves=ready.experiment.play.moves)
+    else:
+        prediction = replace(
+            reference_of(engine, game).prediction, rate=forecast.run.first_rate, noise_floor_rms=forecast.run.floor
+        )
     changes = [] if phases is None else list(phases.planned())
     figures = graph_figures(
         last.graph, last, runner=runner, played=played, prediction=prediction, influenced=influenced
@@ -142,7 +196,7 @@ def _predicted(
         schedule = f"{graphs.recurrence.description}, {prediction.long_run}"
         figures["predicted"] = {"as_played": {**figures["predicted"]["as_played"], "schedule": schedule}}
     if target_error is not None:
-        figures["message_size"] = advise_message_size(ready, prediction, target_error)
+        figures["message_size"] = advise_message_size(ready, prediction, target_error, linear)
     return {**figures, "changes": [change.figures() for change in changes[1:]]}, last.graph, changes
 
 
@@ -157,134 +211,3 @@ def _averaging_lines(figures: Mapping[str, Any]) -> Iterator[str]:
         yield f"effective neighbours: {'not defined without real data' if figures.get('collapse') else unknown}"
     else:
         yield f"effective neighbours: {neighbours:.3g} (averaging divides the variance of noise by this)"
-
-
-# --- design before play ----------------------------------------------------------------------------------------------
-
-
-def optimise_topology(
-    term: Terminal, source: str, settings: Sequence[str], out: Path | None, options: Mapping[str, Any]
-) -> None:
-    """Optimises the graph of an experiment, writes it to a file, and prints the predicted errors.
-
-    Arguments:
-        options: keyword arguments of `optimise_graph`.
-    """
-    with term.request():
-        _require_experiment(source, "--optimise")
-        experiment = load_experiment(source, [*settings, _NO_TRACKERS])
-        file = _output_file(experiment, out)
-        game = _game_to_optimise(experiment)
-        design = optimise_graph(game, **options)
-        write_graph(design.graph, file)
-    summary = {
-        "objective": options.get("objective", "own"),
-        "max_neighbours": options.get("max_neighbours"),
-        "players": len(game.players),
-        "edges": sum(i != j and edge["alpha"] > 0 for j, i, edge in design.graph.edges(data=True)),
-        "mean_error": {name: float(errors.mean()) for name, errors in _errors(design).items()},
-        "errors": {name: _by_name(game, errors) for name, errors in _errors(design).items()},
-        "self_weights": _by_name(game, self_weights(design.graph)),
-        "file": str(file),
-        "command": _run_command(source, settings, file),
-    }
-    term.answer(summary, _design_parts(design, summary))
-    rate = predict(Game(design.graph, game.specs)).asymptotic_rate
-    if rate is not None and (moves := math.ceil(math.log(0.01) / rate)) > experiment.play.moves:
-        term.say(
-            f"warning: the distance to the equilibrium can take {moves} rounds to fall to 1 %, and play.moves is "
-            f"{experiment.play.moves}; add --moves {moves}",
-            "yellow",
-        )
-
-
-def _output_file(experiment: Experiment, out: Path | None) -> Path:
-    """Returns the path for the optimised graph file, and checks the path before the optimisation starts."""
-    file = out or Path(f"{experiment.name}-optimised.graphml")
-    if out is None and file.exists():
-        raise ExperimentError(f"{file} exists, and runs may depend on it; name another file, or this one, with --out")
-    if not file.name.lower().endswith((".graphml", ".graphml.gz")) or file.is_dir() or not file.parent.is_dir():
-        raise ExperimentError(
-            f"cannot write {file}, expected a file ending in .graphml in an existing folder; change --out"
-        )
-    check_outputs([file], inputs=inputs_of(experiment).paths)
-    return file
-
-
-def _game_to_optimise(experiment: Experiment) -> Game:
-    """Builds the game whose graph is to be optimised.
-
-    The optimised graph will be saved as a graph file. This function raises `ExperimentError` if the experiment could
-    not be run with that file.
-    """
-    if experiment.changes.kind != "none":
-        raise ExperimentError(
-            f"changes.kind is {experiment.changes.kind!r}, but --optimise needs a fixed graph; add --set 'changes={{}}'"
-        )
-    if experiment.play.exchange != "data":
-        raise ExperimentError(
-            f"play.exchange is {experiment.play.exchange!r}, but --optimise is for generated data; set "
-            "play.exchange=data"
-        )
-    if experiment.privacy.secret and experiment.privacy.has_budget:
-        raise ExperimentError(
-            "privacy.secret allows one release, but --optimise would put one into the graph, and the run would make "
-            "another; optimise the graph on public data"
-        )
-    with reading(experiment) as reader:
-        game = prepare(experiment, reader, examined=False).game
-    if isinstance(game, FleetGame):
-        raise ExperimentError(
-            f"generator {experiment.topology.generator!r} makes arrays without private rows, which --optimise needs; "
-            "use a "
-            "generator such as complete"
-        )
-    if not keeps_order(game.players):
-        raise ExperimentError(
-            "the players are numbered out of order, but a graph file is read in ascending order, which would give them "
-            "other rows; list them in ascending order, or give them names"
-        )
-    return game
-
-
-def _run_command(source: str, settings: Sequence[str], file: Path) -> str:
-    """Returns the command that runs the experiment on the optimised graph.
-
-    The command resets the section `alpha`, because that section would override the weights α in the graph file.
-    """
-    kept = [one for one in settings if one.partition("=")[0].split(".")[0].strip() not in ("topology", "alpha")]
-    changes = [*kept, _file_setting(str(file)), "alpha={}"]
-    flags = [*(("--set", change) for change in changes), *(("--trust", module) for module in trusted())]
-    return shlex.join(["nashgossip", "run", source, *(word for flag in flags for word in flag)])
-
-
-def _file_setting(file: str) -> str:
-    return f"topology={{file: {json.dumps(file, ensure_ascii=False)}}}"
-
-
-def _errors(design: Design) -> dict[str, Any]:
-    return {"alone": design.errors_alone, "before": design.errors_before, "optimised": design.errors}
-
-
-def _by_name(game: Game, values: Any) -> dict[str, float]:
-    return dict(zip(map(str, game.players), map(float, values), strict=True))
-
-
-def _design_parts(design: Design, summary: Mapping[str, Any]) -> Iterator[Table | str]:
-    graph, errors = design.graph, _errors(design)
-    target = "each player's own" if summary["objective"] == "own" else "the pooled"
-    yield f"Predicted squared error against {target} distribution, in rounds with message noise"
-    table = bare_table("player", *errors, "self-weight", "neighbours")
-    for k, player in enumerate(list(graph)[:MOST_LISTED]):
-        neighbours = sum(j != player and edge["alpha"] > 0 for j, edge in graph.pred[player].items())
-        cells = [f"{value:.4g}" for value in (*(own[k] for own in errors.values()), graph[player][player]["alpha"])]
-        table.add_row(one_line(title_of(graph, player)), *cells, str(neighbours))
-    table.add_row("mean", *(f"{own.mean():.4g}" for own in errors.values()), style="bold")
-    yield table
-    if len(graph) > MOST_LISTED:
-        yield f"The mean includes {len(graph) - MOST_LISTED} more players; --json lists them all."
-    edges = "" if summary["max_neighbours"] is None else ", and the edges were selected greedily"
-    yield f"The weights are a local optimum{edges}."
-    yield ""
-    yield f"Wrote {summary['file']} (edges: {summary['edges']:,}). Play it with:"
-    yield summary["command"]

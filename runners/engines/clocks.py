@@ -74,6 +74,13 @@ class Clock:
         """The name of one unit of `time`, such as "round" in "the error shrinks by 5 % per round"."""
         return {ROUNDS: "round", COMPUTE_TIMES: "mean compute time"}.get(self.time_unit, "move")
 
+    @property
+    def duration_unit(self) -> str:
+        """The unit of the simulated time, or that of `time` if there is no simulated clock."""
+        if self.simulated_time_unit == ARBITRARY:
+            return "units of simulated time"
+        return self.simulated_time_unit or self.time_unit
+
     def label(self, axis: str = "time") -> str:
         """Returns the label of an axis, with its unit."""
         return {

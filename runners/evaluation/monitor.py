@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ...agents.metrics.ragged import Ragged
 from ...agents.metrics.view_table import ViewTable
+from ...agents.metrics.views import PlayerView
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
 from ...games.theory.costs import honest_players
@@ -157,20 +158,11 @@ class Monitor:
         phases = self.reference.phases
         return None if phases is None else phases.present[self.reference.period_at(time)]
 
-    def _log_moves(self, record: Record) -> None:
-        views = record.players
-        heard = views.heard if isinstance(views, PlayerArrays | ViewTable) else [view.heard for view in views]
-        logs = Ragged.of(heard or [None])
-        if not logs.known.all():
-            self.log.add(int(logs.known.argmin()), None)
-        for players, rows in logs.groups():
-            self.log.extend(players, rows)
-
     def _keep(self, record: Record) -> Record:
         """Marks the present and the honest players in a record, and adds it to the trace and the log of moves."""
         reference = self.reference
         if not self._arrays:
-            self._log_moves(record)
+            log_moves(self.log, record.players)
         if self.meter is not None:
             record = self.meter.read(record, self.log.offsets)
         if reference.phases is not None:
@@ -185,3 +177,13 @@ class Monitor:
         without_errors = reference.reason is not None or reference.closed_form_at(record.time) is None
         self.trace.append(record, means=without_errors or isinstance(views, PlayerArrays))
         return record
+
+
+def log_moves(log: MoveLog, views: Sequence[PlayerView]) -> None:
+    """Adds the moves that the players report in one observation to a log."""
+    heard = views.heard if isinstance(views, PlayerArrays | ViewTable) else [view.heard for view in views]
+    logs = Ragged.of(heard or [None])
+    if not logs.known.all():
+        log.add(int(logs.known.argmin()), None)
+    for players, rows in logs.groups():
+        log.extend(players, rows)

@@ -1,6 +1,7 @@
 """The schema of an experiment file."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, Literal, Self
 
 from pydantic import PrivateAttr, model_validator
@@ -14,7 +15,7 @@ from ..storage.paths import RunPath
 from .default_models import default_kind, exchange_of, with_table_models
 from .files.inputs import Inputs
 from .files.quantities import without_units
-from .left_out import DEFAULT_KIND, LeftOut, without_default
+from .left_out import DEFAULT_KIND, LeftOut, says_auto, without_default
 from .sections.audit.keys import AuditSection
 from .sections.changes.keys import ChangesSection
 from .sections.cluster import ClusterSection
@@ -136,6 +137,13 @@ class Experiment(Section):
             return value
         return {**value, "play": {"mode": "synchronous", **value["play"]}}
 
+    @model_validator(mode="before")
+    @classmethod
+    def _cap_for_auto(cls, value: Any) -> Any:
+        if not isinstance(value, dict) or not says_auto(value):
+            return value
+        return {**value, "play": {**value["play"], "moves": PlaySection().moves}}
+
     @model_validator(mode="wrap")
     @classmethod
     def _record_left_out(cls, value: Any, validate: Callable[[Any], Self]) -> Self:
@@ -143,6 +151,8 @@ class Experiment(Section):
         experiment = validate(value)
         if isinstance(value, dict) and DataRule.DERIVED_SETTINGS in experiment.data.rules:
             experiment._left_out = LeftOut.of(value, experiment)
+        if isinstance(value, dict) and says_auto(value):
+            experiment._left_out = replace(experiment._left_out, auto_moves=True)
         return experiment
 
 
@@ -155,6 +165,11 @@ def left_out(experiment: Experiment) -> frozenset[str]:
     """Returns the dotted keys that the user has not given, of those whose values depend on other keys or the data."""
     set_in_copy = {f"play.{name}" for name in experiment.play.model_fields_set}
     return experiment._left_out.unchanged_in(experiment) - set_in_copy
+
+
+def has_auto_moves(experiment: Experiment) -> bool:
+    """Returns whether `play.moves` is `auto`, and has not been replaced in a copy of the experiment."""
+    return experiment._left_out.auto_moves and experiment.play.moves == PlaySection().moves
 
 
 def has_default_generator(experiment: Experiment) -> bool:

@@ -15,6 +15,9 @@ DEFAULT_KIND = "default_kind"
 DEFAULT = "default"
 """The `model.kind` that counts as left out, and that keeps the derived settings beside players with their own kinds."""
 
+AUTO = "auto"
+"""The `play.moves` that a forecast replaces. Until then, the key has its general default, which is the cap."""
+
 _KEYS = (
     "play.mode",
     "play.moves",
@@ -38,12 +41,14 @@ class LeftOut:
         model: the default model if the experiment names none, even if nothing is derived for it.
         per_player: whether `model.kind` is `DEFAULT`, and the experiment is not that of an earlier version's study.
         recommended: whether the default model gets what it recommends as the default.
+        auto_moves: whether `play.moves` is `AUTO`.
     """
 
     defaults: Mapping[str, Any] = field(default_factory=dict, compare=False)
     model: str | None = field(default=None, compare=False)
     per_player: bool = field(default=False, compare=False)
     recommended: bool = field(default=True, compare=False)
+    auto_moves: bool = field(default=False, compare=False)
 
     @staticmethod
     def of(content: Mapping[str, Any], experiment: object) -> "LeftOut":
@@ -85,6 +90,12 @@ def says_default(content: Mapping[str, Any]) -> bool:
     """Returns whether the mapping of an experiment has `model.kind: default`."""
     model = content.get("model")
     return isinstance(model, Mapping) and model.get("kind") == DEFAULT
+
+
+def says_auto(content: Mapping[str, Any]) -> bool:
+    """Returns whether the mapping of an experiment has `play.moves: auto`."""
+    play = content.get("play")
+    return isinstance(play, Mapping) and play.get("moves") == AUTO
 
 
 def with_default(content: Mapping[str, Any]) -> dict[str, Any]:

@@ -39,7 +39,8 @@ from .data_view import data_notes
 from .derived.choice import DerivedSettings
 from .examiner import build_examiner as build_examiner
 from .examiner import with_groups
-from .experiment import Experiment, ExperimentError, inputs_of
+from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, with_all_given
+from .forecasting import forecast_moves
 from .measurements import build_measurements as build_measurements
 from .measurements import measurements_with
 from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
@@ -71,7 +72,8 @@ class Prepared:
             not requested.
         ignored: a warning for each setting without effect, by key.
         notes: sentences on how the user's data file was interpreted, and on rows that no player owns.
-        timing_notes: the clock of `ray`, how the network and the event files were read, and which events are covered.
+        timing_notes: the length of `play.moves: auto`, the clock of `ray`, how the network and the event files were
+            read, and which events are covered.
         derived: the values that were chosen for keys that the experiment left out.
         preprocessors: the fitted preprocessor of each data source.
         findings: the warnings of the checks of the data.
@@ -144,6 +146,12 @@ def prepare(
     return ready
 
 
+def prepare_for_forecast(experiment: Experiment, read: SpecReader | None) -> Prepared:
+    """Prepares an experiment without its evaluation. Within `parsing_once`, its data stays parsed for the next one."""
+    with inputs_of(experiment).naming_places(), parsing_once():
+        return _prepare(experiment, read, None, examined=False)
+
+
 def _prepare(
     experiment: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool
 ) -> Prepared:
@@ -151,6 +159,7 @@ def _prepare(
     supplied = game is not None
     data = None
     derived = DerivedSettings()
+    is_auto = has_auto_moves(experiment)
     if game is None:
         experiment, game, derived, data = _build_game(experiment, read)
     elif isinstance(game, Game):
@@ -161,6 +170,14 @@ def _prepare(
     usage = engine._usage(game)
     usage.require_support()  # The keys do not show what the models can do, or what one player combines.
     _require_playable(game, engine)
+    length_notes = []
+    if is_auto:
+        moves, note = forecast_moves(experiment, on_mean_graph(game, engine.traits.graphs), engine)
+        length_notes.append(note)
+        play = experiment.play.model_copy(update={"moves": moves})
+        experiment = with_all_given(experiment.model_copy(update={"play": play}))
+        timeline = read_timeline(experiment)
+        engine = build_engine(experiment, game, timeline)
     game = on_mean_graph(game, engine.traits.graphs)
 
     ignored = warnings_of(review_for_game(experiment, game, timeline)) | of_keys
@@ -172,6 +189,7 @@ def _prepare(
         warn_ignored(message)
 
     timing = (
+        *length_notes,
         *_clock_notes(engine),
         *network_notes(experiment, engine),
         *timeline.notes,
@@ -336,6 +354,11 @@ def deployment_of(experiment: Experiment) -> Deployment:
     if experiment.data.where == "players":
         settings |= {"source": spec_sources(experiment), "settled": forget_specs}
     return Deployment(**settings)
+
+
+def remote_deployment(experiment: Experiment) -> Deployment | None:
+    """Returns the deployment on whose nodes the private rows are read, or None if this process reads them."""
+    return None if experiment.data.where == "driver" else deployment_of(experiment)
 
 
 def fleet_options(experiment: Experiment) -> dict[str, Any]:

@@ -1,8 +1,10 @@
-"""The convergence plot of a run or a study."""
+"""The convergence plot of a run, a study or a forecast."""
 
 from ..engines.clocks import Axis
 from ..evaluation.outcome import Outcome
 from ..evaluation.pictures import Panels, Picture
+from ..forecasts.plot import draw_forecast
+from ..forecasts.result import Forecast
 from ..reports.plots import curves
 from ..storage.stored import Stored
 from ..studies.figures import draw_figure
@@ -10,12 +12,17 @@ from ..studies.results import Study
 from .source import run_or_study
 
 
-def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
+def draw_convergence(
+    run: Outcome | Stored | Forecast, axis: Axis | None = None, *, ax: Panels | None = None
+) -> Picture | None:
     """Draws the measured and the predicted distance to the equilibrium, and returns the matplotlib figure.
 
-    `run` is an `Outcome`, a `Run`, a `Study` or a directory. A study shows its figure `convergence`. For `axis` and
-    `ax` see `Outcome.draw_convergence`. The result is None if no distance was measured, or if there is no record yet.
+    `run` is an `Outcome`, a `Run`, a `Study`, a directory or the result of `forecast`. A study shows its figure
+    `convergence`. For `axis` and `ax` see `Outcome.draw_convergence`. The result is None if no distance was measured,
+    or if there is no record yet.
     """
+    if isinstance(run, Forecast):
+        return draw_forecast(run, axis, ax=ax)
     if not isinstance(run, Outcome):
         run = run_or_study(run, most=2)  # The plot needs no rows of single players.
     if not isinstance(run, Study):

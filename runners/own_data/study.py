@@ -1,7 +1,8 @@
-"""Compares graphs and other settings on a user's data."""
+"""Compares graphs and other settings on a user's data, by playing them or by a forecast."""
 
 import warnings
 from collections.abc import Hashable, Mapping
+from inspect import signature
 from pathlib import Path
 from typing import Any
 
@@ -9,10 +10,14 @@ from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.readers.parsed_files import parsing_once
 from ...topology._support.ignored import IgnoredSettingWarning
+from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
+from ..experiments.drafting.layout import Layout
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.python_values import Settings, setting_texts
 from ..experiments.prepare import prepare
+from ..forecasts.forecasting import forecast_study
+from ..forecasts.result import Forecast
 from ..storage.paths import RunPath
 from ..studies.checks.problems import reporting_all_problems, require_no_problems
 from ..studies.definition.drafting import StudyDraft, draft_study
@@ -57,6 +62,65 @@ def study_data(
     Raises:
         ValueError: the data is ambiguous, or a setting is invalid; see also `study`.
     """
+    with explaining_options(), parsing_once():
+        draft, path = _drafted(data, label, player, graph, epsilon, settings, vary)
+        require_outside_data(draft.experiment, out)
+        tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
+        more = f"nashgossip data {path}" if isinstance(path, Path) else "nashgossip data RUN, after `run_data`"
+        tell_assumptions(checked_data_notes(draft, more))
+    return study(draft.content, out=out, **options)
+
+
+def forecast(
+    data: Any,
+    *,
+    label: Hashable = None,
+    player: Hashable = None,
+    graph: Any = None,
+    epsilon: float | None = None,
+    settings: Settings = (),
+    vary: Mapping[str, Any] | None = None,
+    target_error: float | None = None,
+    **options: Any,
+) -> Forecast:
+    """Forecasts the study of `study_data` without training a model, as `nashgossip study PATH --forecast` does.
+
+    The scheduler simulates the clocks, delays, losses and changing graphs of each trial. Its moves are then applied to
+    the mean features of the private rows. The result holds for fully expressive models. It reads the private rows, so
+    ε does not cover it. docs/reference/forecasts.md describes the method and the columns.
+
+    Arguments:
+        data, label, player, graph, epsilon, settings, vary: as for `study_data`.
+        target_error: the distance to the equilibrium for which the time, the moves and the bytes are given. The default
+            is a quarter of each setting's first distance.
+        options: further arguments of `study_data`, so that both functions accept the same call. `seed` chooses the
+            seeds of the trials, and `address` the cluster for `data.where: players`. The others concern only play.
+
+    Returns:
+        An object whose `answer` ranks the settings in words. `frame()` has one row for each setting, the fastest first,
+        and `frame("curves")` has the expected distances over time. Pass it to `draw_convergence` for their plot.
+
+    Raises:
+        ValueError: the data is ambiguous, a setting is invalid, or no setting can be forecast.
+    """
+    if unknown := options.keys() - signature(study).parameters.keys():
+        raise TypeError(f"forecast() got an unexpected keyword argument {min(unknown)!r}")
+    with explaining_options(), parsing_once():
+        draft, _ = _drafted(data, label, player, graph, epsilon, settings, vary)
+        tell_assumptions(draft.notes)
+        return forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))
+
+
+def _drafted(
+    data: Any,
+    label: Hashable,
+    player: Hashable,
+    graph: Any,
+    epsilon: float | None,
+    settings: Settings,
+    vary: Mapping[str, Any] | None,
+) -> tuple[StudyDraft, Path | Layout]:
+    """Returns the draft of a study for the arguments of `study_data`, and the path of its data."""
     varied = dict(vary or {})
     compared = varied.pop(GRAPHS, ())
     if compared and graph is not None:
@@ -65,16 +129,10 @@ def study_data(
     if isinstance(graph, Mapping | list | tuple) and not is_section:
         compared = graph
         graph = None
-    with explaining_options(), parsing_once():
-        path, given, changes = path_and_settings(data, label, player, graph, settings)
-        changes += setting_texts({f"vary.{key}": values for key, values in varied.items()})
-        given += recipe_settings(epsilon, secret=False)
-        draft = draft_study(path, with_options(given, changes), graph_choices(compared))
-        require_outside_data(draft.experiment, out)
-        tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
-        more = f"nashgossip data {path}" if isinstance(path, Path) else "nashgossip data RUN, after `run_data`"
-        tell_assumptions(checked_data_notes(draft, more))
-    return study(draft.content, out=out, **options)
+    path, given, changes = path_and_settings(data, label, player, graph, settings)
+    changes += setting_texts({f"vary.{key}": values for key, values in varied.items()})
+    given += recipe_settings(epsilon, secret=False)
+    return draft_study(path, with_options(given, changes), graph_choices(compared)), path
 
 
 def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:

@@ -29,6 +29,7 @@ from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of, curve_behind
 from .ranking.claims import ClaimFinding, check_claim
+from .ranking.convergence import convergence_sentences
 from .ranking.differences import Comparisons, Difference
 from .ranking.mean_tests import SeedValues
 from .ranking.objective import Objective, headline, setting_text
@@ -158,8 +159,9 @@ class Study:
     def answer(self) -> str | None:
         """A text that names the best setting according to the objective, and states whether its lead is significant.
 
-        If the study has no objective, the settings are ranked by accuracy or R². If neither was measured, they
-        are not ranked. The value is None if there are fewer than two settings, or if the study only checks a claim.
+        If the study has no objective, the settings are ranked by accuracy or R², and by the time in which the distance
+        to the equilibrium falls to a quarter, as far as these were measured. The value is None if there are fewer than
+        two settings, or if the study only checks a claim.
 
         A setting with a failed trial is not ranked. The text begins by stating any failed or unplayed trials, and
         how the rows of the settings differ. If convergence rates are ranked, it also states unequal windows.
@@ -168,6 +170,7 @@ class Study:
         if len(rows_by(self.table.to_pylist(), "point")) < 2 or not self.varied:
             return None
         caveats = list(self._row_notes)
+        convergence = [] if self.file.objective or self.file.claim else self._convergence_sentences()
         if objective is not None:
             trials = successful_trials(self)
             if objective.column in RATES:
@@ -175,15 +178,23 @@ class Study:
             notes = map(as_sentence, column_notes([objective.column], trials))
             words = ColumnWording(objective.column, trials)
             ranking = headline(objective, points, self._comparisons(objective.column), self.varied, words)
-            return _with_gaps(self, " ".join([ranking, *notes]), caveats)
+            return _with_gaps(self, " ".join([ranking, *notes, *convergence]), caveats)
         if self.file.claim is not None:
             return None
+        if convergence:
+            other = "To rank the settings by a column, name it with --objective max:COLUMN or min:COLUMN."
+            return _with_gaps(self, " ".join([*convergence, other]), caveats)
         return _with_gaps(
             self,
             "The settings are not ranked, because the study has no objective. Name one with --objective max:COLUMN or "
             "min:COLUMN; for example, max:gain_mean ranks them by the mean gain over training alone.",
             caveats,
         )
+
+    def _convergence_sentences(self) -> list[str]:
+        rows = self.table.to_pylist()
+        failed = {row["point"] for row in rows if row["outcome"] == FAILED}
+        return convergence_sentences(self.varied, [row for row in rows if row["point"] not in failed], self.curves)
 
     @cached_property
     def findings(self) -> list[ClaimFinding]:

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from nashgossip.games import Game, Gaussian, PlayerSpec, load_dataset
     from nashgossip.runners import (
         draw_convergence,
+        forecast,
         generate,
         load_experiment,
         play,
@@ -35,6 +36,7 @@ _PLACES = {
     "games": ("Game", "Gaussian", "PlayerSpec", "load_dataset"),
     "runners": (
         "draw_convergence",
+        "forecast",
         "generate",
         "load_experiment",
         "play",
@@ -56,6 +58,7 @@ __all__ = [
     "PlayerSpec",
     "attach_alpha",
     "draw_convergence",
+    "forecast",
     "generate",
     "generate_graph",
     "load_dataset",

@@ -27,18 +27,21 @@ def trials_of(name):
 @pytest.mark.slow
 def test_the_guide_to_graphs(folder):
     smaller = {
+        "--moves auto": "--set model.kind=naive-bayes --moves 3",
+        '"auto"': "3",
         "--out runs/own-": "--set seeds=1 --jobs 1 --set model.kind=naive-bayes --moves 3 --out runs/own-",
         "seeds: 3": "seeds: 1",
         "[0.1, 0.3, 0.6]": "[0.1, 0.6]",
     }
     walk("guides/graphs.md", smaller=smaller | QUICK)
 
+    assert sorted(trials_of("own-graphs")["topology"]) == ["complete", "ring"]
     assert trials_of("own-graphs")["accuracy_mean_alone"].notna().all()
     assert list(trials_of("own-links")["topology"]) == ["examples/clinics/links.csv", "ring"]
     rates = trials_of("graphs")
     assert set(rates["players"]) == set(trials_of("own-links")["players"]) == {8}
     assert (rates[["measured_rate", "predicted_rate"]] < 0).all(axis=None)
-    assert {"convergence.pdf", "speed.pdf"} <= {file.name for file in folder.rglob("*.pdf")}
+    assert {"forecast.pdf", "convergence.pdf", "speed.pdf"} <= {file.name for file in folder.rglob("*.pdf")}
     optimised = read_run("runs/optimised").graph
     assert all(sum(sender != player for sender in optimised.pred[player]) <= 2 for player in optimised)
 

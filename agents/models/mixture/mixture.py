@@ -37,7 +37,7 @@ _TOO_FEW_ROWS = (
 _FEWEST_MATCHED = 8
 """The fewest rows of a component that are drawn so that their mean is the component's."""
 
-_MATCHED_VARIANCE = 0.15
+MATCHED_VARIANCE = 0.15
 """The part of the variance of mean random features that is left if the mean of the rows is exact, as measured."""
 
 _REDRAWS = 100
@@ -195,7 +195,7 @@ class Mixture:
         _, classes = np.unique(self.labels, return_inverse=True)
         of_class = np.bincount(classes, self.shares)
         rows = n / len(of_class) * self.shares / of_class[classes]
-        return float(np.average(np.where(rows < _FEWEST_MATCHED, 1.0, _MATCHED_VARIANCE), weights=self.shares))
+        return float(np.average(np.where(rows < _FEWEST_MATCHED, 1.0, MATCHED_VARIANCE), weights=self.shares))
 
     def standardised_draws(self, k: int, n: int, rng: np.random.Generator) -> Matrix:
         """Draws n standardised rows of component k, without rounding them or checking for copies."""

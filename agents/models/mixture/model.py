@@ -30,7 +30,7 @@ from .class_rows import MAX_CLUSTERS
 from .columns import Columns, Indices, Scale
 from .description import DESCRIPTION
 from .discriminant import Discriminant
-from .mixture import ANY_CLASS, FEWEST_SHARING, Mixture, no_variables
+from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_variables
 from .parts import mixture_parts, read_mixture
 from .private.pool import Pool
 from .private.rows import PrivateRows, total_weight
@@ -240,6 +240,11 @@ class LowRankMixtureModel:
     def _message_noise(self, n: int) -> MessageNoise:
         """Returns the noise of a class-balanced message of n rows."""
         return MessageNoise(self._fitted.variance(n) if self._pool is None else self._pool.variance(n))
+
+    @property
+    def _balanced_variance(self) -> float:
+        """The usual factor of `_message_noise` for large messages, which is known before training."""
+        return MATCHED_VARIANCE if self._covariance == "shared" else 1.0
 
     @property
     def _has_dependent_rows(self) -> bool:

@@ -49,7 +49,7 @@ MODELS: dict[str, dict[str, Any]] = {
     "one network": {"players": {"6": {"kind": EnergyNetwork}}},
     "five kinds": {"players": {**_OTHERS, "6": {"kind": EnergyNetwork}}},
 }
-_UNSCORED = {"model.personal.kind": None, "data.test": None}
+UNSCORED = {"model.personal.kind": None, "data.test": None}
 
 
 def main() -> None:
@@ -69,23 +69,23 @@ def main() -> None:
 def _defaults(data: str, seed: int) -> Iterator[dict[str, Any]]:
     for graph, schedule in itertools.product(GRAPHS, SCHEDULES):
         with tempfile.TemporaryDirectory() as folder:
-            experiment = _experiment(data, seed, folder) | {"topology": GRAPHS[graph]}
-            run = _play(experiment, SCHEDULES[schedule] | _UNSCORED, folder)
-            yield {"graph": graph, "schedule": schedule, **_ending(run), **_agreement(run)}
+            experiment = experiment_on(data, seed, folder) | {"topology": GRAPHS[graph]}
+            run = _play(experiment, SCHEDULES[schedule] | UNSCORED, folder)
+            yield {"graph": graph, "schedule": schedule, **ending(run), **_agreement(run)}
 
 
 def _other_models(seed: int) -> Iterator[dict[str, Any]]:
     for name, graph in itertools.product(MODELS, ("ring", "complete")):
         with tempfile.TemporaryDirectory() as folder:
-            experiment = _experiment("power-plant", seed, folder) | {"topology": GRAPHS[graph], "model": MODELS[name]}
-            run = _play(experiment, SCHEDULES["asynchronous"] | _UNSCORED, folder)
-            yield {"model": name, "graph": graph, **_ending(run)}
+            experiment = experiment_on("power-plant", seed, folder) | {"topology": GRAPHS[graph], "model": MODELS[name]}
+            run = _play(experiment, SCHEDULES["asynchronous"] | UNSCORED, folder)
+            yield {"model": name, "graph": graph, **ending(run)}
 
 
 def _scores(seed: int) -> Iterator[dict[str, Any]]:
     for data, moves in itertools.product(DATA, (1, 2, 4, 12)):
         with tempfile.TemporaryDirectory() as folder:
-            run = _play(_experiment(data, seed, folder), {"play.moves": moves, "play.baseline": False}, folder)
+            run = _play(experiment_on(data, seed, folder), {"play.moves": moves, "play.baseline": False}, folder)
             score = run.summary["r2" if data == "power-plant" else "accuracy"]["mean"]
             yield {"data": data, "moves": moves, "distance": run.column("error_rms")[-1], "score": score}
 
@@ -102,13 +102,14 @@ def _draw_pictures(seeds: list[int]) -> None:
     }
     for name, (key, values, settings) in studies.items():
         with tempfile.TemporaryDirectory() as folder:
-            experiment = _experiment("letters", 0, folder)
-            file = {"experiment": experiment, "set": settings | _UNSCORED, "vary": {key: values}, "seeds": seeds}
+            experiment = experiment_on("letters", 0, folder)
+            file = {"experiment": experiment, "set": settings | UNSCORED, "vary": {key: values}, "seeds": seeds}
             figure = draw_figure(ng.study(file, out=f"{folder}/study", jobs=1), "convergence")
             figure.savefig(Path(__file__).parents[3] / f"docs/pictures/convergence-{name}.png", dpi=110)
 
 
-def _experiment(data: str, seed: int, folder: str) -> dict[str, Any]:
+def experiment_on(data: str, seed: int, folder: str) -> dict[str, Any]:
+    """Writes the rows of one seed into a folder, and returns their experiment on the ring."""
     section = _images(seed, folder) if data == "fashion" else _table(data, seed, folder)
     return {
         "seed": seed,
@@ -143,7 +144,8 @@ def _play(experiment: dict[str, Any], settings: dict[str, Any], folder: str) -> 
     return ng.run_experiment(experiment, settings, out=f"{folder}/run", progress=False)
 
 
-def _ending(run: Run) -> dict[str, Any]:
+def ending(run: Run) -> dict[str, Any]:
+    """Returns the distances of a run, and how it ended."""
     summary = run.summary
     outcome = summary["outcome"]
     return {

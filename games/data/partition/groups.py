@@ -38,6 +38,8 @@ class Groups:
         numbers: dict[Any, int] = {}
         names = [row if key == "" else (owners[row], key) for row, key in enumerate(self._keys)]
         self._group_of = np.array([numbers.setdefault(name, len(numbers)) for name in names], np.int64)
+        self._by_group = np.argsort(self._group_of, kind="stable")
+        self._starts = np.searchsorted(self._group_of[self._by_group], np.arange(len(numbers) + 1))
 
         order = rng.permutation(len(dataset))
         order = order[np.argsort(~dataset.labelled[order], kind="stable")]  # Splits by class omit unlabelled rows.
@@ -64,4 +66,6 @@ class Groups:
         return self._members(sides[False]), self._members(sides[True])
 
     def _members(self, groups: list[int]) -> Rows:
-        return np.flatnonzero(np.isin(self._group_of, groups))
+        """Returns the rows of some groups in ascending order, in a time that does not grow with the data set."""
+        parts = [self._by_group[self._starts[group] : self._starts[group + 1]] for group in groups]
+        return np.sort(np.concatenate([np.empty(0, np.int64), *parts]))

@@ -11,6 +11,7 @@ import numpy as np
 from ....topology import listening_matrix, mixing_matrix
 from ....topology.graph import is_nonnegative, isolated_players, names_of
 from ....topology.schemes import keep_company
+from ...embedding.before_play import NoFeaturesError, expected_linear_game
 from ...errors import GameError
 from ...families.base import Array
 from ...game import Game
@@ -23,9 +24,9 @@ _MOST_PLAYERS = 300
 
 _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
     (
-        lambda spec: spec.family is None or spec.model is not None,
-        "a black-box model",
-        "use an exponential family (model.family), or let the players learn their weights during play",
+        lambda spec: spec.model is not None and spec.private is not None,
+        "a black-box model with a privacy budget, whose private rows would shape the graph",
+        "optimise on public data, or leave the budget out if the graph may reveal something of the rows",
     ),
     (lambda spec: not spec.rows, "a player without training rows", "give it rows, or remove it from the graph"),
     (lambda spec: spec.commons, "a commons", "leave `commons` out"),
@@ -66,13 +67,16 @@ def optimise_graph(
     row_variance: float | None = None,
     message_noise: bool = True,
 ) -> Design:
-    """Returns the weights and edges that minimise the mean predicted error of the players of an exponential family.
+    """Returns the weights and edges that minimise the mean predicted error of the players.
 
     A player's error is the expected squared distance of its mean parameters from the true mean parameters. The
     statistics are scaled to the same variance, and the error is averaged over them. The error includes the bias from
     other players' data and from smoothing, and the sampling and privacy noise of the private statistics. It also
     includes the stationary noise of messages, assuming rounds without delay, loss or memory. The prediction uses only
     the mean statistics of the training rows, or the released statistics if a player has a privacy budget.
+
+    Unless the players share an exponential family, their statistics are the mean features of their rows. The error is
+    then a squared maximum mean discrepancy, and holds for fully expressive models.
 
     The weights are a local optimum with α_ii ≥ 0.01, and if `max_neighbours` is set, the edges are selected greedily.
     The mean error is never higher than if every player trained alone, but an individual player's error can be higher.
@@ -95,9 +99,9 @@ def optimise_graph(
 
     Raises:
         ValueError: an argument is out of range.
-        GameError: there are too many players, or there are no candidate edges. It is also raised if a player has a
-            black-box model, no rows, or a setting that the prediction does not cover.
-        NoClosedFormError: the families differ, or no real data reaches a player.
+        GameError: there are too many players, or there are no candidate edges. It is also raised if a player has no
+            rows, a black-box model with a privacy budget, or a setting that the prediction does not cover.
+        NoClosedFormError: the players are joint probability tables, or no real data reaches one of them.
 
     Source: Donahue & Kleinberg, *Model-sharing games*, 2021, for the error with known heterogeneity and the example.
 
@@ -111,7 +115,11 @@ def optimise_graph(
     (array([0.517, 0.517, 0.517, 0.472]), array([0.269, 0.269, 0.269, 0.033]))
     """
     _require_arguments(objective, max_neighbours, heterogeneity, row_variance)
-    _require_supported(game)
+    require_optimisable(game)
+    try:
+        game = expected_linear_game(game)
+    except NoFeaturesError as error:
+        raise GameError(f"no graph can be optimised, because {error}") from None
     errors = game_errors(game, objective, heterogeneity, row_variance, message_noise=message_noise)
     given, alone = mixing_matrix(game.graph), np.eye(len(game.graph))
     best = best_weights(errors, given, max_neighbours)
@@ -137,7 +145,8 @@ def _require_arguments(objective: str, max_neighbours: Any, heterogeneity: Any, 
         )
 
 
-def _require_supported(game: Game) -> None:
+def require_optimisable(game: Game) -> None:
+    """Raises `GameError` if the predicted error does not cover a game, or if there is nothing to optimise."""
     if len(game.players) > _MOST_PLAYERS:
         raise GameError(
             f"the game has {len(game.players):,} players, expected at most {_MOST_PLAYERS} to optimise its graph; use "

@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -82,6 +83,13 @@ def study(
             "cost of privacy, but are not private."
         ),
     ] = None,
+    forecast: Annotated[
+        bool, typer.Option("--forecast", help="Forecast the convergence of each setting, and play nothing.")
+    ] = False,
+    target_error: Annotated[
+        float | None,
+        typer.Option(metavar="RMS", help="Target distance of --forecast. By default, a quarter of the first one."),
+    ] = None,
 ) -> None:
     """Run a parameter sweep with several seeds, and rank the settings.
 
@@ -105,6 +113,11 @@ def study(
                 changes = study_settings(options | {"label": label, "player": player, "drop": drop, "group": group})
                 named_metrics, mappings = _read_measures(measure or [])
                 changes += named_metrics
+                if forecast:
+                    _show_forecast(term, source, overrides(changes, {"seed": seed}), target_error, address)
+                    return
+                if target_error is not None:
+                    term.fail("--target-error is an option of --forecast; add that", 2)
                 if epsilon is not None:
                     term.say(SEEDED_NOISE, "yellow")
                 definition: str | dict[str, Any] = source
@@ -140,6 +153,25 @@ def study(
         _write_figures(term, result)
     if result.failed:
         raise typer.Exit(1)
+
+
+def _show_forecast(
+    term: Terminal, source: str, settings: Sequence[str], target_error: float | None, address: str | None
+) -> None:
+    """Prints the forecast of a study or of data. It writes no file."""
+    from ...forecasts.forecasting import forecast_study
+    from ...studies.definition.drafting import draft_study, names_study_data
+    from ..output.forecast import forecast_parts
+
+    definition: str | dict[str, Any] = source
+    if names_study_data(source):
+        draft = draft_study(Path(source).expanduser(), settings)
+        for note in draft.notes:
+            term.say(note)
+        definition = draft.content
+        settings = []  # The definition has them.
+    found = forecast_study(definition, settings=settings, target_error=target_error, address=address)
+    term.answer(found.summary(), forecast_parts(found))
 
 
 def _read_measures(texts: Sequence[str]) -> tuple[list[str], list[Any]]:

@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 import typer
 
+from ..data_options import Label, Player, data_keys
 from ..options import Address, AsJson, Settings, Trusted, built_in, overrides
 from ..terminal import terminal
 
@@ -17,10 +18,13 @@ def topology(
     source: Annotated[
         str,
         typer.Argument(
-            help="A built-in experiment, a YAML file, or a graph file.", autocompletion=built_in("experiments")
+            help="A built-in experiment, a YAML file, a graph file, or your data with --label or --player.",
+            autocompletion=built_in("experiments"),
         ),
     ],
     settings: Settings = None,
+    label: Label = None,
+    player: Player = None,
     address: Address = None,
     directed: Annotated[
         bool | None,
@@ -46,7 +50,9 @@ def topology(
     objective: Annotated[
         str | None,
         _design_option(
-            "own|pooled", "Measure each player's error against its own distribution (default) or the pooled one."
+            "own|pooled",
+            "Measure each player's error against its own distribution or the pooled one. "
+            "The default is own for exponential families, and otherwise pooled.",
         ),
     ] = None,
     max_neighbours: Annotated[int | None, _design_option("K", "Maximum number of incoming edges per player.")] = None,
@@ -65,9 +71,10 @@ def topology(
 
     If players join or leave, the output lists each change and then describes the final graph.
     """
-    from ..topology import describe_topology, optimise_topology
+    from ..graph_design import optimise_topology
+    from ..topology import describe_topology
 
-    changes = overrides(settings, {"cluster.address": address})
+    changes = overrides(settings, {"cluster.address": address} | data_keys(label, player, None, None))
     design = {
         "objective": objective,
         "max_neighbours": max_neighbours,

@@ -1,9 +1,11 @@
-"""The engine of a pilot run. A pilot run estimates the long-run behaviour on a time-varying graph."""
+"""The engines of pilot runs, which play only the timing of a game, to predict it before it is played."""
 
 from dataclasses import replace
+from typing import NamedTuple
 
 from ....topology import GraphSequence
-from ..base import StandIn
+from ...network.settings import Network
+from ..base import BaseEngine, StandIn
 from .engine import Virtual
 
 
@@ -18,3 +20,22 @@ def pilot_of(stand_in: StandIn, graphs: GraphSequence) -> StandIn | None:
         return None
     network = engine.network and replace(engine.network, events=(), partitions=())
     return replace(stand_in, engine=replace(engine, network=network, graphs=graphs))
+
+
+class SizedPilot(NamedTuple):
+    """An engine that charges every message `message_size` bytes. With `has_events`, its network has a timetable."""
+
+    engine: BaseEngine
+    message_size: float
+    has_events: bool
+
+
+def sized_pilot(stand_in: StandIn, size: float) -> SizedPilot:
+    """Returns the pilot whose messages have `size` bytes, unless the network gives them a size of its own."""
+    engine = stand_in.engine
+    if not isinstance(engine, Virtual):
+        return SizedPilot(engine, size, has_events=False)
+    network = engine.network or Network()
+    size = network.message_size or size
+    sized = replace(engine, network=replace(network, message_size=size or None))
+    return SizedPilot(sized, size, has_events=bool(network.events or network.partitions))

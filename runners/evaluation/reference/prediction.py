@@ -61,11 +61,11 @@ def monitor_of(
     monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
     monitor.move_rate = engine.traits.move_rate
     if isinstance(game, Game) and needs_embedding(game):
-        monitor.meter = DistanceMeter(game, partial(_linear_reference, engine, reference.prediction))
+        monitor.meter = DistanceMeter(game, partial(linear_reference, engine, reference.prediction))
     return monitor
 
 
-def _linear_reference(engine: BaseEngine, played: Prediction, linear: Game) -> Reference:
+def linear_reference(engine: BaseEngine, played: Prediction, linear: Game) -> Reference:
     """Returns the reference of a `linear_game`. Its rate and its noise floor are left to the replay of the run."""
     return choose_reference(
         linear,

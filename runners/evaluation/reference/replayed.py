@@ -9,11 +9,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game, Prediction
+from ....games.families.base import Array
 from ....games.theory.covariance import MOST_SOLVED
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.mixtures import expected_mixtures, total_variation
 from ....games.theory.prediction import Mode
 from ....games.theory.replays.move_inputs import ReplayError
+from ....games.theory.replays.move_log import MoveLog
 from ....games.theory.replays.replay import replay
 from ....games.theory.replays.result import Replay
 from ....games.theory.schedule import settling_time
@@ -116,35 +118,52 @@ def replay_run(monitor: Monitor, reference: Reference, moves: NDArray[np.int64] 
 
     `moves` holds the number of moves that each record reflects, `[T, N]`. By default, these are the moves made.
     """
-    game, graphs, phases, mode = reference.game, reference.graphs, reference.phases, reference.prediction.mode
-    if not isinstance(game, Game):
-        raise ReplayError("the players are arrays")
-    if reference.reason is not None:
-        raise ReplayError(reference.reason)
-    fixed = reference.kind not in ("graphs", "phases")  # All records are compared with the same point.
-    first = reference.closed_forms[0] if fixed else None
-    if fixed and not isinstance(first, ClosedForm):
-        raise NoClosedFormError("the game has no equilibrium in closed form")
-    if monitor.log.lack:
-        raise ReplayError(monitor.log.lack)
+    _require_replayable(reference, monitor.log)  # Otherwise the records may lack the players' moves.
     if moves is None and monitor.log.offsets.any():
         raise ReplayError("a player was restored from a checkpoint, so its recorded moves differ from the logged ones")
     times = monitor.times
+    since = min(int(np.searchsorted(times, monitor.late_means.since)), len(times) - 1)
+    return replay_moves(reference, monitor.log, times, _moves(monitor.trace) if moves is None else moves, since=since)
+
+
+def replay_moves(reference: Reference, log: MoveLog, times: Array, moves: NDArray[np.int64], *, since: int) -> Replay:
+    """Replays a log for records at the given `times`, `[T]`. For `moves` and `since`, see `replay`."""
+    game = _require_replayable(reference, log)
+    graphs, phases, mode = reference.graphs, reference.phases, reference.prediction.mode
+    first = reference.closed_forms[0] if _has_one_point(reference) else None
     # The mode of tables has an entry for each cell, not for each player.
     vector = None if mode is None or game.tables else mode.vector
     if vector is not None and phases is not None:
         vector = np.nan_to_num(phases.spread(vector, len(phases) - 1))
     return replay(
         game,
-        monitor.log,
-        _moves(monitor.trace) if moves is None else moves,
+        log,
+        moves,
         graphs=() if graphs is None else graphs.graphs,
         absent=() if graphs is None else graphs.absent,
-        equilibrium=None if fixed else lambda record: reference.equilibrium_at(times[record]),
+        equilibrium=None if first is not None else lambda record: reference.equilibrium_at(times[record]),
         closed_form=first if isinstance(first, ClosedForm) else None,
         vector=vector,
-        since=min(int(np.searchsorted(times, monitor.late_means.since)), len(times) - 1),
+        since=since,
     )
+
+
+def _require_replayable(reference: Reference, log: MoveLog) -> Game:
+    """Returns the game of a reference, or raises the reason why its moves cannot be replayed."""
+    if not isinstance(reference.game, Game):
+        raise ReplayError("the players are arrays")
+    if reference.reason is not None:
+        raise ReplayError(reference.reason)
+    if _has_one_point(reference) and not isinstance(reference.closed_forms[0], ClosedForm):
+        raise NoClosedFormError("the game has no equilibrium in closed form")
+    if log.lack:
+        raise ReplayError(log.lack)
+    return reference.game
+
+
+def _has_one_point(reference: Reference) -> bool:
+    """Returns whether all records are compared with the same point."""
+    return reference.kind not in ("graphs", "phases")
 
 
 def _moves(records: Iterable[Record]) -> NDArray[np.int64]:

@@ -1,14 +1,15 @@
 """Games of stub models, which reproduce the timing of a run without training."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ....agents import Source, State
-from ....games import Batch, Game, PlayerSpec
+from ....games import Batch, Bernoulli, Game, Gossip, PlayerSpec
 from ....games.theory.equilibrium import NoClosedFormError
 from ...engines.base import StandIn
 
@@ -32,6 +33,28 @@ def stub_game(game: Game, stand_in: StandIn) -> Game:
             ),
         )
         for player, spec in game.specs.items()
+    }
+    return Game(game.graph, specs, anchored=game.anchored)
+
+
+def timing_game(game: Game, gossip: Mapping[str, Any] | None = None) -> Game:
+    """Returns a game of one bit, whose players send, request and keep messages when those of `game` do.
+
+    It plays faster than a `stub_game`, but its messages do not have the real size, and nobody attacks. `gossip` holds
+    fields of `Gossip` that are overridden for every player.
+    """
+
+    @cache  # Equal players share a specification, which saves time in large games.
+    def player(policy: Gossip, has_rows: bool, waits: bool) -> PlayerSpec:
+        timing = replace(policy, sampling="independent", encoding="plain", balanced=False, **(gossip or {}))
+        family = Bernoulli((1,))
+        data = np.array([[0], [1]]) if has_rows else None
+        return PlayerSpec(family, data=data, samples=1, gossip=timing, awaits=family.space.names if waits else ())
+
+    # A black-box model without rows has nothing to send before its first move.
+    specs = {
+        name: player(spec.gossip, spec.rows > 0, spec.family is None and not spec.rows)
+        for name, spec in game.specs.items()
     }
     return Game(game.graph, specs, anchored=game.anchored)
 

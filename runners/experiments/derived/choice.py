@@ -11,7 +11,7 @@ from ....games import PlayerSpec
 from ....games.checks.personal_scope import personal_variables
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
-from ....games.model_traits import ModelFactory, ModelTags
+from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
 from ....topology._support.phrases import Detail
 from ....topology._support.values.mappings import without
@@ -24,7 +24,7 @@ from ..sections.player_names import by_player
 from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows
 from .mixed_kinds import default_players, without_own_kinds
-from .moves import moves_needed, paying_reach
+from .moves import moves_needed, paying_reach, plans_steps
 from .notice import WITHHELD_NOTE, disclosure_notes
 from .predictor import Predictor, derived_predictor, ensemble_options, network_options
 from .reach import Reach
@@ -243,15 +243,9 @@ def _with_messages(
 def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any]) -> bool:
     """Returns whether a generator is known to need no further moves once all rows have reached it."""
     tags = kind_tags(experiment, entry["kind"])
-    if _plans_steps(experiment, tags) or "step" in entry.get("options", {}):
+    if plans_steps(experiment, tags) or "step" in entry.get("options", {}):
         return False
     return replace(describe_player(spec), tags=tags).learns_in_one_move  # The tags may be those of a factory.
-
-
-def _plans_steps(experiment: Experiment, tags: ModelTags) -> bool:
-    """Returns whether a model was built to spend a privacy budget on the steps of a run of the general length."""
-    is_released = DataRule.DERIVED_FROM_DESCRIPTIONS not in experiment.data.rules
-    return tags.privacy == "steps" and (experiment.privacy.has_budget or is_released)
 
 
 def _kept_defaults(
@@ -300,7 +294,7 @@ def _needs_few_exchanges(experiment: Experiment) -> bool:
     if merges_parameters(experiment.play.exchange) or experiment.play.runner not in _ENGINES:
         return False
     all_tags = tags_in(experiment)
-    built_for_default_length = experiment.data.distil or any(_plans_steps(experiment, tags) for tags in all_tags)
+    built_for_default_length = experiment.data.distil or any(plans_steps(experiment, tags) for tags in all_tags)
     return all(tags.few_exchanges for tags in all_tags) and not built_for_default_length
 
 

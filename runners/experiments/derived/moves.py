@@ -9,6 +9,8 @@ import numpy as np
 
 from ....agents.models.describing.summary import class_shares_of
 from ....games import PlayerSpec
+from ....games.data.reading_rules import DataRule
+from ....games.model_traits import ModelTags
 from ....games.peer_sampling import SAMPLERS
 from ....games.player_spec import has_timed_training
 from ..capabilities import simulates_time
@@ -90,6 +92,12 @@ def crossing_moves(experiment: Experiment, reach: Reach, players: Sequence[Playe
 def moves_for_records(experiment: Experiment) -> int:
     """Returns the fewest moves that leave room for the experiment's measurements and for one record."""
     return max(experiment.play.measurements - 1, math.ceil(experiment.play.every or 1))
+
+
+def plans_steps(experiment: Experiment, tags: ModelTags) -> bool:
+    """Returns whether a model was built to spend a privacy budget on the steps of a run of the general length."""
+    is_released = DataRule.DERIVED_FROM_DESCRIPTIONS not in experiment.data.rules
+    return tags.privacy == "steps" and (experiment.privacy.has_budget or is_released)
 
 
 def waits_for_messages(experiment: Experiment) -> bool:

@@ -9,7 +9,7 @@ from typing import NamedTuple, final
 import numpy as np
 
 from ....agents.models.describing.summary import class_count
-from ....games import Bernoulli, Game, Gossip, PlayerSpec
+from ....games import Game
 from ....games.checks.balancing import balanced_classes
 from ....games.exchange.settings import Exchange
 from ....games.exchange.tagged_rows import most_tag_bytes
@@ -18,6 +18,7 @@ from ...engines.base import BaseEngine
 from ...engines.cluster.engine import Cluster
 from ...engines.local.engine import Virtual
 from ...engines.measurements import Measurements
+from ...evaluation.reference.stubs import timing_game
 from ...network.settings import Network
 from ..experiment import Experiment
 from ..sections.model.entries import own_message_sizes
@@ -65,8 +66,7 @@ class Rehearsal:
         self._game = game
         self._examples = examples
         self._horizon = horizon
-        trivial = {player: _trivial_player(spec.gossip) for player, spec in game.specs.items()}
-        self._trivial_game = Game(game.graph, trivial, anchored=game.anchored)
+        self._trivial_game = timing_game(game)
         stand_in = engine.stand_in(self._trivial_game)
         assert stand_in is not None  # Settings are derived only on the engines that have one.
         self._stand_in = stand_in
@@ -128,9 +128,3 @@ class Rehearsal:
         parts = [part for spec in self._game.specs.values() for part in spec.parts]
         counts = [part[v.name] for part in parts for v in part.space if v.kind == "count"]
         return _COUNT_MARGIN * max((int(values.max(initial=0)) for values in counts), default=0)
-
-
-def _trivial_player(gossip: Gossip) -> PlayerSpec:
-    """Returns a player of one bit, who sends at the same times and to the same receivers as one with this policy."""
-    timing = Gossip(style=gossip.style, fan_out=gossip.fan_out, order=gossip.order, every=gossip.every)
-    return PlayerSpec(Bernoulli((1,)), data=np.array([[0], [1]]), smoothing=1.0, samples=1, gossip=timing)

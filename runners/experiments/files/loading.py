@@ -23,8 +23,16 @@ from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..experiment import Experiment, ExperimentError, bound_to_run, derives_per_player, inputs_of, left_out
-from ..left_out import with_default, without_keys
+from ..experiment import (
+    Experiment,
+    ExperimentError,
+    bound_to_run,
+    derives_per_player,
+    has_auto_moves,
+    inputs_of,
+    left_out,
+)
+from ..left_out import AUTO, with_default, without_keys
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from ..sections.topology.graph import with_chosen_self_weight
@@ -246,6 +254,8 @@ def written_content(experiment: Experiment) -> dict[str, Any]:
 def open_content(experiment: Experiment) -> dict[str, Any]:
     """Returns `written_content` without the keys that the user left out and that may still be derived."""
     content = without_keys(written_content(experiment), left_out(experiment))
+    if has_auto_moves(experiment):
+        content["play"] = {**content["play"], "moves": AUTO}
     return with_default(content) if derives_per_player(experiment) else content
 
 

@@ -24,7 +24,8 @@ class PlaySection(Section):
     moves: int = key(
         200,
         "The length of the run in units of [`time`](runs.md#clocks). For the mixture and trees it is "
-        "[derived](commands.md#derived-settings).",
+        "[derived](commands.md#derived-settings). `auto` plays until the [forecast](forecasts.md#automatic-length) "
+        "noise floor, but at most 200 moves.",
         ge=1,
     )
     samples: int = key(

@@ -21,7 +21,7 @@ _TICK_S = 0.5
 _QUIET_S = 3.0
 """If no record arrives for this many seconds, the display shows what the models are doing."""
 
-_LONG_S = 600.0
+_LONG_S = 120.0
 """The estimated duration of a run, in seconds, above which the estimate is announced."""
 
 _WORTH_S = 60.0
@@ -133,7 +133,7 @@ class RunStatus:
         else:
             known = f"the models will train for about {_duration(training)} in total"
             remedy = f"lower --moves (now {self._play.moves}), or the training steps in model.options"
-        self._display.say(f"this is a long run: {known}; to shorten it, {remedy}")
+        self._display.say(f"this is a long run: {known}; to shorten it, {remedy}", warning=True)
 
     def _training_seconds(self, estimate: Estimate, steps: Sequence[LearningProgress]) -> float:
         """Estimates the total training time from the duration of one gradient step, or returns 0 if it is unknown."""

@@ -11,8 +11,11 @@ from ...experiments.experiment import Experiment
 from ..definition.study_file import StudyError
 
 
-def refusals(experiment: Experiment) -> Iterator[ValueError]:
-    """Yields an error for each reason. Errors in building the game are left to the trials."""
+def refusals(experiment: Experiment, *, played: bool = True) -> Iterator[ValueError]:
+    """Yields an error for each reason. Errors in building the game are left to the trials.
+
+    `played` is False for the trials of a forecast.
+    """
     if not is_built_in(experiment):
         yield StudyError(
             f"play.runner is {experiment.play.runner!r}, expected one of {', '.join(BUILT_IN)}: studies play on the "
@@ -20,6 +23,8 @@ def refusals(experiment: Experiment) -> Iterator[ValueError]:
             "engines; add `play.runner: rounds` to `set`"
         )
         return
+    if played and experiment.data.where != "driver":
+        yield StudyError("data.where is 'players', but each trial reads all its data in one process; leave it out")
     yield from map(StudyError, _keys_of_single_runs(experiment))
     for check in _CHECKS:
         try:
@@ -35,8 +40,6 @@ def _keys_of_single_runs(experiment: Experiment) -> Iterator[str]:
             "to "
             "null, and name the cluster with --address"
         )
-    if experiment.data.where != "driver":
-        yield "data.where is 'players', but each trial reads all its data in one process; leave it out"
     if experiment.privacy.secret and experiment.privacy.has_budget:
         yield (
             "privacy.secret allows one release, but each trial of a study would make its own and spend ε again; study "

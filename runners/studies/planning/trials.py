@@ -93,6 +93,7 @@ def plan_trials(
     *,
     points: Sequence[Point] | None = None,
     tuned: Callable[[Mapping[str, Any]], Mapping[str, Any]] = lambda values: {},
+    played: bool = True,
 ) -> list[Trial]:
     """Returns all trials of a study, ordered by point. A point is one combination of values of the varied keys.
 
@@ -109,6 +110,7 @@ def plan_trials(
         on_point: called with the experiment of each point.
         points: the points to play instead of those of the study.
         tuned: returns the further settings of a point of the study, given its varied values.
+        played: whether the trials will be played. Those of a forecast may leave their rows with the players.
 
     Raises:
         StudyError: the values do not fit the mode, a distribution is unknown, a setting is varied under two names, or
@@ -130,7 +132,10 @@ def plan_trials(
     budgets = tuple(budgets_of(study.budget))
     in_seconds: dict[int, bool] = {}
     for p, (point, experiment, settings) in enumerate(_on_common_clock(study, base, points)):
-        experiment, settings = _on_shared_machine(study, base, experiment, settings)
+        for error in refusals(experiment, played=played):
+            raise error
+        if played:
+            experiment, settings = _on_shared_machine(study, base, experiment, settings)
         on_point(experiment)
         if simulates_time(experiment):
             in_seconds[p] = experiment.network.in_seconds
@@ -263,11 +268,8 @@ def _instead_of_own_ray(experiment: Experiment, given: Mapping[str, Any]) -> str
 
 
 def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
-    """Returns the study's experiment with `settings` applied, after checking that it can be played as a trial."""
-    experiment = experiment_of(dict(base), f"study {study.name}", settings)
-    for error in refusals(experiment):
-        raise error
-    return experiment
+    """Returns the study's experiment with `settings` applied, after checking its keys and values."""
+    return experiment_of(dict(base), f"study {study.name}", settings)
 
 
 def _grid(study: StudyFile) -> Rows:

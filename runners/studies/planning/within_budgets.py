@@ -45,7 +45,7 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
     tell_caller(target_notice(ready.preprocessors))
     if ready.derived.withheld:
         tell_caller([WITHHELD_NOTE])
-    derived, least = _within(trial.budgets, ready)
+    derived, least = fitted_to_budgets(trial.budgets, ready)
     if trial.curves:
         derived = with_curve(given, derived)
     if derived == ready.derived:
@@ -70,7 +70,7 @@ def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]
     return derived_text(ready.derived) == played
 
 
-def _within(budgets: Sequence[Budget], ready: Prepared) -> tuple[DerivedSettings, Use | None]:
+def fitted_to_budgets(budgets: Sequence[Budget], ready: Prepared) -> tuple[DerivedSettings, Use | None]:
     """Returns the derived settings that fit the budgets, and the least use as `prepare_trial` does."""
     if not budgets or not _can_be_fitted(ready):
         return ready.derived, None

@@ -134,7 +134,7 @@ def test_a_long_run_is_announced_once_with_the_settings_of_its_phase(loop, time,
     assert all(text in said for text in [time, *settings])
 
 
-@pytest.mark.parametrize("lefts", [[700, 400, 700, 400], [50] * 200])
+@pytest.mark.parametrize("lefts", [[700, 80, 700, 80], [50] * 200])
 def test_a_brief_high_estimate_and_a_run_near_its_end_are_not_announced(lefts):
     run = Watched(moves=6)
     for left in lefts:
@@ -142,9 +142,9 @@ def test_a_brief_high_estimate_and_a_run_near_its_end_are_not_announced(lefts):
     assert run.said == []
 
 
-@pytest.mark.parametrize(("moves", "announcements"), [(5, 1), (1, 0)])
+@pytest.mark.parametrize(("moves", "announcements"), [(10, 1), (1, 0)])
 def test_gradient_steps_announce_a_long_run_before_any_player_has_finished(moves, announcements):
-    step = LearningProgress("a", SimpleNamespace(planned_steps=lambda moves: 10 * moves), 4, 10, 0.5)
+    step = LearningProgress("a", SimpleNamespace(planned_steps=lambda moves: 5 * moves), 4, 10, 0.5)
     run = Watched(moves=moves)
     for _ in range(3):
         line = run.after(5, LoopProgress(0, "training", 0, 40), [step, step])

@@ -90,7 +90,7 @@ def test_a_run_on_a_graph_from_data_resumes():
         ("rewiring --optimise", "--optimise needs a fixed graph"),
         ("small.yaml --optimise --set play.exchange=fedavg", "--optimise is for generated data"),
         ("fleet --optimise --set topology.arguments.n=20", "makes arrays without private rows"),
-        ("hospitals --optimise", "does not cover a black-box model"),
+        ("hospitals --optimise --set alpha.rule=learned", "does not cover a weighting rule"),
         ("poisoned --optimise", "does not cover an attacker"),
         ("small.yaml --optimise --set 'topology={generator: edges, arguments: {edges: [[1, 0]]}}'", "out of order"),
     ],

@@ -1,0 +1,33 @@
+"""The terminal table of a forecast."""
+
+from typing import Any
+
+from ...evaluation.amounts import number
+from ...forecasts.result import Forecast
+from ...reports.numbers import size_text
+from .cells import bare_table, one_line
+
+_HEADS = ("time", "moves", "bytes", "floor", "needed", "pooled", "worst")
+
+_LEGEND = (
+    "time, moves, bytes: until the target; floor: the noise floor; needed: the play.moves that reach the floor",
+    "pooled, worst: the distance of the equilibrium from the pooled data, on average and for the farthest player",
+)
+
+
+def forecast_parts(forecast: Forecast) -> list[Any]:
+    """Returns the answer of a forecast, and a table of its settings."""
+    table = bare_table(*(key.rpartition(".")[2] for key in forecast.varied), *_HEADS)
+    for row in forecast.rows():
+        size = row["bytes_to_target"]
+        table.add_row(
+            *(one_line(str(row[key])) for key in forecast.varied),
+            number(row["time_to_target"]),
+            number(row["moves_to_target"]),
+            number(None) if size is None else size_text(float(f"{size:.3g}")),
+            number(row["noise_floor"], ".2g"),
+            number(row["moves_needed"], "d"),
+            number(row["pooled_mean"], ".2g"),
+            number(row["pooled_worst"], ".2g"),
+        )
+    return [forecast.answer, "", table, *_LEGEND]

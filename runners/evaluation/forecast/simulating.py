@@ -1,0 +1,151 @@
+"""Forecasts a run: the scheduler plays its timing with trivial players, and the replay applies these moves."""
+
+import math
+from contextlib import closing
+from typing import Any, cast
+
+import numpy as np
+
+from ....agents.metrics.view_table import ViewTable
+from ....games import Game, Prediction
+from ....games.checks.balancing import balanced_classes
+from ....games.families.base import Array
+from ....games.game import specs_of
+from ....games.messages.encoding import message_bytes
+from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, row_rms
+from ....games.theory.replays.move_inputs import ReplayError
+from ....games.theory.replays.move_log import MoveLog
+from ....games.training_weights import clip_bounds, weights_change
+from ...engines.base import BaseEngine
+from ...engines.clocks import Clock
+from ...engines.local.pilot import sized_pilot
+from ..monitor import log_moves
+from ..reference.base import Reference
+from ..reference.prediction import linear_reference
+from ..reference.replayed import replay_moves
+from ..reference.stubs import timing_game
+from .expected_run import ExpectedRun, value_at_target
+
+MOST_MOVES = 200
+"""The length of the longest forecast, unless the experiment's own run is longer."""
+
+_FIRST_REPLAY = 12
+"""The length at which the moves are first replayed, to see whether the forecast can end."""
+
+_STEADY = 1.05
+"""The factor by which the squared noise floor may still rise in the last quarter of a forecast."""
+
+_SIZED_EDGES = 256
+"""The largest number of edges from which the mean size of a message is computed."""
+
+
+class NoForecastError(ValueError):
+    """A game can be played, but not forecast. The message is a clause that says why."""
+
+
+def expected_run(
+    game: Game, linear: Game, engine: BaseEngine, *, seed: int, moves: int, target: float | None = None
+) -> ExpectedRun:
+    """Returns the expected course of a game until it is at its noise floor, and at `target` if that is above it.
+
+    In simulated time, the moves and the lost messages are those that a run with this seed will have.
+
+    Arguments:
+        linear: the game of the players' mean features or mean parameters; see `expected_linear_game`.
+        moves: the length of the planned run. The forecast may be longer, unless the engine follows a timetable, which
+            is known only for this length.
+
+    Raises:
+        NoForecastError: the theory does not cover the game, or its timing cannot be simulated.
+    """
+    reference = _reference(game, linear, engine)
+    stand_in = engine.stand_in(game)
+    if stand_in is None:
+        raise NoForecastError("the timing of the engine is unknown, or depends on the training of personal networks")
+    scheduler, size, has_events = sized_pilot(stand_in, _mean_message_bytes(game))
+    has_timetable = reference.changing or has_events
+    most = moves if has_timetable else max(moves, MOST_MOVES)
+
+    clock = Clock.of(engine)
+    log = MoveLog(len(game.specs))
+    counts = []
+    totals = []
+    next_replay = most if has_timetable else _FIRST_REPLAY
+    observations: Any = scheduler(timing_game(game, stand_in.gossip), seed=seed, moves=most)
+    with closing(observations):
+        for observed in observations:
+            views = ViewTable.of(observed._views)
+            log_moves(log, views)
+            counts.append(views.moves)
+            time = observed.simulated_time if clock.simulated_time_unit else observed.time
+            totals.append((time, observed.messages * size))
+            if observed.time < next_replay:
+                continue
+            run = _replayed(reference, log, np.array(counts), np.array(totals), clock)
+            wanted = most if has_timetable else _wanted_length(run, target)
+            if wanted <= observed.time:
+                break
+            next_replay = min(wanted, most)
+    return run
+
+
+def _reference(game: Game, linear: Game, engine: BaseEngine) -> Reference:
+    if game.exchange is not None:
+        raise NoForecastError("the players follow a baseline in play.exchange, and seek no equilibrium")
+    if weights_change(game) or (engine.traits.graphs is not None and clip_bounds(game)):
+        raise NoForecastError("a defence or a weighting rule changes the weights during play")
+    only_schedule = Prediction(engine.played_schedule(game), math.nan)  # The replay makes the formulas unnecessary.
+    return linear_reference(engine, only_schedule, linear)
+
+
+def _wanted_length(run: ExpectedRun, target: float | None) -> int:
+    """Returns the length that shows all that a forecast reports, or a longer length to try if that is not known yet."""
+    length = len(run.times) - 1
+    needed = run.moves_needed()
+    if needed is None:
+        return 3 * length // 2
+    goal = run.target(target)
+    is_ahead = goal > run.floor and value_at_target(run.times, run.distances, goal) is None
+    *_, before, last = (quarter.mean() for quarter in np.array_split(run.lasting, 4))
+    is_rising = last > _STEADY * before  # At low self-weights, noise accumulates long after the start has vanished.
+    return max(needed, 3 * length // 2) if is_ahead or is_rising else needed
+
+
+def _replayed(reference: Reference, log: MoveLog, counts: Array, totals: Array, clock: Clock) -> ExpectedRun:
+    """Replays the moves so far, given each player's moves, `[T, N]`, and the time and bytes, `[T, 2]`."""
+    records = np.arange(float(len(counts)))
+    try:
+        replay = replay_moves(reference, log, records, counts.astype(np.int64), since=len(records) - 1)
+    except (NoClosedFormError, ReplayError) as error:
+        raise NoForecastError(str(error)) from None
+    since = min(math.ceil(reference.last_join_or_leave), len(records) - 1)
+    lasting = np.nanmean(replay.variances, axis=1)
+    if reference.kind in ("graphs", "long-run mean"):
+        lasting = np.maximum(lasting, replay.together[len(records) // 2 :].mean())
+
+    linear = cast("Game", reference.game)
+    if reference.phases is not None:
+        linear = reference.phases.games[reference.period_at(records[-1])]
+    closed_form = cast("ClosedForm", reference.closed_form_at(records[-1]))
+    pooled = np.average(closed_form.anchors, axis=0, weights=[spec.rows for spec in specs_of(linear)])
+    return ExpectedRun(
+        clock,
+        times=totals[:, 0],
+        moves=counts.mean(axis=1),
+        bytes=totals[:, 1],
+        squares=replay.together,
+        lasting=lasting,
+        since=since,
+        players=linear.players,
+        pooled=row_rms(closed_form.equilibrium - pooled),
+    )
+
+
+def _mean_message_bytes(game: Game) -> float:
+    edges = [(j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"] > 0]
+    sizes = []
+    for sender, receiver in edges[:: max(math.ceil(len(edges) / _SIZED_EDGES), 1)]:
+        spec = game.specs[sender]
+        weights = np.dtype(np.float64).itemsize * balanced_classes(spec)
+        sizes.append(message_bytes(game.edge_space(sender, receiver), spec.samples, spec.gossip.encoding) + weights)
+    return float(np.mean(sizes)) if sizes else 0.0

@@ -1,0 +1,120 @@
+"""Forecasts the run of an experiment, and chooses its length for `play.moves: auto`."""
+
+from collections.abc import Hashable, Sequence
+
+import numpy as np
+
+from ...agents.models.describing.description import describe_player
+from ...games import FleetGame, Game
+from ...games.embedding.before_play import (
+    NoFeaturesError,
+    blind_linear_game,
+    expected_linear_game,
+    mean_features,
+    required_features,
+)
+from ...games.embedding.choice import has_readable_rows, needs_embedding
+from ...games.embedding.features import FeatureMap
+from ...games.families.base import Array
+from ..engines.base import BaseEngine
+from ..engines.cluster.deployment import Deployment
+from ..engines.cluster.session import call_where_players_live
+from ..evaluation.forecast.simulating import NoForecastError, expected_run
+from ..evaluation.reference.costs import has_hostile, has_private
+from .capabilities import simulates_time
+from .derived.moves import moves_for_records, plans_steps
+from .experiment import Experiment, ExperimentError
+from .files.loading import parse_experiment, reloadable_content
+from .files.plain_yaml import dump_yaml
+from .players import player_specs
+from .sections.data.entries import groups_of
+from .sections.model.lookup import tags_in
+
+
+def linear_game_of(experiment: Experiment, game: Game | FleetGame, deployment: Deployment | None) -> Game:
+    """Returns the `expected_linear_game` of an experiment's game.
+
+    With `data.where: players`, each player computes its mean features on its own node, and only these leave it. That
+    needs the `deployment`, and an open Ray session.
+
+    Raises:
+        NoForecastError: the game has no such features, or they must not leave their nodes.
+    """
+    if isinstance(game, FleetGame):
+        raise NoForecastError("the players are arrays, for which `nashgossip topology` predicts the rate and the floor")
+    try:
+        if deployment is None or not needs_embedding(game):
+            return expected_linear_game(game)
+        if has_private(game):
+            raise NoForecastError("nothing but its release may leave the machine of a player with a privacy budget")
+        return expected_linear_game(game, _remote_features(experiment, game, deployment))
+    except NoFeaturesError as error:
+        raise NoForecastError(str(error)) from None
+
+
+def assumptions(game: Game) -> list[str]:
+    """Returns a sentence on each thing that the forecast of a game takes for granted or leaves out."""
+    sentences = []
+    if needs_embedding(game):
+        sentences.append("The forecast assumes fully expressive models; real ones end somewhat above the noise floor.")
+        if not all(describe_player(spec).learns_in_one_move for spec in game.specs.values()):
+            sentences.append("Networks that train gradually need more moves.")
+        if has_private(game):
+            sentences.append("The forecast reads the private rows without their noise, so ε does not cover it.")
+    if has_hostile(game):
+        sentences.append("The forecast is that of honest players.")
+    return sentences
+
+
+def forecast_moves(experiment: Experiment, game: Game | FleetGame, engine: BaseEngine) -> tuple[int, str]:
+    """Returns the moves of `play.moves: auto`, and a note on them. `experiment.play.moves` is the cap.
+
+    Rows under a privacy budget or on another machine are not read, so the length of the run reveals nothing of them.
+
+    Raises:
+        ExperimentError: the run cannot be forecast, or its models need a given length.
+    """
+    cap = experiment.play.moves
+    try:
+        if isinstance(game, FleetGame):
+            raise NoForecastError("the players are arrays")
+        _require_any_length(experiment, game)
+        is_blind = needs_embedding(game) and any(s.rows and not has_readable_rows(s) for s in game.specs.values())
+        linear = blind_linear_game(game) if is_blind else expected_linear_game(game)
+        run = expected_run(game, linear, engine, seed=experiment.seed, moves=cap)
+    except (NoForecastError, NoFeaturesError) as error:
+        raise ExperimentError(
+            f"play.moves is auto, but no length is forecast, because {error}; give a number"
+        ) from None
+    counts_seconds = experiment.play.runner == "ray" and experiment.play.mode == "asynchronous"
+    every = 1.0 if counts_seconds and not simulates_time(experiment) else experiment.play.every or 1.0
+    needed = run.moves_needed(every)
+    if needed is None or needed > cap:
+        return cap, f"play.moves: auto plays its cap of {cap} moves, which are too few to reach the noise floor"
+    moves = max(needed, moves_for_records(experiment))
+    basis = ", if the sites differ strongly; no private row was read for this" if is_blind else ""
+    return moves, f"play.moves: auto plays {moves} moves (at most {cap}), which reach the forecast noise floor{basis}"
+
+
+def _require_any_length(experiment: Experiment, game: Game) -> None:
+    if experiment.data.distil or any(plans_steps(experiment, tags) for tags in tags_in(experiment)):
+        raise NoForecastError("the training of the models is planned for a given number of moves")
+    if not all(spec.model is None or describe_player(spec).learns_in_one_move for spec in game.specs.values()):
+        raise NoForecastError("a model trains gradually, so its moves are no best responses")
+
+
+def _remote_features(experiment: Experiment, game: Game, deployment: Deployment) -> Array:
+    """Returns the mean features of all players, `[N, FEATURES]`. Players that share a data set need one task."""
+    features = required_features(game)
+    text = dump_yaml(reloadable_content(experiment))
+    players = game.players
+    groups = [members for _, members in groups_of(experiment, players)]
+    places: list[Hashable] = [None] if len(groups) == 1 else [players[members[0]] for members in groups]
+    calls = {place: [text, players, members, features] for place, members in zip(places, groups, strict=True)}
+    anchors = np.concatenate(call_where_players_live(_features_here, calls, deployment))
+    return np.asarray(anchors[np.argsort(np.concatenate(groups))])
+
+
+def _features_here(experiment_yaml: str, players: list[Hashable], wanted: Sequence[int], features: FeatureMap) -> Array:
+    specs = player_specs(parse_experiment(experiment_yaml), players, wanted)
+    return np.array([mean_features(specs[players[k]], features) for k in wanted])

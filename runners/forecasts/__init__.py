@@ -1,0 +1,1 @@
+"""Forecasts of studies: what each setting would do, computed without training a model."""

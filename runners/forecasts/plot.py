@@ -1,0 +1,43 @@
+"""The convergence plot of a forecast."""
+
+from typing import get_args
+
+from ...topology import require_name
+from ..engines.clocks import Axis, AxisError, shared_axis
+from ..evaluation.pictures import LINE_STYLES, Panels, Picture, curve_style, new_picture, plain_texts, round_ticks
+from ..studies.plots.layout import add_legend
+from ..studies.plots.trials import MOST_SERIES
+from .result import Forecast
+
+
+@plain_texts
+def draw_forecast(forecast: Forecast, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
+    """Draws the expected distance to the equilibrium of each setting, until it is at its noise floor.
+
+    The first varied key with several values sets the line style if there are others, and these set the colour.
+
+    Raises:
+        AxisError: the settings do not have the requested axis in common.
+    """
+    settings = forecast.known
+    x = require_name("axis", shared_axis({one.clock for one in settings}, axis), get_args(Axis))
+    if x == "seconds":
+        raise AxisError("the axis is seconds, but a forecast has no wall-clock time; use time, moves or bytes")
+    values = [[str(one.values[key]) for key in forecast.varied] for one in settings]
+    styles = list(dict.fromkeys(own[0] if len(own) > 1 else "" for own in values))
+    colours = list(dict.fromkeys(tuple(own[1:] or own) for own in values))
+
+    figure, (panel,) = new_picture(7.2, 4.4, ax=ax)
+    entries = []
+    for one, own in zip(settings, values, strict=True):
+        dashes = LINE_STYLES[styles.index(own[0]) % len(LINE_STYLES)] if len(own) > 1 else "-"
+        style = curve_style(colours.index(tuple(own[1:] or own)), len(one.curve[x]))
+        (line,) = panel.plot(one.curve[x], one.curve["predicted_error_rms"], linewidth=1.3, linestyle=dashes, **style)
+        entries.append((line, ", ".join(own)))
+    if any(one.curve["predicted_error_rms"].any() for one in settings):
+        panel.set_yscale("log")
+        round_ticks(panel.yaxis)
+    panel.set(xlabel=settings[0].clock.label(x), ylabel="expected distance to the equilibrium", title="forecast")
+    if forecast.varied and len(entries) <= 2 * MOST_SERIES:
+        add_legend(panel, entries, ", ".join(forecast.varied))
+    return figure

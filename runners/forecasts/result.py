@@ -1,0 +1,235 @@
+"""The forecast of a study, as a ranking in words and as frames."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from html import escape
+from operator import attrgetter
+from typing import Any
+
+import numpy as np
+
+from ...games.families.base import Array
+from ..engines.clocks import Clock, mixed_clocks_note, shared_axis
+from ..evaluation.amounts import amount_text
+from ..evaluation.forecast.expected_run import ExpectedRun, value_at_target
+from ..plain_values import finite
+from ..reports.numbers import size_text
+from ..studies.ranking.objective import setting_text
+
+COLUMNS = (
+    "time_to_target",
+    "moves_to_target",
+    "bytes_to_target",
+    "noise_floor",
+    "moves_needed",
+    "pooled_mean",
+    "pooled_worst",
+)
+"""The columns that follow the varied keys in the frame of a forecast."""
+
+_RANKED = 3
+"""The number of settings that a ranking in words names."""
+
+
+@dataclass(frozen=True, eq=False)
+class SettingForecast:
+    """The forecast of one setting. Its figures are means over the seeds, and None unless all seeds have a value.
+
+    Arguments:
+        values: the value of each varied key.
+        runs: the expected run of each seed. It is empty if there is a `reason`.
+        target: the target distance, or None for a quarter of each run's first distance.
+        rows: the rows of a message.
+        titles: the title of each player of the runs.
+        assumptions: sentences on what the forecast takes for granted.
+        reason: a clause that says why there is no forecast, or None.
+    """
+
+    values: Mapping[str, Any]
+    runs: Sequence[ExpectedRun] = ()
+    target: float | None = None
+    rows: int = 0
+    titles: Sequence[str] = ()
+    assumptions: Sequence[str] = ()
+    reason: str | None = None
+
+    @property
+    def clock(self) -> Clock:
+        """The units of time."""
+        return self.runs[0].clock
+
+    @cached_property
+    def figures(self) -> dict[str, Any]:
+        """The value of each of `COLUMNS`."""
+        if not self.runs:
+            return dict.fromkeys(COLUMNS)
+        needed = [run.moves_needed() for run in self.runs]
+        return {
+            "time_to_target": self._at_target(attrgetter("times")),
+            "moves_to_target": self._at_target(attrgetter("moves")),
+            "bytes_to_target": self._at_target(attrgetter("bytes")),
+            "noise_floor": float(np.mean([run.floor for run in self.runs])),
+            "moves_needed": None if None in needed else max(filter(None, needed)),
+            "pooled_mean": float(np.mean([run.pooled.mean() for run in self.runs])),
+            "pooled_worst": float(np.mean([run.pooled.max() for run in self.runs])),
+        }
+
+    @cached_property
+    def curve(self) -> dict[str, Array]:
+        """The mean curve over the records that all seeds have, with the column names of a study's curves."""
+        length = min(len(run.times) for run in self.runs)
+
+        def mean(name: str) -> Array:
+            return np.asarray(np.mean([getattr(run, name)[:length] for run in self.runs], axis=0))
+
+        return {
+            "time": np.arange(float(length)),
+            "simulated_time": mean("times") if self.clock.simulated_time_unit else np.full(length, np.nan),
+            "moves": mean("moves"),
+            "bytes": mean("bytes"),
+            "predicted_error_rms": mean("distances"),
+        }
+
+    @property
+    def farthest_player(self) -> str:
+        """The title of the player whose equilibrium is the farthest from the pooled data, on average over the seeds."""
+        alike = [run.pooled for run in self.runs if len(run.pooled) == len(self.titles)]
+        return self.titles[int(np.mean(alike, axis=0).argmax())]
+
+    def time_text(self) -> str:
+        """Formats the time to the target with its unit."""
+        return f"{amount_text(self.figures['time_to_target'], '.3g')} {self.clock.duration_unit}"
+
+    def _at_target(self, values_of: Callable[[ExpectedRun], Array]) -> float | None:
+        found = [value_at_target(values_of(run), run.distances, run.target(self.target)) for run in self.runs]
+        known = [value for value in found if value is not None]
+        return float(np.mean(known)) if len(known) == len(found) else None
+
+
+@dataclass(frozen=True, eq=False)
+class Forecast:
+    """The forecast of all settings of a study; see `forecast`.
+
+    Arguments:
+        varied: the varied keys.
+        settings: the forecast of each combination of their values.
+    """
+
+    varied: Sequence[str]
+    settings: Sequence[SettingForecast]
+
+    def __repr__(self) -> str:
+        return self.answer
+
+    @property
+    def known(self) -> list[SettingForecast]:
+        """The settings that have a forecast."""
+        return [one for one in self.settings if one.runs]
+
+    @cached_property
+    def answer(self) -> str:
+        """The rankings by time, by bytes and by the distance from the pooled data, and the assumptions."""
+        lines = [*self._speed_lines(), *self._pooled_lines()]
+        if len(sizes := {one.rows for one in self.known}) > 1 and "play.samples" not in self.varied:
+            lines.append(f"Messages have {min(sizes):,} to {max(sizes):,} rows; give play.samples for equal sizes.")
+        for reason in dict.fromkeys(one.reason for one in self.settings if one.reason):
+            lacking = [one for one in self.settings if one.reason == reason]
+            lines.append(f"There is no forecast for {self._names(lacking)}, because {reason}.")
+        lines.append(" ".join(dict.fromkeys(text for one in self.known for text in one.assumptions)))
+        return "\n".join(filter(None, lines))
+
+    def frame(self, name: str = "points") -> Any:
+        """Returns `points`, with one row for each setting and the fastest first, or `curves`, as a pandas frame."""
+        import pandas as pd  # It is slow to import.
+
+        if name == "points":
+            return pd.DataFrame(self.rows()).astype(dict.fromkeys(COLUMNS, float) | {"moves_needed": "Int64"})
+        if name != "curves":
+            raise ValueError(f"frame is {name!r}, expected one of: points, curves")
+        return pd.DataFrame(self._curve_rows())
+
+    def rows(self) -> list[dict[str, Any]]:
+        """Returns the varied keys and the `COLUMNS` of each setting, the fastest first."""
+        ranked = self._ranked(self._speed_column)
+        others = [one for one in self.settings if one not in ranked]
+        return [{**one.values, **one.figures} for one in (*ranked, *others)]
+
+    def summary(self) -> dict[str, Any]:
+        """Returns the answer, the points and the curves as plain values for JSON."""
+        plain: dict[str, Any] = finite({"answer": self.answer, "points": self.rows(), "curves": self._curve_rows()})
+        return plain
+
+    def name_of(self, setting: SettingForecast) -> str:
+        """Returns the values of a setting's varied keys as text."""
+        return setting_text(self.varied, setting.values) or "the game"
+
+    def _repr_html_(self) -> str:
+        paragraphs = "".join(f"<p>{escape(line)}</p>" for line in self.answer.splitlines())
+        return paragraphs + str(self.frame().to_html(index=False, na_rep="–", float_format="{:.3g}".format))
+
+    def _curve_rows(self) -> list[dict[str, Any]]:
+        rows = []
+        for one in self.known:
+            for record in np.column_stack(list(one.curve.values())).tolist():
+                rows.append({**one.values, **dict(zip(one.curve, record, strict=True))})
+        return rows
+
+    @property
+    def _speed_column(self) -> str:
+        """The column in which all settings can be compared."""
+        clocks = {one.clock for one in self.known}
+        shares_time = len({one.clock.duration_unit for one in self.known}) == 1 and shared_axis(clocks) != "moves"
+        return "time_to_target" if shares_time else "moves_to_target"
+
+    def _ranked(self, column: str) -> list[SettingForecast]:
+        known = [one for one in self.known if one.figures[column] is not None]
+        return sorted(known, key=lambda one: one.figures[column])
+
+    def _speed_lines(self) -> list[str]:
+        target = self.known[0].target
+        goal = "a quarter of the first distance" if target is None else f"the target {target:g}"
+        fastest = self._ranked(self._speed_column)
+        lines = []
+        if len(self.settings) == 1 and fastest:
+            size = size_text(fastest[0].figures["bytes_to_target"])
+            lines.append(f"The players reach {goal} after {fastest[0].time_text()}, and {size} of messages.")
+        elif fastest:
+            if self._speed_column == "time_to_target":
+                lines.append(f"Fastest to {goal}: {self._listed(fastest, SettingForecast.time_text)}.")
+            else:
+                moves = self._listed(fastest, lambda one: f"{one.figures['moves_to_target']:.3g} per player")
+                lines.append(f"Fewest moves to {goal}: {moves}.")
+                lines.append(mixed_clocks_note({one.clock for one in self.known}))
+            sizes = self._listed(self._ranked("bytes_to_target"), lambda one: size_text(one.figures["bytes_to_target"]))
+            lines.append(f"Fewest bytes: {sizes}.")
+
+        missing = [one for one in self.known if one not in fastest]
+        if noisy := [one for one in missing if one.figures["moves_needed"] is not None]:
+            lines.append(
+                f"The distance of {self._names(noisy)} levels off above {goal}. More play.samples lower the noise "
+                "floor, unless it comes from a changing graph."
+            )
+        if slow := [one for one in missing if one not in noisy]:
+            lines.append(f"The forecast of {self._names(slow)} ends before it reaches {goal}; raise play.moves.")
+        return lines
+
+    def _pooled_lines(self) -> list[str]:
+        def distances(one: SettingForecast) -> str:
+            mean, worst = one.figures["pooled_mean"], one.figures["pooled_worst"]
+            return f"{mean:.2g} on average, {worst:.2g} for the farthest player"
+
+        nearest = self._ranked("pooled_mean")
+        if len(nearest) == 1:
+            one = nearest[0]
+            return [f"The distance of the equilibrium from the pooled data is {distances(one)}, {one.farthest_player}."]
+        if len(set(map(distances, nearest))) == 1:
+            return [f"In all settings, the equilibrium's distance from the pooled data is {distances(nearest[0])}."]
+        return [f"Equilibrium nearest to the pooled data: {self._listed(nearest, distances)}."]
+
+    def _listed(self, ranked: Sequence[SettingForecast], value: Callable[[SettingForecast], str]) -> str:
+        return "; ".join(f"{self.name_of(one)} ({value(one)})" for one in ranked[:_RANKED])
+
+    def _names(self, settings: Sequence[SettingForecast]) -> str:
+        named = "; ".join(map(self.name_of, settings[:_RANKED]))
+        return f"{named} and {len(settings) - _RANKED} more" if len(settings) > _RANKED else named

@@ -92,10 +92,11 @@ class CompletesMessages(Protocol):
         """Takes the place of `complete` for the rows that are sent."""
 
 
-class MatchesMeans(Protocol):
-    """A generator that knows before training how much less its balanced messages vary than independent rows do."""
+class ExpectsMessageNoise(Protocol):
+    """A generator that knows before training how much less its messages vary than independent rows do."""
 
-    _balanced_variance: float
+    def _expected_variance(self, concentration: float, *, balanced: bool) -> float:
+        """Returns the usual factor of `_message_noise`, given the sum of the squared weights of its senders."""
 
 
 class MayHaveDependentRows(Protocol):

@@ -1,16 +1,19 @@
 """The linear game of black-box players as it is expected before play, from their private rows alone."""
 
+from collections.abc import Hashable
+
 import numpy as np
 
 from ...topology import blend
 from ..errors import GameError
 from ..families.base import Array
 from ..game import Game, specs_of
-from ..model_hooks import MatchesMeans, implements
+from ..gossip import heard_by
+from ..model_hooks import ExpectsMessageNoise, implements
 from ..player_spec import PlayerSpec
 from .choice import feature_map_of, needs_embedding, why_not_embedded
 from .features import FEATURES, FeatureMap
-from .linear_game import linear_game, row_variance
+from .linear_game import linear_game
 
 _UNSEEN_SPREAD = 0.4
 """The standard deviation of mean features that stand for unseen rows. Sites without a common class differ as much."""
@@ -38,8 +41,9 @@ def expected_linear_game(game: Game, anchors: Array | None = None) -> Game:
     if anchors is None:
         features = required_features(game)
         anchors = np.array([mean_features(spec, features) for spec in specs])
-    of_rows = np.array([_model_factor(spec) / spec.samples for spec in specs])
-    return linear_game(game, anchors, row_variance(game, anchors) * _balancing_factors(game) * of_rows)
+    of_one_row = 1 - (blend(game.graph, anchors) ** 2).mean(axis=1)  # The features have the mean square 1.
+    factors = _balancing_factors(game) * [_model_factor(game, player) for player in game.players]
+    return linear_game(game, anchors, of_one_row * factors / [spec.samples for spec in specs])
 
 
 def blind_linear_game(game: Game) -> Game:
@@ -66,12 +70,14 @@ def mean_features(spec: PlayerSpec, features: FeatureMap) -> Array:
     return np.zeros(FEATURES)
 
 
-def _model_factor(spec: PlayerSpec) -> float:
+def _model_factor(game: Game, player: Hashable) -> float:
     """Returns the variance of a player's messages relative to independent rows, as far as its model declares it."""
-    if not spec.balanced or spec.traits is None or not implements(spec.traits.model_class, MatchesMeans):
+    spec = game.specs[player]
+    if spec.model is None or spec.traits is None or not implements(spec.traits.model_class, ExpectsMessageNoise):
         return 1.0
-    assert spec.model is not None  # It has traits.
-    return float(spec.model()._balanced_variance)
+    _, weights = heard_by(game.graph, player, spec.gossip)
+    concentration = sum(weight**2 for weight in weights.values())
+    return float(spec.model()._expected_variance(concentration, balanced=spec.balanced))
 
 
 def _balancing_factors(game: Game) -> Array:

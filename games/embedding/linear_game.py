@@ -28,7 +28,8 @@ def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
     """
     specs = specs_of(game)
     samples = np.array([spec.samples for spec in specs], np.float64)
-    of_one_row = row_variance(game, anchors)
+    pooled = anchors[[spec.rows > 0 for spec in specs]].mean(axis=0)
+    of_one_row = max(1 - float((pooled**2).mean()), _LEAST_VARIANCE)  # The features have the mean square 1.
     counts_rows = any(spec.gossip.weights == "rows" or spec.gossip.keeps.budget for spec in specs)
     if not counts_rows:  # Otherwise the sizes of messages also set their weights.
         samples = np.ceil(np.divide(of_one_row, variances, out=samples, where=variances > 0))
@@ -44,9 +45,3 @@ def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
             stream=spec.stream,
         )
     return Game(clipped_graph(game), linear, anchored=game.anchored)
-
-
-def row_variance(game: Game, anchors: Array) -> float:
-    """Returns the variance of the features of one row of all players' data, given their mean features."""
-    pooled = anchors[[spec.rows > 0 for spec in specs_of(game)]].mean(axis=0)
-    return max(1 - float((pooled**2).mean()), _LEAST_VARIANCE)  # The features have the mean square 1.

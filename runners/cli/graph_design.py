@@ -71,7 +71,10 @@ def optimise_topology(
 
 def _with_all_pairs(source: str, settings: Sequence[str]) -> Sequence[str]:
     """Makes every pair of sites a candidate edge, if the source is data and no setting names a graph."""
-    if not names_data(source) or with_settings({}, settings).get("topology", {}).keys() & {"generator", "file"}:
+    if not names_data(source):
+        return settings
+    given = with_settings({}, settings).get("topology", {})
+    if not isinstance(given, Mapping) or given.keys() & {"generator", "file"}:
         return settings
     return ["topology.generator=complete", *settings]
 
@@ -162,6 +165,7 @@ def _design_parts(design: Design, summary: Mapping[str, Any]) -> Iterator[Table 
     yield table
     if len(graph) > MOST_LISTED:
         yield f"The mean includes {len(graph) - MOST_LISTED} more players; --json lists them all."
+    yield "before: with the weights of the given graph, whose edges are the candidates"
     edges = "" if summary["max_neighbours"] is None else ", and the edges were selected greedily"
     yield f"The weights are a local optimum{edges}."
     yield ""

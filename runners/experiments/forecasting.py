@@ -52,17 +52,20 @@ def linear_game_of(experiment: Experiment, game: Game | FleetGame, deployment: D
         raise NoForecastError(str(error)) from None
 
 
-def assumptions(game: Game) -> list[str]:
+def assumptions(experiment: Experiment, game: Game) -> list[str]:
     """Returns a sentence on each thing that the forecast of a game takes for granted or leaves out."""
     sentences = []
     if needs_embedding(game):
-        sentences.append("The forecast assumes fully expressive models; real ones end somewhat above the noise floor.")
+        sentences.append("The forecast assumes fully expressive models.")
+        sentences.append("Real ones settle above the noise floor, and far above it if a site has very few rows.")
         if not all(describe_player(spec).learns_in_one_move for spec in game.specs.values()):
             sentences.append("Networks that train gradually need more moves.")
         if has_private(game):
             sentences.append("The forecast reads the private rows without their noise, so ε does not cover it.")
     if has_hostile(game):
         sentences.append("The forecast is that of honest players.")
+    if experiment.play.time_limit is not None:
+        sentences.append("The forecast continues beyond play.time_limit.")
     return sentences
 
 
@@ -90,10 +93,14 @@ def forecast_moves(experiment: Experiment, game: Game | FleetGame, engine: BaseE
     every = 1.0 if counts_seconds and not simulates_time(experiment) else experiment.play.every or 1.0
     needed = run.moves_needed(every)
     if needed is None or needed > cap:
-        return cap, f"play.moves: auto plays its cap of {cap} moves, which are too few to reach the noise floor"
+        return cap, f"play.moves: auto plays its cap of {cap} moves, which may be too few for a verdict"
     moves = max(needed, moves_for_records(experiment))
-    basis = ", if the sites differ strongly; no private row was read for this" if is_blind else ""
-    return moves, f"play.moves: auto plays {moves} moves (at most {cap}), which reach the forecast noise floor{basis}"
+    note = f"play.moves: auto plays {moves} moves (at most {cap}), which reach the forecast noise floor"
+    if experiment.play.time_limit is not None:
+        note += ", unless play.time_limit ends the run earlier"
+    if is_blind:
+        note += "; no private row was read for this, so it assumes that the sites differ strongly"
+    return moves, note
 
 
 def _require_any_length(experiment: Experiment, game: Game) -> None:

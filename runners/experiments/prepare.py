@@ -141,25 +141,27 @@ def prepare(
         ValueError: an error of `topology`, `games` or the engines.
     """
     with inputs_of(experiment).naming_places(), parsing_once():
-        ready = _prepare(experiment, read, game, examined=examined)
+        ready = _prepare(experiment, read, game, examined=examined, is_auto=has_auto_moves(experiment))
         forget_parsed()
     return ready
 
 
 def prepare_for_forecast(experiment: Experiment, read: SpecReader | None) -> Prepared:
-    """Prepares an experiment without its evaluation. Within `parsing_once`, its data stays parsed for the next one."""
+    """Prepares an experiment without its evaluation, and with the cap in place of `play.moves: auto`.
+
+    Within `parsing_once`, its data stays parsed for the next experiment.
+    """
     with inputs_of(experiment).naming_places(), parsing_once():
-        return _prepare(experiment, read, None, examined=False)
+        return _prepare(experiment, read, None, examined=False, is_auto=False)
 
 
 def _prepare(
-    experiment: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool
+    experiment: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool, is_auto: bool
 ) -> Prepared:
     of_keys = warnings_of(review_settings(experiment))
     supplied = game is not None
     data = None
     derived = DerivedSettings()
-    is_auto = has_auto_moves(experiment)
     if game is None:
         experiment, game, derived, data = _build_game(experiment, read)
     elif isinstance(game, Game):

@@ -14,6 +14,7 @@ from ...topology._support.ignored import IgnoredSettingWarning
 from ..evaluation.diagnosis.comparison import is_certain
 from ..evaluation.forecast.expected_run import ExpectedRun
 from ..evaluation.forecast.simulating import NoForecastError, expected_run
+from ..experiments.experiment import Experiment
 from ..experiments.files.inputs import SEARCH
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.overrides import override_text
@@ -57,8 +58,6 @@ def forecast_study(
         trials = [trial.with_settings(override_text("cluster.address", address)) for trial in trials]
     with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # It may apply to other settings.
         points = _forecast_trials(base, trials, target_error)
-    if not any(point.runs for point in points):
-        raise StudyError(f"nothing can be forecast, because {points[0].reason}; play the study instead")
     return Forecast(list(file.vary), points)
 
 
@@ -67,6 +66,7 @@ def _forecast_trials(base: Mapping[str, Any], trials: Sequence[Trial], target: f
     """Returns the forecast of each point. Trials are taken seed by seed, because those of one seed share their rows."""
     points: dict[int, SettingForecast] = {}
     complete = set()
+    errors = []
     parsed_rows = None
     for trial in sorted(trials, key=attrgetter("replicate")):
         if trial.point in complete:
@@ -75,21 +75,31 @@ def _forecast_trials(base: Mapping[str, Any], trials: Sequence[Trial], target: f
         if (experiment.data, experiment.seed) != parsed_rows:
             forget_parsed()
             parsed_rows = experiment.data, experiment.seed
-        with reading(experiment) as reader:
-            ready = prepare_for_forecast(experiment, reader)
-            if (derived := fitted_to_budgets(trial.budgets, ready)[0]) != ready.derived:
-                ready = prepare_for_forecast(derived.applied_to(ready.experiment), reader)
-            try:
-                run, _ = forecast_run(ready, target)
-            except NoForecastError as error:
-                points[trial.point] = SettingForecast(trial.values, reason=str(error))
-                complete.add(trial.point)
-                continue
+        try:
+            ready, run = _forecast_trial(experiment, trial, target)
+        except ValueError as error:  # The other settings may still have a forecast.
+            errors.append(error)
+            points[trial.point] = SettingForecast(trial.values, reason=str(error))
+            complete.add(trial.point)
+            continue
         earlier = points[trial.point].runs if trial.point in points else ()
         points[trial.point] = setting_forecast(ready, [*earlier, run], target, trial.values)
         if not _depends_on_seed(ready):
             complete.add(trial.point)
-    return list(points.values())
+    if any(point.runs for point in points.values()):
+        return list(points.values())
+    if isinstance(errors[0], NoForecastError):
+        raise StudyError(f"nothing can be forecast, because {errors[0]}; play the study instead")
+    raise errors[0]
+
+
+def _forecast_trial(experiment: Experiment, trial: Trial, target: float | None) -> tuple[Prepared, ExpectedRun]:
+    with reading(experiment) as reader:
+        ready = prepare_for_forecast(experiment, reader)
+        derived, _ = fitted_to_budgets(trial.budgets, ready)
+        if derived != ready.derived:
+            ready = prepare_for_forecast(derived.applied_to(ready.experiment), reader)
+        return ready, forecast_run(ready, target)[0]
 
 
 def _depends_on_seed(ready: Prepared) -> bool:
@@ -124,5 +134,5 @@ def setting_forecast(
         target,
         rows=ready.experiment.play.samples,
         titles=[title_of(game.graph, player) for player in runs[0].players],
-        assumptions=assumptions(game),
+        assumptions=assumptions(ready.experiment, game),
     )

@@ -12,7 +12,7 @@ import numpy as np
 from ...games.families.base import Array
 from ..engines.clocks import Clock, mixed_clocks_note, shared_axis
 from ..evaluation.amounts import amount_text
-from ..evaluation.forecast.expected_run import ExpectedRun, value_at_target
+from ..evaluation.forecast.expected_run import ExpectedRun
 from ..plain_values import finite
 from ..reports.numbers import size_text
 from ..studies.ranking.objective import setting_text
@@ -25,8 +25,14 @@ COLUMNS = (
     "moves_needed",
     "pooled_mean",
     "pooled_worst",
+    "message_rows",
 )
 """The columns that follow the varied keys in the frame of a forecast."""
+
+_COUNTS = ("moves_needed", "message_rows")
+
+_FEWEST_FOR_FLOOR = 12
+"""A forecast of fewer moves shows its noise floor only if it has arrived there."""
 
 _RANKED = 3
 """The number of settings that a ranking in words names."""
@@ -65,14 +71,16 @@ class SettingForecast:
         if not self.runs:
             return dict.fromkeys(COLUMNS)
         needed = [run.moves_needed() for run in self.runs]
+        shows_floor = all(run.arrival is not None or len(run.times) > _FEWEST_FOR_FLOOR for run in self.runs)
         return {
             "time_to_target": self._at_target(attrgetter("times")),
             "moves_to_target": self._at_target(attrgetter("moves")),
             "bytes_to_target": self._at_target(attrgetter("bytes")),
-            "noise_floor": float(np.mean([run.floor for run in self.runs])),
+            "noise_floor": float(np.mean([run.floor for run in self.runs])) if shows_floor else None,
             "moves_needed": None if None in needed else max(filter(None, needed)),
             "pooled_mean": float(np.mean([run.pooled.mean() for run in self.runs])),
             "pooled_worst": float(np.mean([run.pooled.max() for run in self.runs])),
+            "message_rows": self.rows,
         }
 
     @cached_property
@@ -101,10 +109,19 @@ class SettingForecast:
         """Formats the time to the target with its unit."""
         return f"{amount_text(self.figures['time_to_target'], '.3g')} {self.clock.duration_unit}"
 
+    def why_unreached(self, goal: str) -> str:
+        """Returns a clause that says why the setting has no time to the target, which `goal` names."""
+        if not any(run.bytes.any() for run in self.runs):
+            return "no message arrives"
+        if self.figures["noise_floor"] is not None and any(run.target(self.target) <= run.floor for run in self.runs):
+            return f"the noise floor is above {goal}; more play.samples lower it, unless the graph keeps changing"
+        return f"the players do not reach {goal} within the forecast of {len(self.curve['time']) - 1} moves"
+
     def _at_target(self, values_of: Callable[[ExpectedRun], Array]) -> float | None:
-        found = [value_at_target(values_of(run), run.distances, run.target(self.target)) for run in self.runs]
+        found = [run.at_target(values_of(run), self.target) for run in self.runs]
         known = [value for value in found if value is not None]
-        return float(np.mean(known)) if len(known) == len(found) else None
+        exchanges = all(run.bytes.any() for run in self.runs)  # Isolated players would win every ranking.
+        return float(np.mean(known)) if exchanges and len(known) == len(found) else None
 
 
 @dataclass(frozen=True, eq=False)
@@ -144,7 +161,7 @@ class Forecast:
         import pandas as pd  # It is slow to import.
 
         if name == "points":
-            return pd.DataFrame(self.rows()).astype(dict.fromkeys(COLUMNS, float) | {"moves_needed": "Int64"})
+            return pd.DataFrame(self.rows()).astype(dict.fromkeys(COLUMNS, float) | dict.fromkeys(_COUNTS, "Int64"))
         if name != "curves":
             raise ValueError(f"frame is {name!r}, expected one of: points, curves")
         return pd.DataFrame(self._curve_rows())
@@ -162,7 +179,7 @@ class Forecast:
 
     def name_of(self, setting: SettingForecast) -> str:
         """Returns the values of a setting's varied keys as text."""
-        return setting_text(self.varied, setting.values) or "the game"
+        return setting_text(self.varied, setting.values) or "these settings"
 
     def _repr_html_(self) -> str:
         paragraphs = "".join(f"<p>{escape(line)}</p>" for line in self.answer.splitlines())
@@ -204,25 +221,22 @@ class Forecast:
             sizes = self._listed(self._ranked("bytes_to_target"), lambda one: size_text(one.figures["bytes_to_target"]))
             lines.append(f"Fewest bytes: {sizes}.")
 
-        missing = [one for one in self.known if one not in fastest]
-        if noisy := [one for one in missing if one.figures["moves_needed"] is not None]:
-            lines.append(
-                f"The distance of {self._names(noisy)} levels off above {goal}. More play.samples lower the noise "
-                "floor, unless it comes from a changing graph."
-            )
-        if slow := [one for one in missing if one not in noisy]:
-            lines.append(f"The forecast of {self._names(slow)} ends before it reaches {goal}; raise play.moves.")
-        return lines
+        unreached: dict[str, list[SettingForecast]] = {}
+        for one in self.known:
+            if one not in fastest:
+                unreached.setdefault(one.why_unreached(goal), []).append(one)
+        return lines + [f"With {self._names(settings)}, {why}." for why, settings in unreached.items()]
 
     def _pooled_lines(self) -> list[str]:
         def distances(one: SettingForecast) -> str:
             mean, worst = one.figures["pooled_mean"], one.figures["pooled_worst"]
-            return f"{mean:.2g} on average, {worst:.2g} for the farthest player"
+            return f"{mean:.2g} on average, {worst:.2g} at most"
 
         nearest = self._ranked("pooled_mean")
         if len(nearest) == 1:
             one = nearest[0]
-            return [f"The distance of the equilibrium from the pooled data is {distances(one)}, {one.farthest_player}."]
+            text = f"The distance of the equilibrium from the pooled data is {distances(one)}"
+            return [f"{text} (player {one.farthest_player})."]
         if len(set(map(distances, nearest))) == 1:
             return [f"In all settings, the equilibrium's distance from the pooled data is {distances(nearest[0])}."]
         return [f"Equilibrium nearest to the pooled data: {self._listed(nearest, distances)}."]

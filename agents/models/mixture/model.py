@@ -241,10 +241,9 @@ class LowRankMixtureModel:
         """Returns the noise of a class-balanced message of n rows."""
         return MessageNoise(self._fitted.variance(n) if self._pool is None else self._pool.variance(n))
 
-    @property
-    def _balanced_variance(self) -> float:
-        """The usual factor of `_message_noise` for large messages, which is known before training."""
-        return MATCHED_VARIANCE if self._covariance == "shared" else 1.0
+    def _expected_variance(self, concentration: float, *, balanced: bool) -> float:
+        """Returns the factor of `_message_noise` for large messages."""
+        return MATCHED_VARIANCE if balanced and self._covariance == "shared" else 1.0
 
     @property
     def _has_dependent_rows(self) -> bool:

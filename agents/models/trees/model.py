@@ -207,6 +207,10 @@ class TreeModel:
         """Returns the noise of a message of n rows."""
         return MessageNoise() if self._resampler is None else self._resampler.noise(n)
 
+    def _expected_variance(self, concentration: float, *, balanced: bool) -> float:
+        """Returns the factor of `_message_noise` if all messages have one size, and their rows have equal weights."""
+        return 1 - concentration if self._resamples and not balanced else 1.0
+
     def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
 

@@ -12,6 +12,7 @@ from ....topology import listening_matrix, mixing_matrix
 from ....topology.graph import is_nonnegative, isolated_players, names_of
 from ....topology.schemes import keep_company
 from ...embedding.before_play import NoFeaturesError, expected_linear_game
+from ...embedding.choice import needs_embedding
 from ...errors import GameError
 from ...families.base import Array
 from ...game import Game
@@ -23,11 +24,6 @@ _MOST_PLAYERS = 300
 """The maximum number of players whose graph can be optimised. The time per search step is cubic in this number."""
 
 _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
-    (
-        lambda spec: spec.model is not None and spec.private is not None,
-        "a black-box model with a privacy budget, whose private rows would shape the graph",
-        "optimise on public data, or leave the budget out if the graph may reveal something of the rows",
-    ),
     (lambda spec: not spec.rows, "a player without training rows", "give it rows, or remove it from the graph"),
     (lambda spec: spec.commons, "a commons", "leave `commons` out"),
     (lambda spec: spec.conduct is not None, "an attacker", "leave `conduct` out"),
@@ -100,7 +96,7 @@ def optimise_graph(
     Raises:
         ValueError: an argument is out of range.
         GameError: there are too many players, or there are no candidate edges. It is also raised if a player has no
-            rows, a black-box model with a privacy budget, or a setting that the prediction does not cover.
+            rows, a privacy budget beside black-box models, or a setting that the prediction does not cover.
         NoClosedFormError: the players are joint probability tables, or no real data reaches one of them.
 
     Source: Donahue & Kleinberg, *Model-sharing games*, 2021, for the error with known heterogeneity and the example.
@@ -151,6 +147,11 @@ def require_optimisable(game: Game) -> None:
         raise GameError(
             f"the game has {len(game.players):,} players, expected at most {_MOST_PLAYERS} to optimise its graph; use "
             "fewer players, or the generator nearest_neighbours"
+        )
+    if needs_embedding(game) and (private := [p for p in game.players if game.specs[p].private is not None]):
+        raise GameError(
+            f"the graph would depend on the private rows of {names_of(private)}, which a privacy budget must protect; "
+            "optimise on public data, or leave the budget out if the graph may reveal something of the rows"
         )
     for applies, what, remedy in _UNSUPPORTED:
         if players := [player for player in game.players if applies(game.specs[player])]:

@@ -7,11 +7,12 @@ from ...forecasts.result import Forecast
 from ...reports.numbers import size_text
 from .cells import bare_table, one_line
 
-_HEADS = ("time", "moves", "bytes", "floor", "needed", "pooled", "worst")
+_HEADS = ("time", "moves", "bytes", "floor", "needed", "pooled", "worst", "rows")
 
 _LEGEND = (
     "time, moves, bytes: until the target; floor: the noise floor; needed: the play.moves that reach the floor",
     "pooled, worst: the distance of the equilibrium from the pooled data, on average and for the farthest player",
+    "rows: the size of a message",
 )
 
 
@@ -29,5 +30,6 @@ def forecast_parts(forecast: Forecast) -> list[Any]:
             number(row["moves_needed"], "d"),
             number(row["pooled_mean"], ".2g"),
             number(row["pooled_worst"], ".2g"),
+            number(row["message_rows"], ",d"),
         )
     return [forecast.answer, "", table, *_LEGEND]

@@ -1,5 +1,6 @@
 """The engines of pilot runs, which play only the timing of a game, to predict it before it is played."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -23,19 +24,20 @@ def pilot_of(stand_in: StandIn, graphs: GraphSequence) -> StandIn | None:
 
 
 class SizedPilot(NamedTuple):
-    """An engine that charges every message `message_size` bytes. With `has_events`, its network has a timetable."""
+    """An engine that charges every message `message_size` bytes. `events` holds the times of its planned events."""
 
     engine: BaseEngine
     message_size: float
-    has_events: bool
+    events: Sequence[float]
 
 
 def sized_pilot(stand_in: StandIn, size: float) -> SizedPilot:
     """Returns the pilot whose messages have `size` bytes, unless the network gives them a size of its own."""
     engine = stand_in.engine
     if not isinstance(engine, Virtual):
-        return SizedPilot(engine, size, has_events=False)
+        return SizedPilot(engine, size, events=())
     network = engine.network or Network()
     size = network.message_size or size
     sized = replace(engine, network=replace(network, message_size=size or None))
-    return SizedPilot(sized, size, has_events=bool(network.events or network.partitions))
+    splits = [time for part in network.partitions for time in (part.start, part.end)]
+    return SizedPilot(sized, size, events=[*(time for time, _, _ in network.events), *splits])

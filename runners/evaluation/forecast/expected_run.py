@@ -22,6 +22,9 @@ _SPARE_SHARE = 0.2
 _SPARE_RECORDS = 2
 """The records after that of the arrival, from which a run judges whether its distance has stopped changing."""
 
+_INDEPENDENT_RECORDS = 9
+"""The independent records that the test of an exponential family gets. It needs fewer, but estimates their number."""
+
 
 @dataclass(frozen=True, eq=False)
 class ExpectedRun:
@@ -33,9 +36,10 @@ class ExpectedRun:
         moves: the mean number of moves per player, `[T]`.
         bytes: the delivered bytes of all players, `[T]`.
         squares: the expected squared distance to the equilibrium, averaged over the players, `[T]`.
-        lasting: the part of `squares` that does not decay, `[T]`. It comes from the noise of messages, and from the
-            lag behind a graph that keeps changing.
-        since: the record from which on the players stay the same.
+        lasting: the part of `squares` that does not decay, `[T]`. It comes from the noise of messages, and from
+            graphs that recur.
+        since: the first record after the last planned event, and after the last change of a graph that does not recur.
+        slowest: the convergence rate of the slowest mode if the players share an exponential family, and else None.
         players: the players that are present at the end.
         pooled: the distance of each of their equilibria from the pooled data of these players.
     """
@@ -47,6 +51,7 @@ class ExpectedRun:
     squares: Array
     lasting: Array
     since: int
+    slowest: float | None
     players: Sequence[Hashable]
     pooled: Array
 
@@ -70,14 +75,25 @@ class ExpectedRun:
     @property
     def first_rate(self) -> float | None:
         """The mean slope of the log-distance per unit of `time` until a quarter is left, or None if more is left."""
-        time = value_at_target(np.arange(float(len(self.times))), self.distances, self.target(None))
+        time = self.at_target(np.arange(float(len(self.times))), None)
         return math.log(QUARTER) / time if time else None
 
     def moves_needed(self, every: float = 1.0) -> int | None:
         """Returns the `play.moves` after which a run with this interval between records has a verdict, or None."""
         if self.arrival is None:
             return None
-        return math.ceil(self.arrival + _SPARE_SHARE * (self.arrival - self.since) + _SPARE_RECORDS * every)
+        approach = self.arrival - self.since
+        if self.slowest is None:
+            return self.since + math.ceil((1 + _SPARE_SHARE) * approach + _SPARE_RECORDS * every)
+        # Exponential families are tested for a trend in the last half of the run, whose records are correlated.
+        correlation = min(math.exp(2 * self.slowest * every), 0.999)
+        tested = _INDEPENDENT_RECORDS * every * (1 + correlation) / (1 - correlation)
+        return self.since + math.ceil(2 * max((1 + _SPARE_SHARE) * approach, tested))
+
+    def at_target(self, values: Array, distance: float | None) -> float | None:
+        """Returns a value when the `target` is reached, or None. Below the floor, a distance is reached by chance."""
+        target = self.target(distance)
+        return value_at_target(values, self.distances, target) if target > self.floor else None
 
     def target(self, distance: float | None) -> float:
         """Returns the given target distance, or else the default."""

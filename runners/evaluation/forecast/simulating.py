@@ -1,18 +1,20 @@
 """Forecasts a run: the scheduler plays its timing with trivial players, and the replay applies these moves."""
 
 import math
+from collections.abc import Sequence
 from contextlib import closing
 from typing import Any, cast
 
 import numpy as np
 
 from ....agents.metrics.view_table import ViewTable
-from ....games import Game, Prediction
+from ....games import Game, Prediction, predict
 from ....games.checks.balancing import balanced_classes
 from ....games.families.base import Array
-from ....games.game import specs_of
+from ....games.game import specs_of, step_sizes
 from ....games.messages.encoding import message_bytes
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, row_rms
+from ....games.theory.prediction import game_radius
 from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
 from ....games.training_weights import clip_bounds, weights_change
@@ -24,7 +26,7 @@ from ..reference.base import Reference
 from ..reference.prediction import linear_reference
 from ..reference.replayed import replay_moves
 from ..reference.stubs import timing_game
-from .expected_run import ExpectedRun, value_at_target
+from .expected_run import ExpectedRun
 
 MOST_MOVES = 200
 """The length of the longest forecast, unless the experiment's own run is longer."""
@@ -62,11 +64,12 @@ def expected_run(
     stand_in = engine.stand_in(game)
     if stand_in is None:
         raise NoForecastError("the timing of the engine is unknown, or depends on the training of personal networks")
-    scheduler, size, has_events = sized_pilot(stand_in, _mean_message_bytes(game))
-    has_timetable = reference.changing or has_events
+    scheduler, size, events = sized_pilot(stand_in, _mean_message_bytes(game))
+    has_timetable = reference.changing or bool(events)
     most = moves if has_timetable else max(moves, MOST_MOVES)
 
     clock = Clock.of(engine)
+    slowest = _slowest_rate(game, engine) if linear is game else None
     log = MoveLog(len(game.specs))
     counts = []
     totals = []
@@ -81,7 +84,7 @@ def expected_run(
             totals.append((time, observed.messages * size))
             if observed.time < next_replay:
                 continue
-            run = _replayed(reference, log, np.array(counts), np.array(totals), clock)
+            run = _replayed(reference, log, np.array(counts), np.array(totals), clock, events, slowest)
             wanted = most if has_timetable else _wanted_length(run, target)
             if wanted <= observed.time:
                 break
@@ -98,30 +101,46 @@ def _reference(game: Game, linear: Game, engine: BaseEngine) -> Reference:
     return linear_reference(engine, only_schedule, linear)
 
 
+def _slowest_rate(game: Game, engine: BaseEngine) -> float:
+    """Returns the rate of the slowest mode. If the schedule has no formula, it is that of Poisson clocks."""
+    rate = predict(game, engine.played_schedule(game)).asymptotic_rate
+    return (game_radius(game) - 1) * float(step_sizes(game).min()) if rate is None else rate
+
+
 def _wanted_length(run: ExpectedRun, target: float | None) -> int:
     """Returns the length that shows all that a forecast reports, or a longer length to try if that is not known yet."""
     length = len(run.times) - 1
     needed = run.moves_needed()
     if needed is None:
         return 3 * length // 2
-    goal = run.target(target)
-    is_ahead = goal > run.floor and value_at_target(run.times, run.distances, goal) is None
+    is_ahead = run.target(target) > run.floor and run.at_target(run.times, target) is None
     *_, before, last = (quarter.mean() for quarter in np.array_split(run.lasting, 4))
     is_rising = last > _STEADY * before  # At low self-weights, noise accumulates long after the start has vanished.
     return max(needed, 3 * length // 2) if is_ahead or is_rising else needed
 
 
-def _replayed(reference: Reference, log: MoveLog, counts: Array, totals: Array, clock: Clock) -> ExpectedRun:
+def _replayed(
+    reference: Reference,
+    log: MoveLog,
+    counts: Array,
+    totals: Array,
+    clock: Clock,
+    events: Sequence[float],
+    slowest: float | None,
+) -> ExpectedRun:
     """Replays the moves so far, given each player's moves, `[T, N]`, and the time and bytes, `[T, 2]`."""
     records = np.arange(float(len(counts)))
     try:
         replay = replay_moves(reference, log, records, counts.astype(np.int64), since=len(records) - 1)
     except (NoClosedFormError, ReplayError) as error:
         raise NoForecastError(str(error)) from None
-    since = min(math.ceil(reference.last_join_or_leave), len(records) - 1)
     lasting = np.nanmean(replay.variances, axis=1)
-    if reference.kind in ("graphs", "long-run mean"):
-        lasting = np.maximum(lasting, replay.together[len(records) // 2 :].mean())
+    if reference.recurring:
+        lasting[:] = cast("float", reference.prediction.noise_floor_rms) ** 2
+    times = totals[:, 0]
+    # A change at the very end has no effect on the run.
+    changes = [math.ceil(start) for start in reference.starts if start < records[-1]]
+    changes += [int(np.searchsorted(times, time)) for time in events if time < times[-1]]
 
     linear = cast("Game", reference.game)
     if reference.phases is not None:
@@ -130,12 +149,13 @@ def _replayed(reference: Reference, log: MoveLog, counts: Array, totals: Array, 
     pooled = np.average(closed_form.anchors, axis=0, weights=[spec.rows for spec in specs_of(linear)])
     return ExpectedRun(
         clock,
-        times=totals[:, 0],
+        times=times,
         moves=counts.mean(axis=1),
         bytes=totals[:, 1],
         squares=replay.together,
         lasting=lasting,
-        since=since,
+        since=max(changes),
+        slowest=slowest,
         players=linear.players,
         pooled=row_rms(closed_form.equilibrium - pooled),
     )

@@ -67,7 +67,7 @@ def _speed_sentences(
 ) -> list[str]:
     """Ranks the settings, given the seed and the time of each of their trials."""
     if not reached:
-        return ["In no setting does the distance to the equilibrium fall to a quarter in every trial."]
+        return ["Every setting has a trial whose distance to the equilibrium never falls to a quarter."]
     means = {point: float(np.mean([time for _, time in seeds])) for point, seeds in reached.items()}
     first, *others = sorted(means, key=means.__getitem__)
     how = "first" if others else "in every trial only"
@@ -83,4 +83,4 @@ def _speed_sentences(
         finding = "one seed cannot show whether that is chance"
     else:
         finding = "the difference is significant" if p <= LEVEL else "the difference is not significant"
-    return [lead, f"With {names[others[0]]} it takes {amount_text(means[others[0]], '.3g')}; {finding}."]
+    return [lead, f"With {names[others[0]]} it takes {amount_text(means[others[0]], '.3g')} {unit}; {finding}."]

@@ -12,10 +12,10 @@ from typing import Any, final
 from ....topology._support.json_text import load_json
 from ....topology._support.values.mappings import without
 from ..._compat.studies.mislabelled_trials import REORDERED
-from ...experiments.experiment import DESCRIPTIVE_KEYS
+from ...experiments.experiment import DESCRIPTIVE_KEYS, has_auto_moves
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, open_content, written_content
-from ...experiments.left_out import without_default
+from ...experiments.left_out import AUTO, without_default
 from ...experiments.sections.model.entries import has_own_kinds
 from ...plain_values import finite
 from ...storage.credentials import without_credentials
@@ -196,6 +196,8 @@ def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, 
         experiment = experiment_of(dict(base), settings=trial.settings)
         # For a black-box model, leaving a key out can differ from giving its default.
         content = written_content(experiment) if experiment.model.family else open_content(experiment)
+        if has_auto_moves(experiment):
+            content["play"]["moves"] = AUTO
         if not has_own_kinds(experiment.model):
             content = without_default(content)
         content["play"] = {

@@ -65,12 +65,12 @@ def test_rounds_follow_the_linear_algebra_of_the_mean_features():
     heard = mixing_matrix(game.graph) - 0.3 * np.eye(6)
     equilibrium = np.linalg.solve(np.eye(6) - heard, 0.3 * own)
     pooled = np.sqrt(((equilibrium - own.mean(axis=0)) ** 2).mean(axis=1))
-    variance = (1 - (own.mean(axis=0) ** 2).mean()) / 500
+    variance = (1 - (equilibrium**2).mean(axis=1)) / 500
     powers = [np.linalg.matrix_power(heard, t) for t in range(200)]
-    noise = np.cumsum([0, *(variance * (power**2).sum() / 6 for power in powers[1:])])
+    noise = np.cumsum([0, *((power**2 @ variance).mean() for power in powers[1:])])
     bias = np.array([((power @ (own - equilibrium)) ** 2).mean() for power in powers])
 
-    found = forecast()
+    found = forecast(settings={"model.kind": "trees"})  # The rows of plain trees are independent.
     curve, (point,) = found.frame("curves"), found.frame().to_dict("records")
     expected = np.sqrt(bias + noise)[: len(curve)]
     np.testing.assert_allclose(curve["predicted_error_rms"], expected, rtol=2e-3)  # Effective rows are whole numbers.
@@ -116,12 +116,14 @@ def test_a_target_below_the_noise_floor_is_not_reached():
     points = found.frame().set_index("play.samples")
     assert points["time_to_target"].isna().to_dict() == {100: True, 10_000: False}
     assert points["noise_floor"][100] == pytest.approx(10 * points["noise_floor"][10_000], rel=0.01)
-    assert "play.samples=100 levels off above the target 0.02" in found.answer
+    assert "With play.samples=100, the noise floor is above the target 0.02" in found.answer
 
 
 def test_the_floor_of_a_low_self_weight_is_the_stationary_one():
     """On a complete graph, the start vanishes at once, but the noise of the players' mean accumulates slowly."""
-    floors = {weight: forecast("complete", {"alpha.self_weight": weight}) for weight in (0.02, 0.5)}
+    floors = {
+        weight: forecast("complete", {"alpha.self_weight": weight, "model.kind": "trees"}) for weight in (0.02, 0.5)
+    }
     ratio = floors[0.02].frame()["noise_floor"][0] / floors[0.5].frame()["noise_floor"][0]
 
     def squared_floor(weight):
@@ -152,8 +154,23 @@ def test_a_graph_that_keeps_changing_has_a_higher_floor():
     assert floors["base"] > 2 * floors["none"]
 
 
+@pytest.mark.parametrize("moves", [2, 60])
+def test_a_chance_dip_below_the_floor_does_not_reach_the_target(moves):
+    changing = {"play.runner": "virtual", "play.moves": moves, "changes.kind": "random-matching"}
+    (point,) = forecast("ring", changing, target_error=0.1).rows()
+    assert point["time_to_target"] is None
+    assert point["noise_floor"] is None or point["noise_floor"] > 0.1
+
+
+def test_players_without_messages_win_no_ranking():
+    found = forecast(vary={"alpha.self_weight": [0, 0.3, 1]}, target_error=0.1)
+    assert [row["alpha.self_weight"] for row in found.rows() if row["time_to_target"] is not None] == [0.3]
+    assert "With alpha.self_weight=1, no message arrives" in found.answer
+    assert "no forecast for alpha.self_weight=0," in found.answer
+
+
 def test_a_setting_without_a_forecast_is_named_with_its_reason():
-    found = forecast(vary={"play.exchange": ["data", "relay"]})
+    found = forecast(settings={"play.moves": "auto"}, vary={"play.exchange": ["data", "relay"]})
     assert "no forecast for play.exchange=relay, because the players follow a baseline" in found.answer
     assert found.frame()["noise_floor"].isna().tolist() == [False, True]
     with pytest.raises(ValueError, match="nothing can be forecast, because a weighting rule"):
@@ -218,6 +235,7 @@ def test_the_advised_message_size_meets_the_target():
 
 def test_the_proposed_graph_is_nearer_to_the_pooled_data_than_a_ring():
     summary = json.loads(call(f"topology {COMMAND} --optimise --max-neighbours 2 --out best.graphml --json").stdout)
+    assert "topology" in call(f"topology {COMMAND} --optimise --set topology=ring", status=2).stderr
     assert summary["objective"] == "pooled"
     assert summary["edges"] <= 12
     assert "play.moves=auto" in summary["command"]
@@ -266,9 +284,24 @@ def test_auto_survives_a_study_and_a_reload():
     auto = experiment(**{"play.moves": "auto", "play.samples": 500})
     assert prepare(ng.load_experiment(auto), examined=False).experiment.play.moves == auto_moves().experiment.play.moves
     gaussian = {"topology": {"generator": "path", "arguments": {"n": 6}}, "model": {"family": "gaussian"}}
-    file = {"experiment": gaussian | {"play": {"moves": "auto"}}, "vary": {"alpha.self_weight": [0.1, 0.6]}, "seeds": 1}
+    file = {"experiment": gaussian | {"play": {"moves": "auto"}}, "vary": {"alpha.self_weight": [0.3, 0.6]}, "seeds": 1}
     slow, fast = ng.study(file, out="study", jobs=1).frame("curves").groupby("trial")["time"].max()
     assert fast < slow < 200
+    again = ng.study(file, settings={"play.moves": 200}, out="study", jobs=1)
+    assert set(again.frame("curves").groupby("trial")["time"].max()) == {200}
+
+
+def test_an_exponential_family_gets_enough_records_for_its_verdict():
+    run = ng.run_experiment("ring", {"play.moves": "auto"}, out="run")
+    assert run.outcome == "converged"
+    assert run.experiment.play.moves < 200
+
+
+def test_auto_waits_for_the_last_planned_change():
+    split = [{"start": 30, "end": 40, "groups": [["a", "b"]]}]
+    assert auto_moves(**{"play.runner": "virtual", "network.partitions": split}).experiment.play.moves > 40
+    rewiring = {"kind": "rewiring", "every": 70, "fraction": 0.5}
+    assert auto_moves(**{"play.runner": "virtual", "changes": rewiring}).experiment.play.moves > 140
 
 
 def test_auto_is_refused_where_nothing_is_forecast():

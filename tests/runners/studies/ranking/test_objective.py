@@ -120,7 +120,7 @@ def test_a_study_in_python_logs_its_failed_setting(tmp_path, caplog):
 
 def test_only_accuracy_is_a_default_objective():
     distance = made(LOW, HIGH, objective=None, columns=["equilibrium_error_rms"])
-    assert distance.answer.startswith("In no setting does the distance to the equilibrium fall to a quarter")
+    assert distance.answer.startswith("Every setting has a trial whose distance to the equilibrium never falls")
     assert "--objective" in distance.answer
     assert distance.summary()["best"] is None
     assert made(LOW, HIGH, objective=None, columns=["accuracy_mean"]).summary()["best"] == {"x": 1}

@@ -10,7 +10,7 @@ from ..games.embedding.choice import feature_map_of
 from ..games.embedding.features import FeatureMap
 from ..games.exchange.spanning_tree import spanning_tree
 from ..games.gossip import heard_by
-from ..games.player_spec import with_release, without_rows
+from ..games.specs.lean import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
 from ..topology._support.values.mappings import by_position, only
 from .edges import Neighbour

@@ -14,7 +14,7 @@ from ..games import Batch, BatchError, Space
 from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, packed_bytes, unpack_rows
-from ..games.space import is_immutable
+from ..games.variables.variable import is_immutable
 from .saved_rows import ByteRows
 
 _MADE = object()

@@ -30,10 +30,7 @@ from .player_spec import PlayerSpec as PlayerSpec
 from .player_spec import Stream as Stream
 from .privacy import Privacy as Privacy
 from .space import Batch as Batch
-from .space import BatchError as BatchError
 from .space import Space as Space
-from .space import SpaceError as SpaceError
-from .space import Variable as Variable
 from .step_size import StepSize as StepSize
 from .theory.equilibrium import equilibrium as equilibrium
 from .theory.equilibrium import nash_conv as nash_conv
@@ -43,3 +40,6 @@ from .theory.graph_design.design import optimise_graph as optimise_graph
 from .theory.model_collapse.collapse import best_real_share as best_real_share
 from .theory.prediction import Prediction as Prediction
 from .theory.prediction import predict as predict
+from .variables.variable import BatchError as BatchError
+from .variables.variable import SpaceError as SpaceError
+from .variables.variable import Variable as Variable

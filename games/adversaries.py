@@ -9,10 +9,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
+from ..topology._support.values.counts import require_count
 from .exchange.arrays import OpenSpace
 from .exchange.context import NUMBER
 from .learned_weights import LearnedWeights
-from .space import Batch, Space, Variable, require_count
+from .space import Batch, Space
+from .variables.variable import Variable
 
 # --- attacks: what a Byzantine player sends ---------------------------------------------------------------------------
 

@@ -18,9 +18,11 @@ from .families.base import Array, BoundaryError
 from .gossip import gossip_degrees
 from .metadata.same_encoders import require_same_encoders
 from .model_traits import ModelFactory, Tabulated
-from .player_spec import PlayerSpec, row_spaces
+from .player_spec import PlayerSpec
 from .releases.requirements import require_private
-from .space import Space, SpaceError, Variable
+from .space import Space
+from .specs.rows import row_spaces
+from .variables.variable import SpaceError, Variable
 
 if TYPE_CHECKING:
     import networkx as nx

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any, Literal
 import numpy as np
 
 from ..topology._support.plugins import check_reference
+from ..topology._support.values.counts import require_count
 from .messages.encoding import Encoding, require_encoding
 from .peer_sampling import SAMPLERS
-from .space import require_count
 
 if TYPE_CHECKING:
     import networkx as nx

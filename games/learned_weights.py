@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from numbers import Real
 
-from .space import require_count
+from ..topology._support.values.counts import require_count
 
 NOT_PRIVATE = (
     "learned weights depend on the private rows, which a privacy budget does not cover; learn them in a personal model "

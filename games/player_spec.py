@@ -1,6 +1,6 @@
 """The specification of one player."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, cast
 
@@ -9,11 +9,11 @@ from numpy.typing import NDArray
 
 from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
+from ..topology._support.values.counts import require_count
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .errors import GameError
-from .exchange.moments import LabelledRows
 from .exchange.settings import Exchange
-from .families.base import Array, ExponentialFamily
+from .families.base import ExponentialFamily
 from .families.discrete import MOST_CELLS
 from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
@@ -21,10 +21,11 @@ from .messages.encoding import is_lossy
 from .metadata.columns import Column
 from .metadata.row_groups import RowGroups
 from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
-from .personal import Personal, is_continual, standardises_arrays
+from .personal import Personal
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
-from .space import Batch, Space, is_numeric_scalar, require_count
+from .space import Batch, Space
+from .specs.data_summary import DataSummary
 from .step_size import StepSize
 
 MAX_ROWS = 100_000
@@ -439,165 +440,6 @@ class PlayerSpec:
         if self.family is not None and (self.start == "reference" or not self.rows):
             return self.family.reference
         return None
-
-
-@dataclass(frozen=True, eq=False)
-class DataSummary:
-    """Summary statistics of a player's rows. They replace the rows in a `PlayerSpec`, and suffice for closed forms.
-
-    A summary of very few rows reveals much about them: the mean statistics of a single row are that row.
-
-    Arguments:
-        rows: the number of private rows, at least 1.
-        statistics: the mean statistics of the rows before smoothing, `[size]`; None for a black-box model.
-        class_shares: the class proportions of the rows, `[k]`; None unless all rows have the variable `label`.
-        label: the name of the class variable, or None.
-        variables: one space for each batch of `PlayerSpec.parts`, followed by one space for each batch of held-out
-            rows.
-        labelled: the number and the moments of the labelled rows. It is None unless the player exchanges parameters
-            without a privacy budget.
-
-    Raises:
-        ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
-    """
-
-    rows: int
-    statistics: NDArray[np.float64] | None
-    class_shares: NDArray[np.float64] | None
-    label: str | None
-    variables: tuple[Space, ...]
-    labelled: LabelledRows | None = None
-
-    def __post_init__(self) -> None:
-        if self.rows < 1 or not self.variables:
-            raise ValueError(
-                f"a summary of {self.rows} rows over {len(self.variables)} spaces, expected at least 1 of each; "
-                "a player without rows has no summary"
-            )
-        for name in ("statistics", "class_shares"):
-            value = getattr(self, name)
-            if value is not None and (np.ndim(value) != 1 or not np.isfinite(value).all()):
-                raise ValueError(f"{name} of a summary are {value}, expected a vector of finite numbers")
-
-
-def without_rows(spec: PlayerSpec) -> PlayerSpec:
-    """Returns the specification with a `DataSummary` in place of its training rows and held-out rows.
-
-    The theoretical predictions are bit-identical with and without the rows. The exception is joint probability tables,
-    which need more than the summary. A specification without training rows gets no new summary. For a player with a
-    privacy budget, the summary has the released statistics, and the class shares and columns are removed.
-
-    The class variable is `spec.label`, or if that is None, the only scalar categorical variable of the rows.
-
-    >>> import numpy as np
-    >>> from nashgossip.games import Gaussian
-    >>> family = Gaussian((2,))
-    >>> spec = PlayerSpec(family, data=family.space.batch({"x": [[1.0, 2.0], [3.0, 6.0]]}))
-    >>> lean = without_rows(spec)
-    >>> lean.data, lean.rows, lean.private_mean()
-    (None, 2, array([2., 4.]))
-    """
-    lean = replace(spec, data=None, holdout=None, holdout_with_gaps=(), groups=None)
-    secret = spec.private is not None
-    if secret:
-        lean = replace(lean, class_shares=None, columns=())
-    if not spec.parts:
-        return lean
-    spaces = tuple(rows.space for rows in spec.parts)
-    labels = {spec.label} if spec.label is not None else {label_of(space) for space in spaces} - {None}
-    label = labels.pop() if len(labels) == 1 else None
-    labelled = label is not None and all(label in space for space in spaces)
-    summary = DataSummary(
-        rows=spec.rows,
-        statistics=None if spec.family is None else spec.mean_statistics(),
-        class_shares=class_shares_among(spec.parts, str(label)) if labelled and not secret else None,
-        label=label,
-        variables=(spec.variables,) if secret else row_spaces(spec),  # the pattern of missing values is private too
-        labelled=_labelled_rows(spec),
-    )
-    release = None if spec.release is None else Release(spec.release.value)  # the original refers to the rows
-    return replace(lean, summary=summary, release=release)
-
-
-def with_release(spec: PlayerSpec, value: Any) -> PlayerSpec:
-    """Returns the specification of a player with secret noise, with a release that was drawn earlier or elsewhere."""
-    summary = spec.summary
-    if summary is not None and spec.family is not None:
-        summary = replace(summary, statistics=value)
-    return replace(spec, summary=summary, release=Release(value))
-
-
-def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
-    """Returns the space of each batch of a player's training rows, followed by the space of each held-out batch."""
-    if spec.summary is not None:
-        return spec.summary.variables
-    return tuple(rows.space for rows in (*spec.parts, spec.holdout, *spec.holdout_with_gaps) if rows is not None)
-
-
-def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch, ...]]:
-    """Returns a player's training rows and held-out rows, selected so that a privacy audit can compare them fairly.
-
-    The two sets differ only in whether the player trained on them.
-
-    If only complete rows were held out, training rows with missing variables are left out. Such rows may differ from
-    complete rows in their other values too, and they match other rows more easily.
-    """
-    if spec.holdout_with_gaps:
-        return spec.parts, spec.holdout_with_gaps
-    held = spec.holdout
-    shared = tuple(v for v in (held.space if held else ()) if any(v.name in part.space for part in spec.parts))
-    if not held or not shared:
-        return (), ()
-    complete = [part for part in spec.parts if all(v.name in part.space for v in shared)]
-    space = Space(tuple(v for v in complete[0].space if v.name in held.space) if complete else shared)
-    return tuple(part.restrict(space) for part in complete), (held.restrict(space),)
-
-
-def has_timed_training(spec: PlayerSpec) -> bool:
-    """Returns whether continual training lengthens a player's moves. Under a privacy budget, it must not."""
-    return is_continual(spec.personal) and spec.private is None
-
-
-def personal_label(spec: PlayerSpec) -> str | None:
-    """Returns the class variable or the numeric target that a personal model of this player predicts, or None."""
-    if spec.personal is not None and spec.personal.label:
-        return str(spec.personal.label)
-    return spec.label or getattr(spec.family, "label", None) or label_of(spec.variables)
-
-
-def numeric_target(spec: PlayerSpec) -> str | None:
-    """Returns the numeric variable that the player's personal model predicts, or None."""
-    label = None if spec.personal is None else spec.personal.label
-    if label is None or label not in spec.variables:
-        return None
-    return str(label) if is_numeric_scalar(spec.variables[label]) else None
-
-
-def label_of(space: Space) -> str | None:
-    """Returns the name of the only scalar categorical variable of a space, or None unless there is exactly one."""
-    return space.labels[0] if len(space.labels) == 1 else None
-
-
-def class_histogram(batch: Batch, label: str) -> Array:
-    """Returns the class proportions of the rows, `[k]`, which are all 0 for an empty batch."""
-    counts = np.bincount(batch[label].reshape(-1), minlength=batch.space[label].categories or 0)
-    return np.asarray(counts / max(len(batch), 1))
-
-
-def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
-    """Returns the class proportions over several batches, `[k]`. The batches must have at least one row in total."""
-    counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
-    return np.asarray(counts / sum(map(len, parts)))
-
-
-def _labelled_rows(spec: PlayerSpec) -> LabelledRows | None:
-    if spec.exchange is None or spec.exchange.forwards or spec.private is not None:
-        return None
-    label = personal_label(spec)
-    held = {variable.name: variable for part in spec.parts for variable in part.space}
-    if label is None:
-        return None
-    return LabelledRows.of(spec.parts, list(held.values()), label, standardise=standardises_arrays(spec.personal))
 
 
 def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:

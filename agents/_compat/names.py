@@ -51,6 +51,7 @@ MOVED: dict[str, dict[str, str]] = {
 GONE: dict[str, str] = {}
 
 MODULES: dict[str, str] = {
+    "agents.models.neural.training": "agents.models.neural.subclassing",
     "agents.actors.host": "agents.actors.side_thread agents.actors.transport",
     "agents.actors.transport": "agents.actors.host",
     "agents.baseline": "agents.metrics.scoring.baseline",

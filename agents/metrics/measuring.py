@@ -10,7 +10,7 @@ import numpy as np
 from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.model_hooks import RecordsLosses, implements
-from ...games.player_spec import class_histogram
+from ...games.specs.classes import class_histogram
 from ...topology._support.phrases import error_text
 from ..models.protocol import GenerativeModel, HasClasses
 from ..models.seeding import seeded_for

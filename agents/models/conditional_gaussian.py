@@ -10,8 +10,9 @@ from scipy.linalg import eigh
 from scipy.special import logsumexp, softmax
 
 from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable, stratify_by
+from ...games.checks.model_space import require_known, require_real
 from ...games.model_traits import ModelTags
-from ...games.space import from_matrix, require_known, require_real
+from ...games.row_matrix import from_matrix
 from .exponential_family import ExponentialFamilyModel, PartialFamily
 from .protocol import Array, require_choice
 

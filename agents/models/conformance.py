@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
 from ...games import Batch, Space, SpaceError, Variable
-from ...games.space import is_text
+from ...games.variables.variable import is_text
 from ...topology._support.phrases import counted, error_text
 from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source

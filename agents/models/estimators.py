@@ -12,8 +12,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, ExponentialFamily, Space, SpaceError, Variable
+from ...games.checks.model_space import require_real
 from ...games.model_traits import ModelTags
-from ...games.space import from_matrix, holds_integers, require_real, split_matrix, to_matrix, with_integers
+from ...games.row_matrix import from_matrix, split_matrix, to_matrix
+from ...games.variables.variable import holds_integers, with_integers
 from ...topology import named
 from ...topology._support.extras import is_instance
 from ...topology._support.ignored import warn_caller

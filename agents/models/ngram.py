@@ -10,7 +10,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, SpaceError
 from ...games.model_traits import ModelTags
-from ...games.space import is_text
+from ...games.variables.variable import is_text
 from .protocol import Array, Source, State, not_learned
 
 Ids: TypeAlias = NDArray[np.int64]

@@ -8,8 +8,10 @@ import numpy as np
 from scipy.special import ndtri
 
 from ...games import Batch, Space, SpaceError
+from ...games.checks.model_space import require_real
 from ...games.model_traits import ModelTags
-from ...games.space import require_count, require_real, split_matrix, to_matrix
+from ...games.row_matrix import split_matrix, to_matrix
+from ...topology._support.values.counts import require_count
 from .protocol import Array, Source, State, TooFewRowsError, not_learned, require_whole
 from .sampling import row_weights
 

@@ -17,7 +17,7 @@ from threadpoolctl import ThreadpoolController
 from ...games import Batch, BatchError, Privacy, Space, SpaceError
 from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, implements
 from ...games.privacy import PrivacySpent
-from ...games.space import is_numeric_scalar
+from ...games.variables.variable import is_numeric_scalar
 from ...topology._compat.adapters import released
 from ...topology._support.phrases import error_text
 from .seeding import is_built_in, seeded_call, seeded_for

@@ -7,8 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Space
-from ...games.player_spec import class_histogram
 from ...games.space import over_space
+from ...games.specs.classes import class_histogram
 from .accounting import sampling_rate
 from .protocol import Array, Source
 

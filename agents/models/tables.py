@@ -8,11 +8,11 @@ from numpy.typing import NDArray
 from scipy.special import logsumexp
 
 from ...games import Batch, BoundaryError, Privacy, Space, SpaceError, StepSize, family_for
+from ...games.checks.model_space import require_known
 from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
 from ...games.model_traits import ModelTags
 from ...games.privacy import PrivacyError
-from ...games.space import require_known
 from .accounting import PrivacyPlan
 from .describing.description import Description
 from .exponential_family import ExponentialFamilyModel, PartialFamily

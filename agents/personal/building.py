@@ -15,7 +15,7 @@ from ...games.data.errors import abridged
 from ...games.metadata.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
-from ...games.player_spec import row_spaces
+from ...games.specs.rows import row_spaces
 from ...topology import require_name
 from ...topology._support.phrases import error_text
 from ..models.classifiers import Inputs

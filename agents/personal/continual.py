@@ -5,7 +5,7 @@ from typing import Any, cast, final
 
 import numpy as np
 
-from ...games.player_spec import has_timed_training
+from ...games.specs.task import has_timed_training
 from ...topology._support.phrases import error_text
 from ..deferred_calls import flush
 from ..exchange.interface import Participant

@@ -8,8 +8,8 @@ import numpy as np
 from ...games import Space
 from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
-from ...games.player_spec import class_histogram
 from ...games.space import with_groups
+from ...games.specs.classes import class_histogram
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.ensemble.model import Ensemble

@@ -25,13 +25,16 @@ MOVED: dict[str, dict[str, str]] = {
             "synthetic_fleet"
         ),
         "games.model_traits": "Tabulated",
-        "games.player_spec": "DataSummary MAX_ROWS class_histogram label_of without_rows",
+        "games.player_spec": "MAX_ROWS",
+        "games.specs.classes": "class_histogram label_of",
+        "games.specs.data_summary": "DataSummary",
+        "games.specs.lean": "without_rows",
         "games.privacy": "PrivacyError PrivacySpent noise_multiplier release_noise released_mean",
         "games._compat.released": (
             "Schedule TableForecast Tracking conduct_for dual_residual equilibria forecast_tables predict_tracking "
             "total_variation_law tracking_error"
         ),
-        "games.space": "Kind",
+        "games.variables.variable": "Kind",
         "games.theory": (
             "Collapse Linearised Mode NoClosedFormError Oracle=ClosedForm Poisoned PrivacyCost TableConvergenceError "
             "TableEquilibrium TableGame TableOracle=TableClosedForm TableSource honest_players "
@@ -154,7 +157,14 @@ MODULES: dict[str, str] = {
     "games.gossip": "games.peer_sampling games._compat.released",
     "games.grid": "games.metadata.grid",
     "games.listening": "games.game",
-    "games.player_spec": "games.errors games.gossip games.model_traits games._compat.released games.step_size",
+    "games.player_spec": (
+        "games.errors games.gossip games.model_traits games._compat.released games.step_size games.specs.classes "
+        "games.specs.lean games.specs.rows games.specs.task"
+    ),
+    "games.space": (
+        "games.variables.variable games.variables.pixels games.checks.model_space games.row_matrix "
+        "topology._support.values.counts"
+    ),
     "games.privacy": "games.checks.privacy_caveats",
     "games.released": "games._compat.released",
     "games.rounding": "games.messages.rounding",

@@ -3,8 +3,10 @@
 from ...topology import require_name
 from ..game import Game
 from ..personal import Personal
-from ..player_spec import PlayerSpec, personal_label, row_spaces
+from ..player_spec import PlayerSpec
 from ..space import Space
+from ..specs.rows import row_spaces
+from ..specs.task import personal_label
 
 
 def has_personal(game: Game) -> bool:

@@ -13,7 +13,7 @@ from ..messages.byte_grid import ByteGrid
 from ..messages.encoding import Encoding
 from ..messages.rounding import rounding_variance, spacing
 from ..player_spec import PlayerSpec
-from ..space import Variable
+from ..variables.variable import Variable
 
 _NOTICEABLE = 0.01
 """The threshold above which rounding causes a warning.

@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import WHITE
+from ..variables.pixels import WHITE
 
 ColumnOrders: TypeAlias = Sequence[Sequence[str]]
 """The names of the columns of each frame that stands for one array."""

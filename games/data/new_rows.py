@@ -9,7 +9,8 @@ from typing import Any
 
 from ...topology import require_name
 from ...topology._support.values.mappings import only, without
-from ..space import Space, is_text
+from ..space import Space
+from ..variables.variable import is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
 from .preprocessing.agreement.further_rows import no_variable

@@ -6,7 +6,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Space, Variable, batch_with_pixels
+from ..space import Batch, Space, batch_with_pixels
+from ..variables.variable import Variable
 
 
 class Values(NamedTuple):

@@ -8,10 +8,12 @@ import numpy as np
 from ... import topology
 from ..families.base import Array
 from ..game import Game
-from ..player_spec import PlayerSpec, numeric_target
-from ..space import Batch, Space, Variable, is_text
+from ..player_spec import PlayerSpec
+from ..space import Batch, Space
+from ..specs.task import numeric_target
 from ..theory.coverage import not_covered
 from ..training_weights import lacks_fixed_equilibrium, unreached_players
+from ..variables.variable import Variable, is_text
 from .features import FeatureMap, numbers_of
 
 _SCALED_PLAYERS, _SCALED_ROWS = 32, 64

@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 from ..families.base import Array
 from ..messages.balanced import ClassWeights
 from ..metadata.grid import PRESENT
-from ..space import Batch, Space, Variable
+from ..space import Batch, Space
+from ..variables.variable import Variable
 
 FEATURES = 256
 """The number of features: a cosine and a sine for each random frequency."""

@@ -7,7 +7,8 @@ import numpy as np
 from ..families.base import Array
 from ..families.real import Gaussian
 from ..game import Game, specs_of
-from ..player_spec import DataSummary, PlayerSpec
+from ..player_spec import PlayerSpec
+from ..specs.data_summary import DataSummary
 from ..training_weights import clipped_graph
 from .features import FEATURES
 

@@ -13,7 +13,8 @@ from typing import Any, final
 
 import numpy as np
 
-from ..space import Batch, BatchError, Space, Variable
+from ..space import Batch, Space
+from ..variables.variable import BatchError, Variable
 from .context import Arrays
 
 MOST_ARRAYS = 4096

@@ -9,10 +9,11 @@ from typing import Any, TypeAlias, final
 import numpy as np
 
 from ...topology._support.ignored import warn_caller
+from ...topology._support.values.counts import require_count
 from ...topology._support.values.mappings import without
 from ..messages.encoding import message_bytes
 from ..messages.row_columns import require_array
-from ..space import Batch, require_count
+from ..space import Batch
 from .context import Arrays, Vector
 from .forwarding import (
     MIXED_CLASSES,

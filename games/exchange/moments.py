@@ -10,7 +10,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Variable, is_numeric_scalar
+from ..space import Batch
+from ..variables.variable import Variable, is_numeric_scalar
 
 
 class Moments(NamedTuple):

@@ -8,8 +8,9 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.counts import require_count
 from ..messages.row_columns import RowCodec
-from ..space import Batch, require_count
+from ..space import Batch
 from .context import Arrays
 from .forwarding import (
     Collected,

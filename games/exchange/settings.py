@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Any, Literal
 
 from ...topology._support.plugins import check_reference, load_plugin, plugin_name, split_reference
-from ..space import require_count
+from ...topology._support.values.counts import require_count
 from .context import ExchangeMethod
 
 SERVER = "server"

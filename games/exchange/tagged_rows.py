@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 from ..messages.balanced import ClassWeights
 from ..messages.encoding import Encoding
 from ..messages.row_columns import Columns, RowCodec, require_array
-from ..space import BatchError, Space
+from ..space import Space
+from ..variables.variable import BatchError
 from .context import Arrays
 from .forwarding import Collected, Conventions, Integers
 

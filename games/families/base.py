@@ -8,7 +8,8 @@ from numpy.typing import NDArray
 
 from ...topology._compat.adapters import released
 from ..messages.stratified import Stratified
-from ..space import Batch, Kind, Space, SpaceError, Variable
+from ..space import Batch, Space
+from ..variables.variable import Kind, SpaceError, Variable
 
 Array: TypeAlias = NDArray[np.float64]
 

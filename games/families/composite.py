@@ -7,7 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..messages.stratified import stratify_by
-from ..space import Batch, Space, Variable
+from ..space import Batch, Space
+from ..variables.variable import Variable
 from .base import Array, ExponentialFamily, Rows, relative_entropy, row_counts
 from .discrete import Categorical, draw_categories
 from .real import GaussianFull

@@ -8,7 +8,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Space, SpaceError, Variable
+from ..space import Batch, Space
+from ..variables.variable import SpaceError, Variable
 from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, relative_entropy, row_counts
 from .strata import category_variance, poisson_variance, threshold_variance
 

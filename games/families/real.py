@@ -6,7 +6,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..messages.stratified import Stratified
-from ..space import Batch, SpaceError, Variable
+from ..space import Batch
+from ..variables.variable import SpaceError, Variable
 from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, mean_of_groups, row_counts
 from .strata import exponential_share, normal_shares
 

@@ -7,7 +7,8 @@ from typing import Any
 import numpy as np
 
 from ...topology import named, require_name
-from ..space import Batch, Kind, Space, SpaceError, Variable
+from ..space import Batch, Space
+from ..variables.variable import Kind, SpaceError, Variable
 from .base import Array, ExponentialFamily
 from .composite import ClassConditional, Product
 from .discrete import Bernoulli, Categorical, Poisson

@@ -11,7 +11,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, BatchError
+from ..space import Batch
+from ..variables.variable import BatchError
 
 _TOLERANCE = 1e-6
 """The largest accepted difference between the sum of the weights and 1."""

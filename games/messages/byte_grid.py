@@ -12,7 +12,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import BatchError, Variable
+from ..variables.variable import BatchError, Variable
 
 _BLOCK = 2**15
 """The number of values that are processed at a time, so that temporary arrays stay in the processor's cache."""

@@ -21,7 +21,8 @@ from zlib import crc32
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, BatchError, Space, Variable
+from ..space import Batch, Space
+from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
 
 Encoding: TypeAlias = Literal["plain", "compact", "compact-32", "compact-16", "compact-8"]

@@ -15,7 +15,8 @@ import numpy as np
 from ..families.base import Array, ExponentialFamily
 from ..families.composite import ClassConditional, Product, block_parts
 from ..families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
-from ..space import Batch, BatchError, Variable
+from ..space import Batch
+from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
 from .encoding import Encoding, is_lossy
 

@@ -10,7 +10,8 @@ from typing import Any, TypeAlias, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, BatchError, Space, Variable
+from ..space import Batch, Space
+from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
 from .encoding import Encoding
 from .rounding import round_rows

@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from ..space import Units, Variable
+from ..variables.variable import Units, Variable
 from .dates import date_text
 
 _EXACT_DIGITS = 15  # float64 represents every whole number of this length

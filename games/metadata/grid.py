@@ -10,7 +10,9 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Space, Units, Variable, require_known
+from ..checks.model_space import require_known
+from ..space import Batch, Space
+from ..variables.variable import Units, Variable
 
 PRESENT, UNKNOWN, EMPTY = 0, 1, 2
 """The state codes of a table cell. They are also the categories of a missing-value indicator.

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from ..space import TEXT_BYTES, Variable
+from ..variables.variable import TEXT_BYTES, Variable
 
 
 def text_variable(length: int, name: str = "text") -> Variable:

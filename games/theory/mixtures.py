@@ -12,8 +12,8 @@ from ..families.base import Array
 from ..families.composite import ClassConditional
 from ..families.discrete import Categorical
 from ..game import Game, specs_of
-from ..player_spec import class_shares_among
 from ..space import Space
+from ..specs.classes import class_shares_among
 from ..training_weights import clipped_graph
 from .equilibrium import ClosedForm, NoClosedFormError
 from .joint_tables import TableClosedForm

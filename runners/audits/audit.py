@@ -16,7 +16,7 @@ from ...agents.models.protocol import limited_threads
 from ...agents.streams import keyed_stream
 from ...games import Batch, Game
 from ...games.checks.privacy_caveats import privacy_caveats
-from ...games.player_spec import exchangeable_rows
+from ...games.specs.rows import exchangeable_rows
 from ...topology._support.phrases import error_text
 from ...topology._support.values.mappings import by_position
 from ..engines.published import NoBatchesError, PublishedBatch, read_published

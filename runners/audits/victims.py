@@ -9,7 +9,7 @@ import numpy as np
 
 from ...games import Batch, Game, PlayerSpec, Space
 from ...games.families.composite import ClassConditional
-from ...games.player_spec import exchangeable_rows
+from ...games.specs.rows import exchangeable_rows
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
 from ..experiments.sections.audit.canaries import canaries_of

@@ -24,7 +24,7 @@ from ...agents.metrics.measures import MEASURES, own_metrics
 from ...agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
 from ...agents.metrics.results import Scores
 from ...games import FleetGame, Game
-from ...games.player_spec import numeric_target
+from ...games.specs.task import numeric_target
 from ...topology._support.notes import has_kind
 from ..engines.observation import LazySequence, total_moves
 from .player_outcome import PlayerOutcome

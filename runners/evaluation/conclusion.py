@@ -12,7 +12,7 @@ from ...agents.metrics.scoring.generator_scores import keeps_generator_scores
 from ...games import FleetGame, Game, Prediction
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.phases import Change, Phases
-from ...games.player_spec import numeric_target
+from ...games.specs.task import numeric_target
 from ...games.theory.equilibrium import root_mean_square
 from ..engines.measurements import Measurements
 from ..engines.observation import LazySequence, Observation

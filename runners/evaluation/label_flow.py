@@ -6,7 +6,9 @@ from typing import Any
 
 from ...games import Game, PlayerSpec
 from ...games.game import title_of
-from ...games.player_spec import label_of, numeric_target, row_spaces
+from ...games.specs.classes import label_of
+from ...games.specs.rows import row_spaces
+from ...games.specs.task import numeric_target
 from ...topology.graph import first_names, names_of
 
 _MOST_NAMED = 8

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from ...games import Exchange, Game, PlayerSpec
 from ...games.personal import SAME
-from ...games.player_spec import personal_label
+from ...games.specs.task import personal_label
 from ...topology.graph import first_names
 
 _MOST_NAMED = 4

@@ -14,7 +14,7 @@ from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
-from ...games.player_spec import with_release
+from ...games.specs.lean import with_release
 from ..storage.releases import read_releases
 from .conditions import require_game
 from .derived.choice import DerivedSettings, derive_settings

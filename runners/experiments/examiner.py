@@ -12,7 +12,7 @@ from ...agents.models.text_judge import LanguageIdentifier
 from ...games import Dataset, Game
 from ...games.data.pipeline import PreparedData
 from ...games.data.streams import Purpose, spawned_rng
-from ...games.space import is_text
+from ...games.variables.variable import is_text
 from ..evaluation.quality.examiner import Examiner, References
 from ..evaluation.quality.grouped_gains import design_effect
 from .experiment import Experiment

@@ -31,9 +31,9 @@ from ...games.data.streams import Purpose, spawned_rng
 from ...games.model_traits import ModelFactory, uses_dp_sgd
 from ...games.peer_sampling import SAMPLERS
 from ...games.personal import SAME
-from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
 from ...games.space import groups_of, with_groups
+from ...games.specs.classes import class_histogram
 from ...topology import require_name
 from ...topology._support.plugins import load_plugin
 from .experiment import Experiment, ExperimentError

@@ -16,7 +16,7 @@ from ...games import Game, PlayerSpec
 from ...games.data.checks.findings import findings_of
 from ...games.data.readers.task import declared_task
 from ...games.data.spec import Task
-from ...games.player_spec import with_release, without_rows
+from ...games.specs.lean import with_release, without_rows
 from ...topology.graph import first_names
 from .building import derived_game, game_of
 from .conditions import require_game

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from ...games import Game
 from ...games.exchange.settings import SERVER
 from ...games.game import specs_of
-from ...games.player_spec import has_timed_training
+from ...games.specs.task import has_timed_training
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology._support.phrases import abridged

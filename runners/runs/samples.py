@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, FleetGame, Game, Variable
 from ...games.metadata.texts import decode_texts
-from ...games.space import is_text
+from ...games.variables.variable import is_text
 from ...topology._support.json_text import parse_json
 from ..engines.observation import Observation
 from ..evaluation.colours import COLOURS

@@ -16,7 +16,7 @@ from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Game, GameError, PlayerSpec, Space, Variable
 from nashgossip.games.families import FAMILIES, synthetic_family
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import rounds
 from nashgossip.topology import attach_alpha, generate_graph
 

@@ -13,8 +13,8 @@ from nashgossip.agents.metrics.views import mean_parameters, privacy_spent, spen
 from nashgossip.agents.models.neural import FlowModel
 from nashgossip.agents.models.protocol import ModelError
 from nashgossip.games import Batch, Bernoulli, Game, Gaussian, Gossip, PlayerSpec, Privacy, StepSize
-from nashgossip.games.player_spec import without_rows
 from nashgossip.games.privacy import PrivacyError, PrivacySpent
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.topology import attach_alpha, generate_graph
 
 FAMILY = Gaussian((2,))

@@ -9,7 +9,7 @@ import pytest
 
 from nashgossip.games import Batch, Bernoulli, Categorical, Game, GameError, PlayerSpec, Space, SpaceError, Variable
 from nashgossip.games.families import Product
-from nashgossip.games.player_spec import class_histogram
+from nashgossip.games.specs.classes import class_histogram
 from nashgossip.games.theory import predicted_mixtures
 from nashgossip.topology import UnknownNameError, attach_alpha, influence
 

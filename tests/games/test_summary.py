@@ -22,7 +22,9 @@ from nashgossip.games import (
     predict,
 )
 from nashgossip.games.families import FAMILIES, synthetic_family
-from nashgossip.games.player_spec import DataSummary, label_of, without_rows
+from nashgossip.games.specs.classes import label_of
+from nashgossip.games.specs.data_summary import DataSummary
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.games.theory import ClosedForm, NoClosedFormError, TableClosedForm, predicted_mixtures
 from nashgossip.topology import attach_alpha, generate_graph
 

@@ -6,7 +6,7 @@ import numpy as np
 
 from ....games import Batch
 from ....games.model_hooks import DelegatesRelease, implements
-from ....games.player_spec import numeric_target
+from ....games.specs.task import numeric_target
 from ....topology._support.phrases import error_text, first_names
 from ...models.protocol import Request, Source, limited_threads
 from ...player import Player

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, PlayerSpec, SpaceError
 from ....games.checks.personal_scope import personal_variables
-from ....games.player_spec import label_of
+from ....games.specs.classes import label_of
 from ...models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity, has_numeric_target, predicted_classes
 from ...models.sampling import rows_over
 from ..gains import ROUNDING, Gain, Gains, Rows

@@ -13,8 +13,8 @@ from numpy.typing import NDArray
 from ....games import Batch, PlayerSpec
 from ....games.folds import first_rows
 from ....games.metadata.columns import Column
-from ....games.player_spec import exchangeable_rows
 from ....games.space import groups_of
+from ....games.specs.rows import exchangeable_rows
 from ....topology._support.values.mappings import by_position
 from ..finishing import CopySearch
 

@@ -8,7 +8,7 @@ import numpy as np
 
 from ....games import Batch
 from ....games.model_hooks import HasLabel, implements
-from ....games.space import Units
+from ....games.variables.variable import Units
 from ...models.protocol import Array, GenerativeModel, HasValues, has_numeric_target
 
 

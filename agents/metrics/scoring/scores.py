@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, Space, Variable
 from ....games.model_hooks import HasLabel, NamesLabel, implements
-from ....games.space import is_text
+from ....games.variables.variable import is_text
 from ...models.protocol import (
     GenerativeModel,
     HasByteDensity,

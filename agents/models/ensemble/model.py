@@ -11,7 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space
-from ....games.space import Units, groups_of
+from ....games.space import groups_of
+from ....games.variables.variable import Units
 from ....topology import require_name
 from ..classifiers import Examples, Inputs, not_trained
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Variable
-from ....games.space import Units
+from ....games.variables.variable import Units
 
 Fingerprints: TypeAlias = NDArray[np.uint64]
 

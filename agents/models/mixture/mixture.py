@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from scipy.special import softmax
 
 from ....games import Batch, Space, Variable
-from ....games.space import with_integers
+from ....games.variables.variable import with_integers
 from ....topology._support.values.blocks import blocks_of
 from ..protocol import Array, Source, State, TooFewRowsError
 from .class_rows import MAX_CLUSTERS, ClassRows

@@ -11,8 +11,8 @@ from scipy.special import logsumexp, softmax
 
 from ....games import Batch, Privacy, Space, SpaceError, Variable
 from ....games.exchange.forwarding import Part, Sampler
-from ....games.player_spec import label_of
-from ....games.space import require_count
+from ....games.specs.classes import label_of
+from ....topology._support.values.counts import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import (
     Array,

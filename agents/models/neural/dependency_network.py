@@ -25,6 +25,7 @@ from .conditionals import (
 from .inverting import InvertingConditionals
 from .modes import inference
 from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
+from .subclassing import named_architecture, require_label
 from .tensors import (
     Rows,
     grouped,
@@ -36,7 +37,7 @@ from .tensors import (
     to_float64,
     torch_stream,
 )
-from .training import TorchModel, named_architecture, require_label
+from .training import TorchModel
 
 CONDITIONAL_ARCHITECTURES: dict[str, Callable[..., ConditionalArchitecture]] = {
     "fast": FastConditionals,

@@ -15,8 +15,9 @@ from ..describing.description import Description
 from ..encoding import Encoding, by_range
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses, SourceRows
+from .subclassing import refuse_privacy, whole_rows
 from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal, stratify_by
-from .training import TorchModel, refuse_privacy, whole_rows
+from .training import TorchModel
 
 _EXTRA = "diffusion"
 

@@ -9,15 +9,17 @@ from numpy.typing import ArrayLike, NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space
+from ....games.checks.model_space import require_real
 from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
-from ....games.space import from_matrix, require_real, to_matrix
+from ....games.row_matrix import from_matrix, to_matrix
 from ..encoding import standardising
 from ..protocol import not_learned, require_at_least
 from ..sampling import row_weights
 from .steps import RowLosses, SourceRows, use_threads
+from .subclassing import whole_rows
 from .tensors import chunk_sizes, normal, to_float64, torch_stream
-from .training import TorchModel, whole_rows
+from .training import TorchModel
 
 _CHUNK = 2000
 """The number of rows per forward pass when generating or evaluating."""

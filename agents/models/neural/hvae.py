@@ -25,6 +25,7 @@ from .hvae_networks import (
 )
 from .modes import inference
 from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
+from .subclassing import named_architecture, require_label
 from .tensors import (
     HALF_LOG_TAU,
     Result,
@@ -48,7 +49,7 @@ from .tensors import (
     torch_stream,
     uniform,
 )
-from .training import TorchModel, named_architecture, require_label
+from .training import TorchModel
 
 LogFactor: TypeAlias = Callable[[], Tensor]
 """A function that returns the logarithm, `[n]`, of one factor in a density.

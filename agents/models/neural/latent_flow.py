@@ -10,12 +10,14 @@ from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
 from ....games.model_traits import ModelTags
-from ....games.space import describe_variables, require_count
+from ....games.space import describe_variables
+from ....topology._support.values.counts import require_count
 from ..protocol import Array, not_learned
 from ..sampling import class_weights
 from .steps import RowLosses, SourceRows, use_threads
+from .subclassing import refuse_privacy, whole_rows
 from .tensors import draw_classes, normal, one_hot, perceptron, to_batch, to_float64, torch_stream, uniform
-from .training import TorchModel, refuse_privacy, whole_rows
+from .training import TorchModel
 
 _TRAINING = {"batch": 128, "warmup": 8000, "steps": 500, "rate": 3e-3, "decay": 1000.0}
 

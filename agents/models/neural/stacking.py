@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
@@ -10,8 +11,11 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
+from ....topology._support.machine_limits import usable_cpus
 from ..protocol import ModelError, Source
 from ..sampling import minibatches
+from .adapting.settings import INTERNAL
+from .adapting.side_effects import is_pure
 from .steps import LossError, SourceRows, use_threads
 from .tensors import Rows, Stack, TorchStream, joined, length, to_batch, torch_stream
 
@@ -19,6 +23,13 @@ _LOG = logging.getLogger(__name__)
 
 ALONE: set[type] = set()
 """The model classes for which stacking has failed, and which are therefore called separately."""
+
+_LEAST = 8
+"""The smallest number of networks for which stacking is faster than separate calls."""
+
+
+_STACKED = 64
+"""The maximum number of networks in one stack. A larger stack would not fit into the caches of a CPU."""
 
 _Model: TypeAlias = Any
 """A `TorchModel`, whose module imports this one."""
@@ -36,6 +47,35 @@ class _Part(NamedTuple):
     own: bool
     names: tuple[str, ...]
     rows: int
+
+
+def run_in_stacks(method: str, models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+    """Divides models of one kind into stacks, and runs these. The result is as for `run_stacked`."""
+    if len(models) < _LEAST:
+        return [None] * len(models)
+    first = models[0]
+    # In a stack, a side effect would be lost, or would reach the wrong player.
+    if first._mode.runs_users_code and not is_pure(first, partial(_rehearse, first, method, requests[0]), INTERNAL):
+        ALONE.add(type(first))
+        return [None] * len(models)
+    # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
+    workers = usable_cpus() if first.device.type == "cpu" else 1
+    size = min(_STACKED, -(-len(models) // workers))
+    begins = range(0, len(models), size)
+    with ThreadPoolExecutor(workers) as pool:
+        parts = pool.map(lambda k: run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
+        return [answer for answers in parts for answer in answers]
+
+
+def _rehearse(model: _Model, method: str, request: tuple[Any, ...], stream: torch.Generator) -> None:
+    """Calls the code that a stack would run for a request, with one minibatch and without a gradient step."""
+    if method != "learn":
+        model.draw(max(request[0], 1), stream)
+        return
+    (picks,) = minibatches(request[0], model.batch, 1, np.random.default_rng(0))
+    with model._mode.enabled():
+        for each in model.losses(model._minibatch(request[0], picks), stream):
+            each.loss(each.rows)
 
 
 def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:

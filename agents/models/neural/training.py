@@ -1,11 +1,9 @@
 """The base class of PyTorch models. It trains them on weighted sources, and samples from them."""
 
-import inspect
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from functools import cached_property, partial
+from functools import cached_property
 from typing import Any, ClassVar, Generic, TypeVar, final
 
 import numpy as np
@@ -13,23 +11,20 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
 
-from ....games import Batch, Privacy, Space, SpaceError
+from ....games import Batch, Privacy, Space
 from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
-from ....topology import named, require_name
-from ....topology._support.machine_limits import usable_cpus
-from ....topology._support.plugins import Reference, split_reference
-from ....topology._support.values.mappings import without
 from ..accounting import PrivacyPlan
 from ..encoding import Encoding
-from ..protocol import Source, State, require_at_least, require_whole
+from ..protocol import Source, State, require_at_least
 from ..sampling import PrivateMinibatches, minibatches
 from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_accountant
-from .adapting.attributes import Path, Snapshot, layer_settings
-from .adapting.side_effects import is_pure, require_no_side_channel, require_rows_apart
+from .adapting.attributes import Path, Snapshot
+from .adapting.settings import INTERNAL, gradient_settings, stacking_settings
+from .adapting.side_effects import require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
-from .stacking import ALONE, run_stacked
+from .stacking import ALONE, run_in_stacks
 from .steps import (
     MemoryLimitError,
     PrivateSteps,
@@ -40,39 +35,9 @@ from .steps import (
     learned_tensors,
     use_threads,
 )
-from .tensors import Rows, TorchStream, as_array, initial_weights, joined, to_batch, torch_stream
+from .tensors import Rows, TorchStream, as_array, initial_weights, to_batch, torch_stream
 
 Net = TypeVar("Net", bound=nn.Module)
-
-_LEAST = 8
-"""The smallest number of networks for which stacking is faster than separate calls."""
-
-_STACKED = 64
-"""The maximum number of networks in one stack. A larger stack would not fit into the caches of a CPU."""
-
-_INTERNAL = {
-    "accountant",
-    "_mode",
-    "_trainer",
-    "_private",
-    "_settings",
-    "_query",
-    "_stands_for_others",
-    "_requested_device",
-    "_row_encoding",
-    "_untrained_values",
-    "_harmless_paths",
-}
-"""The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
-
-_CHANGING = {"network", *_INTERNAL}
-"""The attributes that are ignored when the settings of two models are compared."""
-
-_EXECUTION = {"chunk", "device", "threads"}
-"""The attributes that determine how gradients are computed, but not their values."""
-
-_COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
-"""The types of attribute values that can be compared to decide whether two models can be stacked."""
 
 
 class TorchModel(ABC, Generic[Net]):
@@ -217,7 +182,7 @@ class TorchModel(ABC, Generic[Net]):
             with self._mode.enabled():
                 self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
             with suppress(AttributeError):  # A subclass may set attributes later. `learn` then detects the fault.
-                require_rows_apart(self, self._trial_losses, _INTERNAL)
+                require_rows_apart(self, self._trial_losses, INTERNAL)
 
     @abstractmethod
     def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
@@ -397,16 +362,7 @@ class TorchModel(ABC, Generic[Net]):
 
     @cached_property
     def _settings(self) -> Hashable:
-        own = without(vars(self), *_CHANGING)
-        if not self._mode.stackable or not all(isinstance(value, _COMPARED) for value in own.values()):
-            return None
-        shapes = tuple((name, tuple(p.shape), p.requires_grad) for name, p in self.network.named_parameters())
-        try:
-            settings = tuple(sorted(own.items())), layer_settings(self.network), shapes, self._trainer.pace
-            hash(settings)
-        except (TypeError, ValueError, RuntimeError):  # an object that cannot be hashed or read
-            return None
-        return settings
+        return stacking_settings(self)
 
     @final
     def at_once(
@@ -416,19 +372,7 @@ class TorchModel(ABC, Generic[Net]):
 
         See `Batchable.at_once` for the arguments and the result.
         """
-        if len(models) < _LEAST:
-            return [None] * len(models)
-        # In a stack, a side effect would be lost, or would reach the wrong player.
-        if self._mode.runs_users_code and not is_pure(self, partial(self._rehearse, method, requests[0]), _INTERNAL):
-            ALONE.add(type(self))
-            return [None] * len(models)
-        # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
-        workers = usable_cpus() if self.device.type == "cpu" else 1
-        size = min(_STACKED, -(-len(models) // workers))
-        begins = range(0, len(models), size)
-        with ThreadPoolExecutor(workers) as pool:
-            parts = pool.map(lambda k: run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
-            return [answer for answers in parts for answer in answers]
+        return run_in_stacks(method, models, requests)
 
     @property
     def _next_steps(self) -> int:
@@ -444,7 +388,7 @@ class TorchModel(ABC, Generic[Net]):
         """The values that the trainer does not store, from before the first training or loading."""
         if self._private is not None:
             _ = self._query  # It is fixed now too, so that a restored model draws the same noise.
-        ignored = {*_INTERNAL, "_first", *(f"network.{name}" for name in learned_tensors(self.network))}
+        ignored = {*INTERNAL, "_first", *(f"network.{name}" for name in learned_tensors(self.network))}
         return Snapshot(self, ignored | set(vars(self)) if self._changes_only_by_gradients else ignored)
 
     def _other_state(self) -> State:
@@ -468,7 +412,7 @@ class TorchModel(ABC, Generic[Net]):
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
         if self._harmless_paths is None and self._mode.runs_users_code:
-            self._harmless_paths = require_no_side_channel(self, self._trial_losses, _INTERNAL)
+            self._harmless_paths = require_no_side_channel(self, self._trial_losses, INTERNAL)
         filled = PrivateMinibatches(sources, self.batch, private.accountant.max_rate)
         coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trainer.state()))
         steps = private.accountant.affordable(filled.rate, self._steps)
@@ -485,12 +429,7 @@ class TorchModel(ABC, Generic[Net]):
 
     @cached_property
     def _query(self) -> object:
-        """The settings that determine the gradients of the private rows, given the weights of the network."""
-        own = without(vars(self), *_CHANGING, *_EXECUTION)
-        settings = {name: value for name, value in own.items() if isinstance(value, _COMPARED)}
-        layers = [(name, type(layer).__name__, layer.extra_repr()) for name, layer in self.network.named_modules()]
-        implementation = next(base for base in type(self).__mro__ if not _is_empty(base))
-        return implementation.__name__, settings, layers, self._trainer.pace
+        return gradient_settings(self)
 
     def _minibatch(
         self, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], *, expected: int = 0
@@ -520,55 +459,3 @@ class TorchModel(ABC, Generic[Net]):
         minibatch = self._minibatch([Source(rows, 1.0, own=True)], [np.arange(len(rows))], expected=len(rows))
         with self._mode.enabled():
             yield from self.losses(minibatch, stream)
-
-    def _rehearse(self, method: str, request: tuple[Any, ...], stream: torch.Generator) -> None:
-        """Calls the code that a stack would run for a request, with one minibatch and without a gradient step."""
-        if method != "learn":
-            self.draw(max(request[0], 1), stream)
-            return
-        (picks,) = minibatches(request[0], self.batch, 1, np.random.default_rng(0))
-        with self._mode.enabled():
-            for each in self.losses(self._minibatch(request[0], picks), stream):
-                each.loss(each.rows)
-
-
-def whole_rows(space: Space, minibatch: Sequence[SourceRows]) -> Rows:
-    """Concatenates the rows of a minibatch, for a model that cannot impute missing variables.
-
-    Raises:
-        SpaceError: a source lacks a variable of the space.
-    """
-    for part in minibatch:
-        require_whole(space, part.rows)
-    return joined([{name: part.rows[name] for name in space.names} for part in minibatch])
-
-
-def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
-    """Raises `SpaceError` if no source of the minibatch has the label that a classifier needs."""
-    if not any(label in part.rows for part in minibatch):
-        raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
-
-
-def named_architecture(architectures: Mapping[str, Any], given: Reference, networks: Mapping[str, Any] | None) -> Any:
-    """Builds the named network architecture with the arguments in `networks`."""
-    name, arguments = split_reference("architecture", given)
-    make = named("architecture", name, architectures)
-    arguments.update(networks or {})
-    for option in arguments:
-        require_name(f"option of architecture {name!r},", option, inspect.signature(make).parameters)
-    return make(**arguments)
-
-
-def refuse_privacy(model: str, privacy: Privacy | None) -> None:
-    """Raises `PrivacyError` if `privacy` has a finite ε. Models without differential privacy call this check.
-
-    `model` is the name of the model in the error message, such as "a flow".
-    """
-    if privacy is not None and privacy.finite:
-        raise PrivacyError(f"{model} cannot learn with a privacy budget; set privacy.epsilon to .inf")
-
-
-def _is_empty(model_class: type) -> bool:
-    """Returns whether a class has only one base class, and only the members that Python gives to every class."""
-    members = [name for name in vars(model_class) if name == "__init__" or not name.startswith(("__", "_abc_"))]
-    return not members and len(model_class.__bases__) == 1

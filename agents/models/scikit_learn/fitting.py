@@ -11,7 +11,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.space import Units
+from ....games.variables.variable import Units
 from ....topology._support.values.mappings import without
 from ..protocol import Array, State
 from ..seeding import seeded_globals

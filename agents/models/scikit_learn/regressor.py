@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch
-from ....games.space import Units
+from ....games.variables.variable import Units
 from ..protocol import Array
 from .fitting import RegressorFit, Training
 from .predictor import SklearnPredictor

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
 from ....games.families.base import Array
-from ....games.space import is_text
+from ....games.variables.variable import is_text
 
 _BUCKETS = 256
 """The maximum number of indicator features per variable. Further categories share indicators."""

@@ -9,8 +9,8 @@ from ....games import ExponentialFamily, PlayerSpec
 from ....games.folds import independent_rows
 from ....games.learned_weights import LearnedWeights
 from ....games.peer_sampling import PeerContext
-from ....games.player_spec import label_of
 from ....games.space import groups_of
+from ....games.specs.classes import label_of
 from ...models.exponential_family import ExponentialFamilyModel
 from ...models.protocol import GenerativeModel
 from ..rules import WeightContext

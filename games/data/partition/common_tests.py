@@ -5,7 +5,8 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from ...space import Space, Variable
+from ...space import Space
+from ...variables.variable import Variable
 from ..dataset import Dataset, values_by_name, with_values
 from ..preprocessing.noise import unbounded
 from ..values import Values

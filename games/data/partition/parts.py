@@ -11,7 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...metadata.inferences import Inference
-from ...space import Batch, Variable, with_groups
+from ...space import Batch, with_groups
+from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, Masks, Medians, cells_to_impute, imputation_notes

@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 from ....topology._support.notes import Note, as_note, not_about
 from ....topology._support.values.mappings import by_position
 from ...metadata.columns import Column, column_of
-from ...space import Space, Variable, batch_with_pixels
+from ...space import Space, batch_with_pixels
+from ...variables.variable import Variable
 from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged
 from ..origin import Origin

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...space import Variable
+from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..spec import ALL_FEATURES
 

@@ -3,7 +3,8 @@
 from dataclasses import replace
 
 from ....topology._support.notes import as_note
-from ...space import COUNTS, INTEGERS, Space, holds_integers
+from ...space import Space
+from ...variables.variable import COUNTS, INTEGERS, holds_integers
 from ..dataset import Dataset
 from ..errors import DataSpecError
 from ..spec import Preprocessing

@@ -8,7 +8,8 @@ import numpy as np
 
 from ....topology._support.notes import Note
 from ....topology._support.values.mappings import only
-from ...space import COUNTS, INTEGERS, BatchError, Space, Units, Variable, batch_with_pixels, holds_integers
+from ...space import Space, batch_with_pixels
+from ...variables.variable import COUNTS, INTEGERS, BatchError, Units, Variable, holds_integers
 from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
 from ..values import Values

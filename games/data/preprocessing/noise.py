@@ -2,7 +2,8 @@
 
 from dataclasses import replace
 
-from ...space import Space, holds_integers
+from ...space import Space
+from ...variables.variable import holds_integers
 from ..dataset import Dataset
 from ..spec import ALL_FEATURES, DataSpec, Source
 from ..streams import Purpose, spawned_rng

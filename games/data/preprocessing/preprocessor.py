@@ -9,7 +9,7 @@ import numpy as np
 from ....topology._support.values.mappings import only
 from ...metadata.inferences import Inference
 from ...metadata.same_encoders import require_same_encoders
-from ...space import is_text
+from ...variables.variable import is_text
 from ..dataset import Dataset, values_by_name
 from ..errors import abridged, warn_misread
 from ..readers.arrays.conversion import dataset_of_arrays

@@ -8,7 +8,8 @@ from typing import Any
 from ....topology._support.values.mappings import only
 from ...metadata.columns import Column
 from ...metadata.inferences import Inference
-from ...space import Space, Variable
+from ...space import Space
+from ...variables.variable import Variable
 from ..coding import Coding, Scale
 from ..dataset import Dataset
 from ..spec import DataSpec, Preprocessing

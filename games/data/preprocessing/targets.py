@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from ....topology._support.notes import Note, as_note
 from ...metadata.columns import Column, with_units
-from ...space import Units, Variable
+from ...variables.variable import Units, Variable
 from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DataSpecError, abridged
 from ..origin import Origin

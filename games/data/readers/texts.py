@@ -23,8 +23,9 @@ from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
 from ....topology._support.values.blocks import blocks_of
 from ...metadata.texts import cut_bytes, encode_texts, text_variable
-from ...space import Space, Variable
-from ...space import is_text as is_text  # a released version had it here
+from ...space import Space
+from ...variables.variable import Variable
+from ...variables.variable import is_text as is_text  # a released version had it here
 from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable

@@ -6,7 +6,8 @@ from dataclasses import replace
 import numpy as np
 
 from ...families.discrete import MOST_CELLS, Cells
-from ...space import Space, Units, Variable
+from ...space import Space
+from ...variables.variable import Units, Variable
 from ..dataset import Dataset
 from ..errors import DatasetOptionError
 from ..readers.media.images import check_binarize, image_dataset, shades

@@ -11,7 +11,7 @@ import numpy as np
 
 from ....topology import require_name
 from ....topology._support.cache import cache_folder
-from ...space import Variable
+from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
 from ..preprocessing.encoders.encoder import Encoder

@@ -8,7 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
-from ...space import Space, Variable
+from ...space import Space
+from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetOptionError
 from .downloads import locate

@@ -14,7 +14,8 @@ from ....topology._support.cache import cache_folder, own_folders, user_cache
 from ....topology._support.extras import install_command, missing_extra
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
-from ...space import Space, Variable
+from ...space import Space
+from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option
 from .mnist import MnistPart, read_mnist_format

@@ -10,7 +10,8 @@ import numpy as np
 from ....topology import require_name
 from ....topology._support.notes import Note
 from ...metadata.texts import encode_texts, text_variable
-from ...space import Space, Variable
+from ...space import Space
+from ...variables.variable import Variable
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, is_whole, require_option
 from .downloads import locate

@@ -13,7 +13,8 @@ from numpy.typing import ArrayLike, NDArray
 from ....topology import require_name
 from ....topology._support.extras import missing_extra
 from ....topology._support.values.mappings import by_position
-from ...space import Space, Variable
+from ...space import Space
+from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DatasetNotFound, DatasetOptionError, require_option
 

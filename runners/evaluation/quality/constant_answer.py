@@ -19,8 +19,8 @@ from ....agents.metrics.scoring.pooled_rows import pooled_held_out
 from ....agents.metrics.scoring.regression import predictable_parts
 from ....games import Batch, Game
 from ....games.checks.personal_scope import has_personal
-from ....games.player_spec import personal_label
-from ....games.space import is_numeric_scalar
+from ....games.specs.task import personal_label
+from ....games.variables.variable import is_numeric_scalar
 from ...engines.measurements import Measurements
 from ..player_outcome import PlayerOutcome
 from .honest_scores import honest

@@ -10,7 +10,7 @@ from ....agents.metrics.scoring.copies import own_copies, relayed_copies
 from ....games import FleetGame, Game
 from ....games.game import title_of
 from ....games.metadata.columns import Column
-from ....games.player_spec import row_spaces
+from ....games.specs.rows import row_spaces
 from ....topology._support.notes import Note, as_note
 from ....topology.graph import names_of
 from ...engines.observation import Observation

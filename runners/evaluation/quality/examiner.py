@@ -16,11 +16,12 @@ from ....agents.models.text_judge import distinct_ngrams, self_similarity
 from ....games import Batch, Game, GameError
 from ....games.game import specs_of
 from ....games.metadata.texts import decode_texts
-from ....games.player_spec import class_histogram, class_shares_among, label_of, numeric_target
-from ....games.space import is_text
+from ....games.specs.classes import class_histogram, class_shares_among, label_of
+from ....games.specs.task import numeric_target
 from ....games.theory.coverage import not_covered
 from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ....games.training_weights import lacks_fixed_equilibrium
+from ....games.variables.variable import is_text
 from ....topology import UnanchoredError
 from ....topology._support.values.mappings import by_position
 from ...engines.observation import Observation

@@ -11,7 +11,7 @@ from ....games import Batch, Game
 from ....games.folds import independent_rows
 from ....games.game import title_of
 from ....games.metadata.grid import PRESENT, UNKNOWN
-from ....games.player_spec import numeric_target
+from ....games.specs.task import numeric_target
 from ....games.training_weights import weights_change
 from ....topology import UnanchoredError, influence
 from ....topology._support.phrases import abridged, counted

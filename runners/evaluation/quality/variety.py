@@ -13,7 +13,7 @@ from ....agents.weighting.guard import energy_test, features
 from ....games import Batch, Game, Space
 from ....games.game import specs_of
 from ....games.metadata.texts import decode_texts
-from ....games.space import is_text
+from ....games.variables.variable import is_text
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from ....games import PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.model_traits import ModelTags
 from ....games.peer_sampling import SAMPLERS
-from ....games.player_spec import has_timed_training
+from ....games.specs.task import has_timed_training
 from ..capabilities import simulates_time
 from ..experiment import Experiment
 from ..sections.section import given

@@ -10,8 +10,8 @@ from ....games import PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
-from ....games.player_spec import row_spaces
-from ....games.space import is_text
+from ....games.specs.rows import row_spaces
+from ....games.variables.variable import is_text
 from ....topology._support.values.mappings import without
 from ..default_models import default_loaders
 from ..experiment import Experiment, derives_per_player, left_out

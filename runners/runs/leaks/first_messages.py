@@ -3,7 +3,7 @@
 from collections.abc import Callable, Hashable
 
 from ....games import Game
-from ....games.player_spec import exchangeable_rows
+from ....games.specs.rows import exchangeable_rows
 from ...engines.published import PublishedBatches
 from ...experiments.experiment import Experiment
 from ...experiments.sections.audit.obstacles import first_message_obstacle

@@ -32,7 +32,7 @@ from ....games.data.values import batch_with_gaps
 from ....games.metadata.columns import Column, column_of
 from ....games.metadata.same_encoders import EncoderError
 from ....games.model_hooks import HasLimits, implements
-from ....games.space import Units
+from ....games.variables.variable import Units
 from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.quality.gain_summary import CaresAbout

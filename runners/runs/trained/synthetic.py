@@ -19,7 +19,7 @@ from ....games.data.preprocessing.columns.stored_types import typed_frame
 from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column, column_of
 from ....games.metadata.texts import decode_texts
-from ....games.space import is_text
+from ....games.variables.variable import is_text
 from ....topology._support.phrases import first_names
 from ...storage.atomic import whole_folder
 from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table

@@ -20,7 +20,7 @@ from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column
 from ....games.metadata.grid import PRESENT
 from ....games.metadata.texts import decode_texts
-from ....games.space import holds_integers, is_text, with_integers
+from ....games.variables.variable import holds_integers, is_text, with_integers
 from ...storage.atomic import whole_file
 
 _LOG = logging.getLogger(__name__)

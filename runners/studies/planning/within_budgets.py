@@ -12,7 +12,7 @@ from ....games import Game, PlayerSpec
 from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange
 from ....games.personal import Personal, is_continual
-from ....games.player_spec import has_timed_training, numeric_target
+from ....games.specs.task import has_timed_training, numeric_target
 from ...experiments.derived.choice import DerivedSettings
 from ...experiments.derived.curves import with_curve
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS

@@ -9,7 +9,7 @@ import nashgossip as ng
 from nashgossip.agents import Source, SynthesizerModel, check_model
 from nashgossip.games import Space, Variable
 from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
-from nashgossip.games.space import COUNTS, Units
+from nashgossip.games.variables.variable import COUNTS, Units
 from nashgossip.runners import build_game
 
 AGE = Variable("age", "count")

@@ -12,7 +12,7 @@ from nashgossip.agents import LowRankMixtureModel, Source
 from nashgossip.agents.exchange.requirements import require_exchange
 from nashgossip.agents.personal.sources import validated_sources
 from nashgossip.games import Bernoulli, ClassConditional, GameError, Gossip, Personal, Privacy, Space, Variable
-from nashgossip.games.player_spec import with_release
+from nashgossip.games.specs.lean import with_release
 from nashgossip.runners import Measurements, generate, load_personal, rounds, virtual
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_of

@@ -17,7 +17,7 @@ from nashgossip.agents import Source, TreeModel
 from nashgossip.agents.metrics.scoring.comparison import compare
 from nashgossip.agents.personal.building import build_personal
 from nashgossip.games import Batch, Exchange, Game, GameError, Personal, PlayerSpec, Space, Variable
-from nashgossip.games.space import Units
+from nashgossip.games.variables.variable import Units
 from nashgossip.runners import Measurements, load_personal, play
 
 MEAN, DEVIATION = 5000.0, 300.0

@@ -39,7 +39,7 @@ from nashgossip.games.families import (
     synthetic_family,
 )
 from nashgossip.games.families.base import relative_entropy
-from nashgossip.games.space import Kind
+from nashgossip.games.variables.variable import Kind
 from nashgossip.topology import UnknownNameError, attach_alpha, trust
 
 Array = NDArray[np.float64]

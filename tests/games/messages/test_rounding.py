@@ -13,7 +13,7 @@ from nashgossip.games.families.composite import ClassConditional, Product
 from nashgossip.games.families.real import Exponential, GaussianDiagonal, GaussianFull
 from nashgossip.games.messages.encoding import Encoding
 from nashgossip.games.messages.rounding import _simulated, round_rows, rounding_variance
-from nashgossip.games.space import Units
+from nashgossip.games.variables.variable import Units
 
 STANDARD_ERRORS, ROWS = 4.5, 40_000
 

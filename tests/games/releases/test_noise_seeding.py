@@ -11,7 +11,7 @@ from nashgossip.games import Gaussian, Privacy, Space, Variable
 from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.metadata.grid import Grid
 from nashgossip.games.privacy import PrivacyError, clipped_mean, noise_generator, released_mean
-from nashgossip.games.space import Units
+from nashgossip.games.variables.variable import Units
 from nashgossip.runners import load_experiment, run_experiment
 from nashgossip.runners._compat.studies.stored_studies import as_begun, as_study_was_stored
 from nashgossip.runners.experiments.conditions import review_settings

@@ -15,9 +15,9 @@ from nashgossip.agents.blueprint import blueprints
 from nashgossip.agents.models.accounting import GradientAccountant
 from nashgossip.agents.parts import model_of
 from nashgossip.games import Game, GameError, Gaussian, PlayerSpec, Privacy
-from nashgossip.games.player_spec import without_rows
 from nashgossip.games.privacy import PrivacyError, noise_generator, release_noise, released_mean
 from nashgossip.games.releases.secret_noise import SecretGenerator
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.topology import attach_alpha
 
 from ...trees import frozen

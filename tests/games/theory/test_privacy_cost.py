@@ -8,8 +8,8 @@ from numpy.typing import NDArray
 
 from nashgossip.games import Bernoulli, ExponentialFamily, Game, Gaussian, PlayerSpec, Privacy, equilibrium
 from nashgossip.games.families import GaussianDiagonal
-from nashgossip.games.player_spec import without_rows
 from nashgossip.games.privacy import noise_multiplier
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.games.theory import NoClosedFormError, PrivacyCost, predict_privacy
 from nashgossip.topology import attach_alpha, generate_graph, influence
 

@@ -12,7 +12,7 @@ import pytest
 from nashgossip import Game, Gaussian, PlayerSpec, attach_alpha, play, run_experiment
 from nashgossip.games import FleetGame
 from nashgossip.games.fleet import FleetSchedule
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.games.theory import Schedule
 from nashgossip.runners import ENGINES, Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual, virtual
 from nashgossip.runners.engines.published import PublishedBatches

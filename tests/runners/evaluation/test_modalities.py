@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 
 from nashgossip.agents.models.conditional_gaussian import ConditionalGaussianModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import build_game, draw_samples, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.evaluation.label_flow import label_flow

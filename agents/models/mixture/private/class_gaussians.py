@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from .....games.space import holds_integers
+from .....games.variables.variable import holds_integers
 from ...estimation.moments import Classes, Moments
 from ...protocol import Array
 from ..columns import Columns, Scale

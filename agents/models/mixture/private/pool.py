@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....games import Batch, Space
-from .....games.space import holds_integers
+from .....games.variables.variable import holds_integers
 from ...protocol import Array, Source, State
 from ...sampling import allocate, allocated_indices, class_weights
 from ..columns import Indices

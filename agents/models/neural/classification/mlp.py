@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from torch import nn
 
-from .....games.space import require_count
+from .....topology._support.values.counts import require_count
 
 
 def mlp(shape: Sequence[int], classes: int, width: int = 64) -> nn.Sequential:

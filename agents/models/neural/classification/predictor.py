@@ -12,8 +12,8 @@ from torch import Tensor, nn
 
 from .....games import Batch, Space
 from .....games.exchange.moments import Moments
-from .....games.space import require_count
 from .....topology._support.ignored import warn_caller
+from .....topology._support.values.counts import require_count
 from .....topology._support.values.mappings import only
 from ...classifiers import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step

@@ -20,15 +20,16 @@ from .....games import Batch, Space, SpaceError
 from .....games.data.readers.texts import load_python_texts
 from .....games.metadata.texts import decode_texts, encode_texts, text_variable
 from .....games.model_traits import BUILDING_ON_CPU, ModelTags
-from .....games.space import is_text
+from .....games.variables.variable import is_text
 from .....topology import require_name
 from .....topology._support.file_locks import has_file_locks
 from ...describing.description import Description, Options
 from ...protocol import Source
 from ..pretrained import PretrainedError, loading, without_progress
 from ..steps import RowLosses, SourceRows, use_threads
+from ..subclassing import refuse_privacy
 from ..tensors import Rows, chunk_sizes, cut, to_float64
-from ..training import TorchModel, refuse_privacy
+from ..training import TorchModel
 from .language_memory import MemoryEstimate, estimate_memory, of_parameters, require_room
 from .language_tokens import EXTRA, ByteTokenizer, PretrainedTokenizer, Tokenizer
 

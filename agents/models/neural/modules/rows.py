@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....games import Batch, Space, Variable
-from .....games.space import with_integers
+from .....games.variables.variable import with_integers
 from .....topology._support.ignored import warn_caller
 from ...encoding import (
     Encoding,

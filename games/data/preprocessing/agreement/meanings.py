@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 from ....metadata.columns import Column
 from ....metadata.same_encoders import require_same_encoders
-from ....space import Variable
+from ....variables.variable import Variable
 from ...dataset import Dataset
 from ...errors import DataSpecError, abridged
 

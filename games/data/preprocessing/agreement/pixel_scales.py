@@ -7,7 +7,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from .....topology._support.notes import Note, not_about
-from ....space import WHITE, Space, Variable
+from ....space import Space
+from ....variables.pixels import WHITE
+from ....variables.variable import Variable
 from ...coding import INTENSITIES, Scale
 from ...dataset import Dataset
 from ...errors import warn_misread

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from .....topology._support.notes import Note
 from ....metadata.columns import Column
 from ....metadata.dates import date_text
-from ....space import Variable
+from ....variables.variable import Variable
 from ...errors import DatasetCorrupt, DatasetOptionError, abridged
 from ...reading_rules import DataRules
 from ...values import Values

@@ -8,7 +8,8 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import Column
 from ....metadata.grid import EMPTY, UNKNOWN
-from ....space import Batch, SpaceError
+from ....space import Batch
+from ....variables.variable import SpaceError
 
 
 def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None) -> Any:

@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import Column
 from ....metadata.grid import EMPTY, PRESENT
-from ....space import Batch, Space, Variable
+from ....space import Batch, Space
+from ....variables.variable import Variable
 from ..schemas.declared_rules import breaks_rules
 from .columns import clean
 from .number_cells import BOUND_SIGNS

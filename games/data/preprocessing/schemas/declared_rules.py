@@ -14,7 +14,8 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import Column
 from ....metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field, Grid
-from ....space import Batch, Space, Variable
+from ....space import Batch, Space
+from ....variables.variable import Variable
 from .rule_syntax import Check, Clause, number_of
 
 Array: TypeAlias = NDArray[np.float64]

@@ -5,7 +5,7 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import resolution
 from ....metadata.grid import EMPTY, PRESENT, Cells, Field
-from ....space import Variable
+from ....variables.variable import Variable
 from ...errors import DatasetOptionError
 from ...values import Values
 from ..columns.columns import Table

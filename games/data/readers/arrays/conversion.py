@@ -11,7 +11,9 @@ from numpy.typing import NDArray
 from .....topology import require_name
 from .....topology._support.notes import Note
 from ....metadata.columns import Column
-from ....space import INTEGERS, WHITE, Batch, BatchError, Variable, holds_integers
+from ....space import Batch
+from ....variables.pixels import WHITE
+from ....variables.variable import INTEGERS, BatchError, Variable, holds_integers
 from ...class_count import require_few_classes
 from ...coding import Coding, ColumnOrders, Scale
 from ...dataset import Dataset, owner_names

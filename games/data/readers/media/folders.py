@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.values.mappings import by_position
-from ....space import Variable
+from ....variables.variable import Variable
 from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column

@@ -14,7 +14,9 @@ from numpy.typing import NDArray
 
 from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
-from ....space import WHITE, Pixels, Space, Variable, batch_with_pixels
+from ....space import Space, batch_with_pixels
+from ....variables.pixels import WHITE, Pixels
+from ....variables.variable import Variable
 from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column

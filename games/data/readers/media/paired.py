@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from .....topology._support.notes import Note, as_note, not_about
 from .....topology._support.values.mappings import only, without
 from ....metadata.columns import with_units
-from ....space import Variable
+from ....variables.variable import Variable
 from ...coding import INTENSITIES
 from ...dataset import Dataset, dataset_of, values_by_name, values_of, with_values
 from ...errors import DatasetCorrupt, is_whole, require_option

@@ -10,7 +10,8 @@ from numpy.typing import NDArray
 from .....topology._support.notes import Note, not_about
 from ....metadata.same_encoders import EncoderError
 from ....metadata.texts import decode_texts, encode_texts, text_variable
-from ....space import Pixels, Variable, is_text
+from ....variables.pixels import Pixels
+from ....variables.variable import Variable, is_text
 from ...dataset import Dataset, values_by_name, with_values
 from ...preprocessing.columns.columns import missing_count
 from ...preprocessing.encoders.encoder import Encoder, load_encoder

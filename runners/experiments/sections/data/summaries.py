@@ -10,7 +10,7 @@ from .....games.data.preprocessing.classes import class_names, common_classes
 from .....games.data.preprocessing.columns.columns import key_of
 from .....games.data.readers.arrays.npz import split_name
 from .....games.data.spec import Task
-from .....games.player_spec import row_spaces
+from .....games.specs.rows import row_spaces
 from .....topology import require_name
 from ...experiment import Experiment, ExperimentError
 from .entries import label_name

@@ -13,7 +13,7 @@ from .....games import Dataset, Space, StepSize
 from .....games.data.preprocessing.noise import unbounded
 from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, is_accelerator
 from .....games.privacy import PrivacyError
-from .....games.space import is_text
+from .....games.variables.variable import is_text
 from .....topology import require_name
 from .....topology._support.ignored import warn_ignored
 from .....topology._support.values.mappings import without

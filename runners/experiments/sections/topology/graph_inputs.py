@@ -7,7 +7,7 @@ import numpy as np
 
 from .....games import Batch, ClassConditional, PlayerSpec, Variable
 from .....games.families.base import Array
-from .....games.player_spec import without_rows
+from .....games.specs.lean import without_rows
 from .....topology.graph import names_of
 from ...experiment import ExperimentError
 

@@ -10,7 +10,7 @@ from nashgossip.agents import LowRankMixtureModel, blueprints
 from nashgossip.agents.exchange.plan import ExchangePlan
 from nashgossip.games import Exchange, Game, PlayerSpec, Space, Variable
 from nashgossip.games.game import with_exchange
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import Link, Measurements, Network, rounds, virtual
 from nashgossip.topology import attach_alpha, generate_graph
 

@@ -168,7 +168,7 @@ def test_held_out_rows_are_not_used():
 
 @pytest.mark.slow
 def test_privacy_uses_the_released_statistics_and_their_noise():
-    from nashgossip.games.player_spec import without_rows
+    from nashgossip.games.specs.lean import without_rows
 
     game = gaussian_game(np.zeros((4, 3)), ROWS)
     specs = {k: replace(spec, privacy=Privacy(1.0, clip=5.0, seed=k)) for k, spec in game.specs.items()}

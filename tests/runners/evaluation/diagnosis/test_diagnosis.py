@@ -16,7 +16,8 @@ from nashgossip.agents.models.protocol import Source, State
 from nashgossip.games import ExponentialFamily, Game, PlayerSpec, StepSize
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.gossip import Gossip
-from nashgossip.games.space import Batch, Space, Variable
+from nashgossip.games.space import Batch, Space
+from nashgossip.games.variables.variable import Variable
 from nashgossip.runners.engines.local.loop import rounds, virtual
 from nashgossip.runners.evaluation.conclusion import conclude
 from nashgossip.runners.evaluation.diagnosis.outcomes import OUTCOMES, Diagnosis, _stalled, diagnose

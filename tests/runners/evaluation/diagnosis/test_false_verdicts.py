@@ -11,7 +11,7 @@ from nashgossip.games.adversaries import Defence, Mute, Near, Poisoner, Screen, 
 from nashgossip.games.families import Product
 from nashgossip.games.fleet.prediction import FleetSchedule
 from nashgossip.games.player_spec import Stream
-from nashgossip.games.space import Variable
+from nashgossip.games.variables.variable import Variable
 from nashgossip.runners import Measurements, play
 from nashgossip.runners._compat.released import random_table_game
 from nashgossip.runners.network.durations import Duration

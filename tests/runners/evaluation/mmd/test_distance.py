@@ -10,7 +10,7 @@ import pytest
 from nashgossip.agents import blueprints
 from nashgossip.games import Game, Gossip, PlayerSpec, Space, Variable
 from nashgossip.games.embedding.choice import feature_map_of
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import play
 from nashgossip.topology import attach_alpha, influence
 

@@ -12,7 +12,7 @@ from nashgossip.agents.metrics.scoring.copies import relayed_copies
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.metadata.columns import Column
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.engines.observation import Observation
 from nashgossip.runners.evaluation.quality import copying

@@ -12,7 +12,7 @@ from nashgossip.agents import TreeModel
 from nashgossip.games import Dataset, Game, PlayerSpec, Privacy
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.metadata.grid import EMPTY, PRESENT
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners.evaluation.quality.examiner import Examiner
 from nashgossip.runners.evaluation.quality.resemblance import resemblance_of
 from nashgossip.runners.evaluation.quality.table_quality import TableQuality, table_quality

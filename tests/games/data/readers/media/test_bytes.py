@@ -21,7 +21,9 @@ from nashgossip.games.data.readers.media.paired import load_paired_table
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.media.variables import with_encoders
 from nashgossip.games.data.values import batch_with_gaps
-from nashgossip.games.space import BatchError, Pixels, batch_with_pixels
+from nashgossip.games.space import batch_with_pixels
+from nashgossip.games.variables.pixels import Pixels
+from nashgossip.games.variables.variable import BatchError
 
 IMAGES = np.random.default_rng(0).integers(256, size=(12, 20, 20), dtype=np.uint8)
 LABELS = np.repeat(["a", "b"], 6)

@@ -10,7 +10,7 @@ import yaml
 from nashgossip.agents.models.describing.description import Recommendation
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
-from nashgossip.games.space import Units
+from nashgossip.games.variables.variable import Units
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.derived import choice
 from nashgossip.runners.experiments.prepare import prepare

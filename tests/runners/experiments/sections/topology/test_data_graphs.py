@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Gaussian, PlayerSpec, Privacy, Space, Variable
-from nashgossip.games.player_spec import without_rows
+from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment

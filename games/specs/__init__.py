@@ -1,0 +1,1 @@
+"""What follows from the specification of a player."""

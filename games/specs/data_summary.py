@@ -1,0 +1,48 @@
+"""The summary statistics that stand for a player's rows."""
+
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..exchange.moments import LabelledRows
+from ..space import Space
+
+
+@dataclass(frozen=True, eq=False)
+class DataSummary:
+    """Summary statistics of a player's rows. They replace the rows in a `PlayerSpec`, and suffice for closed forms.
+
+    A summary of very few rows reveals much about them: the mean statistics of a single row are that row.
+
+    Arguments:
+        rows: the number of private rows, at least 1.
+        statistics: the mean statistics of the rows before smoothing, `[size]`; None for a black-box model.
+        class_shares: the class proportions of the rows, `[k]`; None unless all rows have the variable `label`.
+        label: the name of the class variable, or None.
+        variables: one space for each batch of `PlayerSpec.parts`, followed by one space for each batch of held-out
+            rows.
+        labelled: the number and the moments of the labelled rows. It is None unless the player exchanges parameters
+            without a privacy budget.
+
+    Raises:
+        ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
+    """
+
+    rows: int
+    statistics: NDArray[np.float64] | None
+    class_shares: NDArray[np.float64] | None
+    label: str | None
+    variables: tuple[Space, ...]
+    labelled: LabelledRows | None = None
+
+    def __post_init__(self) -> None:
+        if self.rows < 1 or not self.variables:
+            raise ValueError(
+                f"a summary of {self.rows} rows over {len(self.variables)} spaces, expected at least 1 of each; "
+                "a player without rows has no summary"
+            )
+        for name in ("statistics", "class_shares"):
+            value = getattr(self, name)
+            if value is not None and (np.ndim(value) != 1 or not np.isfinite(value).all()):
+                raise ValueError(f"{name} of a summary are {value}, expected a vector of finite numbers")

@@ -1,0 +1,1 @@
+"""Single variables, of which a `Space` consists."""

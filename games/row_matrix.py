@@ -13,6 +13,7 @@ def to_matrix(space: Space, batch: Batch) -> NDArray[np.float64]:
     Raises:
         SpaceError: the batch lacks a variable of the space.
 
+    >>> from nashgossip.games import Variable
     >>> space = Space((Variable("x", "real", (2,)), Variable("y", "real")))
     >>> to_matrix(space, space.batch({"x": [[1, 2]], "y": [3]}))
     array([[1., 2., 3.]])

@@ -1,9 +1,9 @@
 """Records what a version promises, so that later ones keep it: `make release NAME=0.2.0`.
 
-It writes the folder NAME beside this file: `surface.json` (names, arguments, members, commands, keys),
+It writes `archives/NAME.tar.xz`, which holds `surface.json` (names, arguments, members, commands, keys),
 `unlisted.json` (what is new in other exported or released names), `pages/` (the code of README and docs/), `examples/`,
-`extensions/`, `experiments/`, `studies/` and `runs.tar.xz` (what runs, studies and audits store). The tests of this
-folder hold every later version against all of it.
+`extensions/`, `experiments/`, `studies/`, `runs.tar.xz` (what runs, studies and audits store) and `private.tar.xz` (a
+run with a privacy budget). The tests of this folder compare every later version with all of it.
 """
 
 import argparse
@@ -17,7 +17,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
-from record_runs import record_runs  # noqa: E402
+from record_runs import record_private, record_runs  # noqa: E402
+from recorded import RECORDED  # noqa: E402
 from surface import code_of, stored, surface, unlisted  # noqa: E402
 
 
@@ -46,9 +47,9 @@ def main():
         "--checkout", type=Path, default=HERE.parents[1], help="its source; the package that Python imports"
     )
     arguments = parser.parse_args()
-    folder = HERE / arguments.name
-    if folder.exists():
-        sys.exit(f"{folder} is there already: a release does not change; remove it to record it anew")
+    file = HERE / "archives" / f"{arguments.name}.tar.xz"
+    if file.exists():
+        sys.exit(f"{file} is there already: a release does not change; remove it to record it anew")
     with tempfile.TemporaryDirectory() as scratch:
         draft = Path(scratch) / arguments.name
         record_programs(arguments.checkout, draft)
@@ -56,13 +57,19 @@ def main():
         record_runs(runs, sys.executable)
         promised = surface() | {"files": stored(runs)}
         (draft / "surface.json").write_text(json.dumps(promised, indent=0, sort_keys=True) + "\n", "utf-8")
-        others = unlisted([draft, *(file.parent for file in HERE.glob("*/surface.json"))])
+        others = unlisted([draft, *RECORDED.iterdir()])
         (draft / "unlisted.json").write_text(json.dumps(others, indent=0, sort_keys=True) + "\n", "utf-8")
-        with tarfile.open(draft / "runs.tar.xz", "w:xz") as archive:
-            for run in sorted(runs.iterdir()):
-                archive.add(run, run.name)
-        shutil.copytree(draft, folder)
-    print(f"{folder} holds {sum(f.stat().st_size for f in folder.rglob('*') if f.is_file()):,} bytes; commit it")
+        pack(runs, draft / "runs.tar.xz")
+        record_private(Path(scratch) / "private", sys.executable)
+        pack(Path(scratch) / "private", draft / "private.tar.xz")
+        pack(draft, file)
+    print(f"{file} holds {file.stat().st_size:,} bytes; commit it")
+
+
+def pack(folder, file):
+    with tarfile.open(file, "x:xz") as archive:
+        for part in sorted(folder.iterdir()):
+            archive.add(part, part.name)
 
 
 if __name__ == "__main__":

@@ -50,6 +50,19 @@ def record_runs(folder, python):
     for name, arguments in KILLED.items():
         saved = name != "killed-rounds" or rounds_are_saved
         kill_once(command(python, "run", *arguments, "--seed", 3, "--out", folder / name), folder / name, saved=saved)
+    remove_pictures(folder)
+
+
+def record_private(folder, python):
+    """Makes a folder with one run under a privacy budget, whose noise later versions must keep."""
+    folder.mkdir()
+    settings = ("topology={generator: ring, arguments: {n: 4}}", "play.moves=6", "play.samples=50")
+    words = command(python, "run", "private", "--runner=virtual", "--out", folder / "private")
+    call([*words, *(f"--set={one}" for one in settings)])
+    remove_pictures(folder)
+
+
+def remove_pictures(folder):
     for file in folder.rglob("*.*"):
         if file.suffix in (".png", ".svg", ".html") or file.name == "foretold.parquet":  # large, and only to look at
             file.unlink()

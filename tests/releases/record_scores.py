@@ -29,11 +29,11 @@ _REFUSED = 2
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("name", help="of the release's folder, such as 0.5.0")
+    parser.add_argument("name", help="of the release, such as 0.5.0")
     parser.add_argument("commit")
     parser.add_argument("files", nargs="*", type=Path, default=FILES)
     arguments = parser.parse_args()
-    record = HERE / arguments.name / "scores.json"
+    record = HERE / "scores" / f"{arguments.name}.json"
     recorded = json.loads(record.read_text("utf-8")) if record.is_file() else {}
     with tempfile.TemporaryDirectory() as scratch:
         folder = Path(scratch)

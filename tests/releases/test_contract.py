@@ -3,26 +3,23 @@
 import inspect
 import json
 import warnings
-from pathlib import Path
 
 import pytest
 
 from nashgossip.runners._compat.old_keys import renewed_settings
 from nashgossip.runners._compat.rule_versions import VERSION_KEYS
 
+from .recorded import HERE, RECORDED, RELEASES
 from .surface import described, found, recorded_names, surface, unlisted
-
-HERE = Path(__file__).parent
-RELEASES = sorted(file.parent.name for file in HERE.glob("*/surface.json"))
 
 
 def promised(release):
-    return json.loads((HERE / release / "surface.json").read_text("utf-8"))
+    return json.loads((RECORDED / release / "surface.json").read_text("utf-8"))
 
 
 def taken_back(release):
     """What later versions take back, with the reason: lines of `name<TAB>reason`, `name` as `breaks` begins a line."""
-    file = HERE / release / "taken-back.tsv"
+    file = HERE / "taken-back" / f"{release}.tsv"
     lines = file.read_text("utf-8").splitlines() if file.exists() else []
     return dict(line.split("\t") for line in lines)
 
@@ -80,7 +77,7 @@ def test_old_names_are_used_as_before(release):
     allowed = taken_back(release)
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
-        broken = [line for name, old in recorded_names(HERE / release).items() for line in breaks(name, old)]
+        broken = [line for name, old in recorded_names(RECORDED / release).items() for line in breaks(name, old)]
     unexpected = [line for line in broken if not any(line.startswith(known) for known in allowed)]
     assert unexpected == []
     visible = [name for name in allowed if name != "nashgossip.agents.Guard.weigh("]  # it forwards, without a signature
@@ -99,9 +96,9 @@ def test_old_commands_flags_and_keys_are_taken(release):
 def test_new_members_of_unlisted_names_are_recorded():
     actor = "nashgossip.agents.PlayerActor"
     assert actor not in promised("0.7.0")["names"]
-    assert "loop_progress" in recorded_names(HERE / "0.7.0")[actor]["members"]
-    assert "loop_progress" in unlisted([HERE / "39448aa"])[actor]["members"]
-    assert all((HERE / release / "unlisted.json").exists() for release in RELEASES if "." in release)
+    assert "loop_progress" in recorded_names(RECORDED / "0.7.0")[actor]["members"]
+    assert "loop_progress" in unlisted([RECORDED / "39448aa"])[actor]["members"]
+    assert all((RECORDED / release / "unlisted.json").exists() for release in RELEASES if "." in release)
 
 
 def test_what_breaks_is_seen():

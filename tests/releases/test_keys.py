@@ -2,7 +2,6 @@
 
 import json
 import logging
-from pathlib import Path
 
 import networkx as nx
 import pytest
@@ -17,6 +16,8 @@ from nashgossip.runners.experiments.prepare import build_changes, prepare
 from nashgossip.runners.studies.definition.study_file import load_study, parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import attach_alpha, write_graph
+
+from .recorded import RECORDED
 
 
 @pytest.fixture(autouse=True)
@@ -132,7 +133,7 @@ def test_an_unknown_key_is_still_refused():
 @pytest.mark.slow_after(45)
 @pytest.mark.parametrize(
     "file",
-    sorted(Path(__file__).parent.glob("*.*/studies/*.yaml"), reverse=True),
+    sorted(RECORDED.glob("*.*/studies/*.yaml"), reverse=True),
     ids=lambda file: f"{file.parts[-3]}-{file.stem}",
 )
 def test_a_built_in_study_keeps_the_points_and_figures_of_each_numbered_release(file):

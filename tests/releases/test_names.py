@@ -8,7 +8,6 @@ import json
 import warnings
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 
 import networkx as nx
 import numpy as np
@@ -20,7 +19,9 @@ from nashgossip.agents.models.protocol import accountant_of
 from nashgossip.games import Game, Gaussian, PlayerSpec, Privacy, Space, Variable
 from nashgossip.topology._compat.adapters import OldKeys, takes_old
 
-FIRST = json.loads((Path(__file__).parent / "0e8a37a" / "surface.json").read_text("utf-8"))["names"]
+from .recorded import RECORDED
+
+FIRST = json.loads((RECORDED / "0e8a37a" / "surface.json").read_text("utf-8"))["names"]
 FAMILY = Gaussian((2,))
 RING = topology.attach_alpha(nx.cycle_graph(4), 0.4)
 DATA = {i: FAMILY.sample(np.full(2, float(i)), 50, np.random.default_rng(i)) for i in RING}

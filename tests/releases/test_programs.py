@@ -5,7 +5,6 @@ import re
 import runpy
 import sys
 import warnings
-from pathlib import Path
 from types import ModuleType
 
 import pytest
@@ -14,8 +13,8 @@ from nashgossip.runners import experiment_names, load_experiment, load_study, st
 
 from ..manual.inputs import copy_clinics, write_houses, write_patients
 from ..manual.pages import run_command, shell_lines
+from .recorded import HERE, RECORDED
 
-HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
 
 SAVED = r"# ([\w-]+\.(?:yaml|py))\n"
@@ -69,7 +68,7 @@ def programs(kind):
     """Files of all releases whose code is not that of today, which other tests run."""
     seen = {blocks(file) for pattern in ("README.md", "docs/*/*.md", "examples/*.py") for file in ROOT.glob(pattern)}
     found, names = [], set()
-    for file in sorted(HERE.glob(f"*/{kind}/*")):
+    for file in sorted(RECORDED.glob(f"*/{kind}/*")):
         code = blocks(file)
         if code not in seen and "python" in dict(code):
             seen.add(code)
@@ -120,9 +119,9 @@ def test_an_example_runs(example):
 
 @pytest.mark.slow
 def test_old_experiment_and_study_files_are_read_and_built_in_names_stay():
-    for file in HERE.glob("*/experiments/*.yaml"):
+    for file in RECORDED.glob("*/experiments/*.yaml"):
         assert load_experiment(str(file)).name == file.stem
         assert file.stem in experiment_names()
-    for file in HERE.glob("*/studies/*.yaml"):
+    for file in RECORDED.glob("*/studies/*.yaml"):
         assert load_study(str(file)).seeds
         assert file.stem in study_names()

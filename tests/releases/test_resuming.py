@@ -20,7 +20,8 @@ from nashgossip.runners.storage.directory import FORMAT, format_of
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
 from .promises import REPLAYS, history_of, margin, newest_checkpoint, replays, require_history, require_same_start
-from .test_stored import copy, digest, invoke, unpack
+from .recorded import unpack_runs
+from .test_stored import copy, digest, invoke
 from .test_stored import stored as stored
 
 MOVES = 20
@@ -33,7 +34,7 @@ LATE = 6
 @pytest.fixture(scope="module")
 def sample(tmp_path_factory):
     """The runs of one release. All releases have stored the same games."""
-    return unpack("0.7.0", tmp_path_factory.mktemp("sample"))
+    return unpack_runs("0.7.0", tmp_path_factory.mktemp("sample"))
 
 
 @cache

@@ -5,7 +5,6 @@
 
 import json
 import math
-from pathlib import Path
 
 import pytest
 from typer.testing import CliRunner
@@ -17,9 +16,9 @@ from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
 from .promises import is_worse, replays
 from .record_scores import FILES, command_for, results_of, write_data
+from .recorded import HERE, RECORDED, RELEASES
 
-HERE = Path(__file__).parent
-RECORDS = {file.parent.name: json.loads(file.read_text("utf-8")) for file in sorted(HERE.glob("*/scores.json"))}
+RECORDS = {file.stem: json.loads(file.read_text("utf-8")) for file in sorted(HERE.glob("scores/*.json"))}
 
 TEST_ROWS = 240
 """The fewest rows on which any of the files is scored."""
@@ -34,7 +33,7 @@ def cases():
     """Yields the files of `defaults/`, and a built-in experiment of 0.5.0 that names no model."""
     for file in FILES:
         yield pytest.param(file, id=file.stem, marks=pytest.mark.slow if file.stem in SLOW else pytest.mark.exhaustive)
-    yield pytest.param(HERE / "0.5.0" / "experiments" / "six-views.yaml", id="six-views", marks=pytest.mark.exhaustive)
+    yield pytest.param(RECORDED / "0.5.0/experiments/six-views.yaml", id="six-views", marks=pytest.mark.exhaustive)
 
 
 def shortfalls(found, recorded):
@@ -86,7 +85,7 @@ def test_a_distance_may_differ_by_chance_but_not_double(tmp_path):
 
 
 def test_every_release_and_every_file_has_recorded_scores():
-    assert set(RECORDS) == {file.parent.name for file in HERE.glob("*/surface.json")}
+    assert set(RECORDS) == set(RELEASES)
     assert {file.stem for file in FILES} <= {name for files in RECORDS.values() for name in files}
 
 

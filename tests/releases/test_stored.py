@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shutil
-import tarfile
 from pathlib import Path
 
 import numpy as np
@@ -24,9 +23,8 @@ from nashgossip.runners.storage.directory import FORMAT, format_of
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
+from .recorded import RELEASES, unpack_runs
 
-HERE = Path(__file__).parent
-RELEASES = sorted(file.parent.name for file in HERE.glob("*/runs.tar.xz"))
 TABLES = {"run": ["run"], "players": ["players"], "measurements": ["measurements", "looks"]}
 FINISHED = ("rounds", "virtual", "ray", "fleet", "audited", "private")
 MORE = 6
@@ -36,14 +34,7 @@ MORE = 6
 @pytest.fixture(scope="module", params=RELEASES)
 def stored(request, tmp_path_factory):
     """What a release stored; tests that go on with it take a copy."""
-    return unpack(request.param, tmp_path_factory.mktemp(request.param))
-
-
-def unpack(release, folder):
-    for file in (HERE / release / "runs.tar.xz", HERE / "private" / f"{release}.tar.xz"):
-        with tarfile.open(file) as archive:
-            archive.extractall(folder, filter="data")
-    return folder
+    return unpack_runs(request.param, tmp_path_factory.mktemp(request.param))
 
 
 def copy(run, tmp_path):

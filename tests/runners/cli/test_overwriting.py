@@ -21,6 +21,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.overwriting import OverwriteError, check_outputs
 from nashgossip.topology._support import names
 
+from ...releases.recorded import RECORDED
 from .pictures import no_layout as no_layout
 from .pictures import no_pictures as no_pictures
 
@@ -229,7 +230,7 @@ def test_the_files_of_an_input_folder_are_kept_but_a_later_output_among_them_is_
 
 
 def test_everything_that_runs_and_studies_store_is_kept(home):
-    with tarfile.open(Path(__file__).parents[2] / "releases/0.6.0/runs.tar.xz") as archive:
+    with tarfile.open(RECORDED / "0.6.0/runs.tar.xz") as archive:
         archive.extractall(filter="data")
     directories = [home / "run", *(file.parent for file in Path().rglob("about.json"))]
     assert len(directories) > 3

@@ -5,7 +5,6 @@ import os
 import re
 import shutil
 import tarfile
-from pathlib import Path
 
 import networkx as nx
 import numpy as np
@@ -25,9 +24,9 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import GenerationError, Synthetic
 from nashgossip.topology import UnknownNameError, attach_alpha
 
+from ....releases.recorded import RECORDED, RELEASES
 from ...cli.pictures import no_pictures as no_pictures
 
-RELEASES = Path(__file__).parents[3] / "releases"
 FORMATS = ("csv", "tsv", "xlsx", "jsonl", "parquet")
 
 
@@ -240,9 +239,9 @@ def test_a_run_that_was_killed_while_it_saved_a_checkpoint_generates(tmp_path):
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize("release", sorted(file.parent.name for file in RELEASES.glob("*/runs.tar.xz")))
+@pytest.mark.parametrize("release", RELEASES)
 def test_runs_of_released_versions_generate(release, tmp_path):
-    with tarfile.open(RELEASES / release / "runs.tar.xz") as archive:
+    with tarfile.open(RECORDED / release / "runs.tar.xz") as archive:
         archive.extractall(tmp_path, filter="data")
     table = generate(tmp_path / "virtual", rows=5).table()
     assert list(table) == ["player", "x 0", "x 1"]

@@ -25,6 +25,7 @@ from nashgossip.runners.studies.definition.overwrites import overwrite_warnings
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import UnknownNameError, UntrustedModuleError, influence, trust
 
+from .....releases.recorded import RECORDED
 from ....cli.pictures import no_pictures as no_pictures
 from ....cli.pictures import pictures as pictures
 
@@ -197,8 +198,8 @@ def test_the_figures_play_the_networks_of_the_paper_at_its_scale(name: str) -> N
 
 
 @pytest.mark.parametrize("helper", ["synthetic", "real", "absent", "classifier"])
-def test_polymnist_keeps_its_released_models_at_the_scale_of_the_paper(helper: str, pytestconfig) -> None:
-    released = pytestconfig.rootpath / "tests/releases/0.5.0/experiments/polymnist.yaml"
+def test_polymnist_keeps_its_released_models_at_the_scale_of_the_paper(helper: str) -> None:
+    released = RECORDED / "0.5.0/experiments/polymnist.yaml"
     settings = ["scale=paper", f"helper={helper}"]
     assert load_experiment("polymnist", settings).model == load_experiment(released, settings).model
 

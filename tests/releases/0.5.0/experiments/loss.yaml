@@ -1,7 +1,0 @@
-name: loss
-description: Half of all messages are lost, which halves the convergence rate.
-topology: {generator: ring, arguments: {n: 100}}
-data: {spread: 16.0}
-model: {family: gaussian, dimension: 4, start: reference}
-network: {compute: {kind: exponential}, loss: 0.5}
-play: {runner: virtual, moves: 200, samples: 4000, every: 1.0}

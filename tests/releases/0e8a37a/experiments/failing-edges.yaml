@@ -1,7 +1,0 @@
-name: failing-edges
-description: Edges fail and are mended at random; the error is to the equilibrium of the graph in force.
-topology: {generator: regular, arguments: {n: 20, d: 4}}
-data: {spread: 16.0}
-model: {family: gaussian, dimension: 4, start: reference}
-changes: {kind: failing-edges, failure_rate: 0.005, repair_rate: 0.05}
-play: {runner: virtual, moves: 400, samples: 2000}

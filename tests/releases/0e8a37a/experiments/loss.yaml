@@ -1,7 +1,0 @@
-name: loss
-description: Poisson clocks where half of all messages are lost; the speed halves.
-topology: {generator: ring, arguments: {n: 100}}
-data: {spread: 16.0}
-model: {family: gaussian, dimension: 4, start: reference}
-network: {compute: {kind: exponential}, loss: 0.5}
-play: {runner: virtual, moves: 200, samples: 4000, every: 1.0}

@@ -36,6 +36,9 @@ from .sections.verifier.keys import VerifierSection
 DESCRIPTIVE_KEYS = ("description", "cares_about", "after_play")
 """The keys that affect neither play nor scores. Experiments that differ in these alone have the same results."""
 
+UNNAMED = "data"
+"""The name of an experiment on data that has no file name, such as a data frame."""
+
 
 class Experiment(Section):
     """A complete experiment, with one attribute for each top-level key of an experiment file."""

@@ -14,7 +14,7 @@ from ...topology._support.notes import in_python
 from ...topology._support.values.mappings import without
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
-from ..experiments.experiment import ExperimentError
+from ..experiments.experiment import UNNAMED, ExperimentError
 from ..experiments.files.item_files import Training, saved_rows, with_item_files
 from ..experiments.files.python_values import Settings, setting_texts
 from ..runs.progress import for_caller
@@ -59,7 +59,7 @@ def path_and_settings(
     else:
         saved, training = saved_rows(data, training, as_table=_is_joined(data))
         path = Path(saved["file"])
-        keys["name"] = "data"
+        keys["name"] = UNNAMED
     if isinstance(settings, Mapping):
         settings = with_item_files(settings, training)
     return path, setting_texts(keys), setting_texts(settings)

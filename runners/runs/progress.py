@@ -104,7 +104,7 @@ class ProgressDisplay:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._bar.stop()
+        self._stop()
 
     def __call__(self, done: float, total: float, words: str) -> None:
         """Shows that `done` of `total` units are finished. `words` describes the current work."""
@@ -139,8 +139,18 @@ class ProgressDisplay:
 
     def finishing(self) -> contextlib.AbstractContextManager[Any]:
         """Stops the bar, and returns a context manager that shows a spinner in its place."""
-        self._bar.stop()
+        self._stop()
         return self._console.status("finishing", spinner="line") if self._drawn else contextlib.nullcontext()
+
+    def _stop(self) -> None:
+        """Stops the bar, which is full if its last phase has ended."""
+        if not self._bar.live.is_started:
+            return
+        task = self._bar.tasks[0]
+        if task.total == 1.0 and task.completed == _ALMOST:
+            self._bar.update(self._task, completed=1.0)
+        self._bar.refresh()  # A notebook is not refreshed when the bar stops.
+        self._bar.stop()
 
     def _line_is_due(self) -> bool:
         """Returns whether a log gets a line now. If so, the wait for the next line begins."""

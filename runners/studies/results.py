@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
-from html import escape
 from typing import Any
 
 import numpy as np
@@ -86,9 +85,6 @@ A curve is listed only if its column is not called `NAME`, `NAME_mean` or `mean_
 
 _PLAIN = ("trial", "point", "replicate", "seed")
 """The numeric columns that identify a trial and are not averaged."""
-
-_MOST_SHOWN = 200
-"""The largest number of settings (rows of `Study.points`) that a notebook displays."""
 
 _MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
@@ -434,17 +430,9 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        """Returns the means of at most 200 settings as an HTML table, without empty columns."""
-        import pandas as pd  # slow to import, and only a notebook needs it
+        from .notebook import study_html  # It imports this module.
 
-        points = self.points
-        names = [n for n in figure_columns(points.column_names) if points.column(n).null_count < len(points)]
-        rows = points.slice(0, _MOST_SHOWN).to_pylist()
-        cells = pd.DataFrame([[mean_words(row, name) for name in names] for row in rows], columns=names)
-        more = f"<p>{len(points) - len(rows)} more points</p>" if len(points) > len(rows) else ""
-        title = f"{self.file.name}: {trial_count(self)}{'' if self.failed else ', 0 failed'}"
-        best = "" if self.answer is None else f"<p><b>{escape(self.answer)}</b></p>"
-        return f"{best}<p>{escape(title)}; mean ± standard error over seeds</p>{cells.to_html(index=False)}{more}"
+        return study_html(self)
 
 
 def trial_count(study: Study) -> str:

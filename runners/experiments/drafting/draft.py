@@ -19,7 +19,7 @@ from ....games.data.readers.parsed_files import parsing_once
 from ....topology._support.notes import Note, Remedy
 from ...storage.credentials import without_credentials
 from ..default_models import DEFAULTS, with_table_models
-from ..experiment import Experiment, ExperimentError
+from ..experiment import UNNAMED, Experiment, ExperimentError
 from ..files.inputs import Search, locate
 from ..files.loading import experiment_of, file_name
 from ..files.overrides import with_settings
@@ -104,7 +104,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft
         ExperimentError: the data is ambiguous, or a setting is invalid. The message gives the next step.
         DatasetError: a file cannot be read.
     """
-    name = _name_of(path) if isinstance(path, Path) else "data"
+    name = _name_of(path) if isinstance(path, Path) else UNNAMED
     given = _given_keys(name, settings)
     given_data = given.get("data", {})
     inspect = _inspector(given_data)

@@ -175,11 +175,19 @@ function chart(svg, lines, unit) {
     add(svg, "line", { x1: L, x2: L + 22, y1: 12 + 17 * k, y2: 12 + 17 * k, ...style });
     add(svg, "text", { x: L + 28, y: 16 + 17 * k }, l.name);
   });
-  const cursor = add(svg, "line", { y1: P, y2: h - B, class: "cursor" });
-  return () => { const x = X(data.times[now]); cursor.setAttribute("x1", x); cursor.setAttribute("x2", x); };
+  const cursor = add(svg, "line", { y1: P, y2: h - B, class: "cursor", visibility: "hidden" });
+  return () => { const x = X(data.times[now]); cursor.setAttribute("x1", x); cursor.setAttribute("x2", x); cursor.removeAttribute("visibility"); };
 }
 const series = (name) => (data.curves[name] || []).map((v, k) => [data.times[k], v]);
 let cursors = [];
+/* The curve of the first screen. It does not follow the slider. */
+function drawConvergence(lines) {
+  const box = $("convergence");
+  box.hidden = !lines[0].points.some((p) => p[1] > 0);
+  box.querySelector("b").textContent = `Distance to the ${data.reference}`;
+  box.querySelector("figcaption").hidden = !bands;
+  if (!box.hidden) chart(box.querySelector("svg"), lines, "distance");
+}
 function drawCurves() {
   const { floor, rate } = data.predicted, mode = series("amplitude").filter((p) => p[1] > 0), lines = [];
   const band = (lows, highs) => data.times.map((t, k) => [t, lows[k] || 0, highs[k] || 0]);
@@ -187,8 +195,9 @@ function drawCurves() {
   $("errors").parentElement.querySelector("figcaption").textContent = `Distance to the ${data.reference}${bands ? "; shaded: predicted mean ± 2 standard deviations" : ""}`;
   lines.push({ name: "distance, all players", points: series("error_rms"), colour: "--blue" });
   if (bands) lines.push({ name: "predicted", points: data.times.map((t, k) => [t, data.bands.mean[k]]), colour: "--ink", dash: "6 4", band: band(data.bands.low, data.bands.high) });
-  if (picked >= 0 && errors) lines.push({ name: `distance, player ${data.names[picked]}`, points: data.times.map((t, k) => [t, valueOf(errors, k, picked)]), colour: "--red", band: bands && band(bands.low.rows.map((r) => r[picked]), bands.high.rows.map((r) => r[picked])) });
   if (floor) lines.push({ name: `predicted floor ${tell(floor)}`, points: data.times.map((t) => [t, floor]), colour: "--ink", dash: "1 3" });
+  drawConvergence(lines);
+  if (picked >= 0 && errors) lines.push({ name: `distance, player ${data.names[picked]}`, points: data.times.map((t, k) => [t, valueOf(errors, k, picked)]), colour: "--red", band: bands && band(bands.low.rows.map((r) => r[picked]), bands.high.rows.map((r) => r[picked])) });
   if (mode.length) lines.push({ name: "slowest measurable mode", points: mode, colour: "--green" });
   if (mode.length && rate && !bands) lines.push({ name: `predicted slope ${tell(rate)}`, guide: true, dash: "2 3", colour: "--green", points: data.times.map((t) => [t, mode[0][1] * Math.exp(rate * (t - mode[0][0]))]) });
   const regrets = [{ name: "largest regret (Nash gap)", points: series("nash_gap"), colour: "--red" }, { name: "mean regret", points: series("regret_mean"), colour: "--blue", dash: "5 3" }].filter((l) => l.points.length);

@@ -1,10 +1,14 @@
 """Generated rows in the columns of a user's table, and their output as a table, arrays or files."""
 
+import base64
 import logging
+import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
+from html import escape
+from itertools import islice
 from pathlib import Path
 from typing import Any, final
 
@@ -20,12 +24,12 @@ from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column, column_of
 from ....games.metadata.texts import decode_texts
 from ....games.variables.variable import is_text
-from ....topology._support.phrases import first_names
+from ....topology._support.phrases import counted, first_names
 from ...storage.atomic import whole_folder
 from ...storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
 from ...storage.file_names import readable
 from ...storage.paths import real_path
-from ..samples import is_image
+from ..samples import draw_sheet, is_image
 from .synthetic_arrays import NamedArray, arrays_of, write_arrays
 
 IN_MEMORY = 1_000_000
@@ -39,6 +43,9 @@ _OTHERS = "others.npz"
 
 _FAR_OUTSIDE = 0.05
 """The user is warned if more than this fraction of the pixels lies more than 0.5 outside the range from 0 to 1."""
+
+_SHOWN_PLAYERS, _SHOWN_ROWS, _SHOWN_COLUMNS = 10, 8, 20
+"""The limits of what a notebook displays."""
 
 _LOG = logging.getLogger(__name__)
 
@@ -134,6 +141,21 @@ class Synthetic:
         else:
             self._write_folder(where)
         return where
+
+    def _repr_html_(self) -> str:
+        """Returns the first images of the first players, or their first rows as a table, and the notes."""
+        first = {player: next(iter(self._chunks(player))) for player in islice(self.batches, _SHOWN_PLAYERS)}
+        sheet = None if self.encoders else draw_sheet(0.0, dict(first.items()), None)
+        parts = [f"<p><b>{self._rows:,} generated rows of {counted(len(self.batches), 'player')}</b></p>"]
+        if sheet is not None:
+            url = "data:image/png;base64," + base64.b64encode(sheet.png).decode()
+            parts.append(f'<img alt="The first generated images" src="{url}">')
+            parts.append(f"<p>Players from top to bottom: {escape(', '.join(sheet.players))}</p>")
+        if others := [player for player in first if sheet is None or player not in sheet.players]:
+            head = slice(math.ceil(_SHOWN_ROWS / len(others)))
+            table = self._joined([self._frame(player, first[player].select(head)) for player in others])
+            parts.append(table.to_html(index=False, max_cols=_SHOWN_COLUMNS))
+        return "".join([*parts, *(f"<p>{escape(note)}</p>" for note in self.notes)])
 
     # --- access to eager and lazy rows --------------------------------------------------------------------------------
 

@@ -142,7 +142,7 @@ def test_print_is_light_on_few_pages_without_controls(browser: Any, report: Path
 def test_what_is_focused_shows(browser: Any, report: Path) -> None:
     page, _ = opened(browser, report)
     seen = []
-    for _ in range(8):
+    for _ in range(10):
         page.keyboard.press("Tab")
         seen.append(page.evaluate("[document.activeElement.id, getComputedStyle(document.activeElement).outlineStyle]"))
     assert {"slider", "measure", "span", "player"} <= {name for name, _ in seen}

@@ -82,3 +82,11 @@ def test_a_text_of_a_stranger_cannot_command_the_terminal() -> None:
     assert "fine\\x1b[1;1Hforged\\x9b2J\\x0d" in written.getvalue()
     assert "a\\x1b[2Jb" in written.getvalue()
     assert "\x1b[2J" not in written.getvalue()
+
+
+@pytest.mark.parametrize(("share", "is_full"), [(1.0, True), (0.9, False)])
+def test_the_bar_ends_full_only_if_the_work_has_ended(share, is_full):
+    out = io.StringIO()
+    with ProgressDisplay(Console(file=out, force_terminal=True, color_system="standard", no_color=True)) as progress:
+        progress.status(share, "last")
+    assert ("━" * 10 in out.getvalue().split("\r")[-1]) == is_full

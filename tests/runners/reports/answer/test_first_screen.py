@@ -26,13 +26,22 @@ SCREEN = {"width": 1280, "height": 800}
 )
 def test_first_screen_gives_the_answer(browser, tmp_path, experiment, opening, theory):
     plan = experiment(tmp_path) if callable(experiment) else experiment
-    report = write_report(run_experiment(plan, out=tmp_path / "run"))
+    report = write_report(run_experiment(plan, {"after_play": ["plots"]}, out=tmp_path / "run"))
     page, seen = open_page(browser, report.as_uri(), viewport=SCREEN)
     page.wait_for_function("document.querySelector('#when').textContent !== ''")
     page.screenshot(path=tmp_path / f"first-screen-{plan['name']}.png")
 
-    box = page.locator("#answer").bounding_box()
-    assert box["y"] + box["height"] <= SCREEN["height"]
+    scores = page.locator("#scores").bounding_box()
+    assert scores["y"] + scores["height"] <= SCREEN["height"]
+    curve = page.locator("#convergence").bounding_box()
+    assert (curve is None) == (theory == "no distance")
+    if curve is not None:
+        assert curve["x"] > scores["x"] + scores["width"]
+        assert curve["y"] + curve["height"] <= SCREEN["height"]
+        assert page.locator("#convergence path").count() > 0
+    if plan is IMAGES:
+        assert page.locator("#samples img").bounding_box()["y"] < SCREEN["height"] - 150
+    assert page.locator("#status").bounding_box()["width"] > 1100
     assert page.eval_on_selector("#answer .scroll", "box => box.scrollWidth <= box.clientWidth")
     text = " ".join(page.inner_text("#answer").split())
     opening += r" for the overall population \((test|all held-out) rows\)"

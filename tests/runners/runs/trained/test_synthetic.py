@@ -157,3 +157,26 @@ def test_memory_does_not_grow_with_the_rows(run, tmp_path):
     # Holding the 340,000 additional rows would take at least 16 bytes each.
     small = peak(170_000)
     assert peak(340_000) - small < 340_000 * 16 / 2
+
+
+def test_a_notebook_shows_the_first_rows_of_each_player(run):
+    rows = generate(run, rows=50)
+    shown = rows._repr_html_()
+    assert "100 generated rows of 2 players" in shown
+    assert shown.count("<tr>") == 8
+    assert f"<td>{rows.table()['km'][0]}</td>" in shown
+
+
+def test_a_notebook_shows_images_and_samples_only_their_first_chunk():
+    batch, chunks = Space((IMAGE,)).batch({"image": np.linspace(0, 1, 400).reshape(100, 2, 2)}), []
+
+    def endless(player):
+        while True:
+            chunks.append(player)
+            yield batch
+
+    shown = Synthetic(DeferredBatches({"<b>": batch.space}, 10**9, endless))._repr_html_()
+    assert 'src="data:image/png;base64,' in shown
+    assert "top to bottom: &lt;b&gt;" in shown
+    assert "<table" not in shown
+    assert chunks == ["<b>"]

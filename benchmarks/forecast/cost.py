@@ -37,7 +37,7 @@ def clinics() -> None:
     graphs = {"ring": nx.cycle_graph(names), "star": nx.star_graph(names), "complete": nx.complete_graph(names)}
     roles = {"label": "diagnosis", "player": "clinic"}
     grid = {**roles, "graph": graphs, "vary": {"alpha.self_weight": [0.1, 0.3, 0.6]}}
-    equal = {"play.samples": 2000, "play.moves": 8}  # These are the settings of the README.
+    equal = {"play.samples": 2000, "play.moves": 8}
     with tempfile.TemporaryDirectory() as folder:
         study_data(patients, **roles, settings={"seeds": 1}, out=f"{folder}/imports", jobs=1)
         ahead = cpu_seconds(forecast, patients, **grid, settings=equal)

@@ -48,13 +48,13 @@ def _write_tables(folder: Path) -> None:
 
 
 def _first_screen(report: Path) -> bytes:
-    """Returns a PNG of a report, from its top to the end of its answer."""
+    """Returns a PNG of a report, from its top to the end of its status."""
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=OFFLINE)
         page = browser.new_page(viewport={"width": 1280, "height": 800}, device_scale_factor=1.25)
         page.goto(report.as_uri())
-        bottom = page.evaluate("document.getElementById('answer').getBoundingClientRect().bottom")
-        return page.screenshot(full_page=True, clip={"x": 0, "y": 0, "width": 1280, "height": bottom + 16})
+        bottom = page.evaluate("document.getElementById('status').getBoundingClientRect().bottom")
+        return page.screenshot(full_page=True, clip={"x": 0, "y": 0, "width": 1280, "height": bottom + 4})
 
 
 if __name__ == "__main__":

@@ -47,11 +47,7 @@ def test_the_readme_shows_no_command_that_is_not_tried():
     [
         pytest.param(
             ("Oslo", "Kiel", "Gent"),
-            {
-                '"play.moves": 8': '"play.moves": 2, "seeds": 1',
-                "settings=equal": "settings=equal, jobs=1",
-                '"model.kind": VAE': '"model.kind": VAE, "model.options.steps": 20, "play.moves": 2',
-            },
+            {'"model.kind": Flow': '"model.kind": Flow, "model.options.steps": 20, "play.moves": 2'},
             marks=pytest.mark.slow,
             id="python",
         ),
@@ -66,9 +62,9 @@ def test_the_readme(clinics, smaller):
     page = sys.modules["page"]
     assert Path("convergence.png").is_file()
     assert Path("graphs.png").is_file()
-    assert page.curve.notna().all(axis=None)
     assert list(page.synthetic) == list(page.patients)
-    assert list(page.study.frame("points")["topology"]) == ["links", "star"]
+    assert set(page.forecast.frame()["topology"]) == {"links", "star"}
+    assert (page.guesses.to_numpy().argmax(axis=1) == page.y[1200:]).mean() > 0.5
 
 
 def test_the_files_of_the_readme_are_in_a_clone():

@@ -8,10 +8,6 @@ tables:
       | [small images, two classes each, sparse graph](docs/results/benchmark.md#data-or-parameters-on-sparse-graphs) | {data-or-parameters: 100 * accuracy_within_budget("fashion", "base", "game"):.1} | **{data-or-parameters: 100 * accuracy_within_budget("fashion", "base", "relay"):.1}** for relaying rows |
       | [Fashion-MNIST, mild label skew](docs/results/images.md#label-skew) | {mild-skew: 100 * accuracy_mean():.1} with tuned settings | **88.6** for long federated training (published) |
       | [a table of letters, label skew](docs/results/tables.md#comparison-with-scikit-learn) | {default-tables: game("letters"):.1} | **{default-tables: sklearn_pooled("letters"):.1}** for scikit-learn on the pooled rows, and {default-tables: sklearn_alone("letters"):.1} alone |
-figures:
-  real-sites:
-    - 'own gain from {min(points.own_gain("unlimited")):+.1} to {max(points.own_gain("unlimited")):+.1}'
-    - 'with a budget, from {min(points.own_gain("private")):+.1} to {max(points.own_gain("private")):+.1}'
 published:
   Flower's replication of NIID-Bench: 88.6
-constants: 3.11 2.7 0.2 2.0
+constants: 3.11 2.5 2.0

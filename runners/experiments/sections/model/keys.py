@@ -126,8 +126,7 @@ class ModelSection(Section):
     )
     all_variables: bool = key(
         False,
-        "Whether players model and send all variables of the data set, even those that they have never seen. "
-        "Runs that were stored before 0.5.0 keep `true`.",
+        "Whether players model and send all variables of the data set, even those that they have never seen.",
     )
     personal: PersonalSection = key(PersonalSection())
     dimension: int = key(4, "The dimension of `synthetic` data.", _NEEDS_FAMILY, _NEEDS_SYNTHETIC, ge=1, le=10_000)

@@ -62,6 +62,35 @@ tables:
       | independent pixels within each class, 8 × 8 digits | {sum(trials.converged("independent pixels of 8 × 8 digits", "x")):.0} | {sum(trials.failed_players("independent pixels of 8 × 8 digits", "x")):.0} | `x` |
       | independent pixels within each class, MNIST | {sum(trials.converged("independent pixels of MNIST", "x")):.0} | {sum(trials.failed_players("independent pixels of MNIST", "x")):.0} | `x` |
       | one of 30 columns shifted by half a standard deviation | {sum(trials.converged("one of 30 columns shifted", "c3")):.0} | {sum(trials.failed_players("one of 30 columns shifted", "c3")):.0} | `c3` |
+  forecasts:
+    text: |
+      | result | letters | power plant | images |
+      |---|---|---|---|
+      | forecast ÷ played time | {forecast-letters: sum(trials.lowest_ratio()):.2} to {forecast-letters: sum(trials.highest_ratio()):.2} | {forecast-power-plant: sum(trials.lowest_ratio()):.2} to {forecast-power-plant: sum(trials.highest_ratio()):.2} | {forecast-fashion: sum(trials.lowest_ratio()):.2} to {forecast-fashion: sum(trials.highest_ratio()):.2} |
+      | pairs of graphs in the right order | {forecast-letters: sum(trials.right_pairs()):.0} of {forecast-letters: sum(trials.pairs()):.0} | {forecast-power-plant: sum(trials.right_pairs()):.0} of {forecast-power-plant: sum(trials.pairs()):.0} | {forecast-fashion: sum(trials.right_pairs()):.0} of {forecast-fashion: sum(trials.pairs()):.0} |
+      | forecast ÷ the run's own estimate of the noise floor | {forecast-letters: sum(trials.lowest_floor_ratio()):.2} to {forecast-letters: sum(trials.highest_floor_ratio()):.2} | {forecast-power-plant: sum(trials.lowest_floor_ratio()):.2} to {forecast-power-plant: sum(trials.highest_floor_ratio()):.2} | {forecast-fashion: sum(trials.lowest_floor_ratio()):.2} to {forecast-fashion: sum(trials.highest_floor_ratio()):.2} |
+      | `auto`: moves | {forecast-letters: sum(trials.fewest_moves()):.0} to {forecast-letters: sum(trials.most_moves()):.0} | {forecast-power-plant: sum(trials.fewest_moves()):.0} to {forecast-power-plant: sum(trials.most_moves()):.0} | {forecast-fashion: sum(trials.fewest_moves()):.0} to {forecast-fashion: sum(trials.most_moves()):.0} |
+      | `auto`: runs that converged or settled | {forecast-letters: sum(trials.with_verdict()):.0} of {forecast-letters: sum(trials.runs()):.0} | {forecast-power-plant: sum(trials.with_verdict()):.0} of {forecast-power-plant: sum(trials.runs()):.0} | {forecast-fashion: sum(trials.with_verdict()):.0} of {forecast-fashion: sum(trials.runs()):.0} |
+      | `auto`: these with at most twice the moves needed | {forecast-letters: sum(trials.at_most_twice()):.0} | {forecast-power-plant: sum(trials.at_most_twice()):.0} | {forecast-fashion: sum(trials.at_most_twice()):.0} |
+  forecast-cost:
+    text: |
+      | forecast | CPU seconds | further costs |
+      |---|---|---|
+      | eight clinics, three graphs × three self-weights | {forecast-clinics: sum(trials.forecast_seconds()):.1} | {forecast-clinics: sum(trials.play_seconds()):.1} s to play them with one seed |
+      | 1,000 sites of degree four, in rounds | {forecast-sites: min(trials.seconds()):.1} | {forecast-sites: min(trials.megabytes()):.0} MB of memory |
+      | 10,000 such sites | {forecast-sites: max(trials.seconds()):.1} | {forecast-sites: max(trials.megabytes()):.0} MB |
+  design:
+    record: forecast-design
+    text: |
+      | graph | self-weight | distance to the pooled data | mean accuracy | worst site |
+      |---|---|---|---|---|
+      | proposed | optimised | {trials.pooled("proposed", "optimised"):.3} | {100 * trials.accuracy_mean("proposed", "optimised"):.1±} | {100 * trials.accuracy_worst("proposed", "optimised"):.1±} |
+      | D-Cliques | 0.1 | {trials.pooled("D-Cliques", "low"):.3} | {100 * trials.accuracy_mean("D-Cliques", "low"):.1±} | {100 * trials.accuracy_worst("D-Cliques", "low"):.1±} |
+      | D-Cliques | 0.3 | {trials.pooled("D-Cliques", "default"):.3} | {100 * trials.accuracy_mean("D-Cliques", "default"):.1±} | {100 * trials.accuracy_worst("D-Cliques", "default"):.1±} |
+      | random regular | 0.1 | {trials.pooled("random regular", "low"):.3} | {100 * trials.accuracy_mean("random regular", "low"):.1±} | {100 * trials.accuracy_worst("random regular", "low"):.1±} |
+      | random regular | 0.3 | {trials.pooled("random regular", "default"):.3} | {100 * trials.accuracy_mean("random regular", "default"):.1±} | {100 * trials.accuracy_worst("random regular", "default"):.1±} |
+      | ring | 0.1 | {trials.pooled("ring", "low"):.3} | {100 * trials.accuracy_mean("ring", "low"):.1±} | {100 * trials.accuracy_worst("ring", "low"):.1±} |
+      | ring | 0.3 | {trials.pooled("ring", "default"):.3} | {100 * trials.accuracy_mean("ring", "default"):.1±} | {100 * trials.accuracy_worst("ring", "default"):.1±} |
   scores:
     record: convergence-scores
     text: |
@@ -76,4 +105,4 @@ figures:
     - '{sum(trials.accused()):.0} accused, largest ratio {max(trials.ratio()):.2}'
   nash-cost:
     - '{added_percent("letters"):.1} % and {added_percent("fashion"):.1} %'
-constants: 30 15 5 0.2 0.5 0.8
+constants: 30 15 5 0.1 0.3 0.2 0.5 0.8

@@ -8,14 +8,14 @@ TEST_ARGS ?=
 # The number of test files that run side by side: one more than two cores, as tests of Ray wait.
 # The quick tests hardly wait, and each process spends half a minute on imports.
 TEST_JOBS ?= $(if $(filter test,$@),2,3)
+# Its hash chooses the share of the slow tests that CI runs, so that all are reached over time.
+COMMIT ?= $(shell git rev-parse HEAD)
 BENCH_ARGS ?=
 # The lock pins this one by hand: its CPU build installs without the CUDA packages.
 TORCH ?= torch==2.13.0
 
 BIN := $(VENV)/bin
 PACKAGES := agents games runners topology
-# Collecting all test files would take each process a minute.
-CAPABILITY_FILES = $(sort $(shell sed -n 's|.*: \(.*\.py\)::.*|tests/\1|p' tests/capabilities.yaml))
 
 # Many containers set this. Each process, so each player on Ray, would then compile Ray and torch anew: four times as long a start.
 unexport PYTHONDONTWRITEBYTECODE
@@ -26,7 +26,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 help: ## what can be made
 	@grep -hE '^[a-z-]+:.*## ' Makefile | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
-	@echo 'Variables: PYTHON, VENV, DEMO_ARGS, TEST_ARGS, BENCH_ARGS, TEST_JOBS; NASHGOSSIP_DATA is a folder to look for data in first.'
+	@echo 'Variables: PYTHON, VENV, DEMO_ARGS, TEST_ARGS, BENCH_ARGS, TEST_JOBS, COMMIT; NASHGOSSIP_DATA is a folder to look for data in first.'
 
 demo: $(VENV)/.package ## ten Ray actors with two kinds of models gossip asynchronously on real digits
 	@$(BIN)/nashgossip run mixed-models --report $(DEMO_ARGS)
@@ -36,8 +36,8 @@ demo: $(VENV)/.package ## ten Ray actors with two kinds of models gossip asynchr
 test: $(VENV)/.dev ## the quick tests, which cover every module
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "not slow" $(TEST_ARGS)
 
-test-capabilities: $(VENV)/.dev ## one slow test of each capability, which .ci/run adds
-	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m capability $(CAPABILITY_FILES) $(TEST_ARGS)
+test-capabilities: $(VENV)/.dev $(VENV)/.encoder ## one slow test of each capability, and a share of the others; .ci/run adds them
+	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "capability or share" --share-of=$(COMMIT) $(TEST_ARGS)
 
 test-slow: $(VENV)/.dev $(VENV)/.encoder ## all slow tests
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile -m "slow and not exhaustive" $(TEST_ARGS)

@@ -1,4 +1,4 @@
-# The slow tests that CI runs: one for each capability. `make test-all` runs all others too.
+# The slow tests that CI always runs: one for each capability. It adds a share of the others; see conftest.py.
 # Each entry is a test function, of which the first slow case runs, or one case with its parameters in brackets.
 
 # Engines and Ray

@@ -5,6 +5,7 @@ import gc
 import os
 import signal
 import sys
+import zlib
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
@@ -43,6 +44,8 @@ settings.register_profile("tests", derandomize=True, deadline=None, max_examples
 settings.load_profile("tests")
 
 CAPABILITIES = Path(__file__).parent / "capabilities.yaml"
+SHARES = 24
+"""The number of shares into which the slow tests are divided. CI runs one of them."""
 CLUSTER = "tests/runners/engines/cluster/"
 SECOND_TRY = "why it was tried again"
 _FOUND: dict[str, str | None] = {}
@@ -58,6 +61,24 @@ with contextlib.suppress(ModuleNotFoundError):  # comes with the extra `privacy`
     # It holds the standard error that it finds when it is imported, and closes it once logging is configured anew, be
     # it that of pytest.
     absl_logging.get_absl_handler().python_handler.setStream(sys.__stderr__)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Adds the option that chooses a share of the slow tests."""
+    parser.addoption("--share-of", metavar="COMMIT", help="mark as `share` the slow tests that this hash chooses")
+
+
+def pytest_report_header(config: pytest.Config) -> list[str]:
+    """Names the chosen share, and the command that runs it again."""
+    if not (commit := config.getoption("share_of")):
+        return []
+    number = share_of(commit) + 1
+    return [f"slow tests: share {number} of {SHARES}; to repeat it: pytest -m share --share-of {commit}"]
+
+
+def share_of(name: str) -> int:
+    """Returns the share of a test or a commit. Python's own hash differs between processes."""
+    return zlib.crc32(name.encode()) % SHARES
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -95,13 +116,18 @@ def _is_beyond(case: pytest.Item, number: int, marker: str) -> bool:
 
 
 @pytest.hookimpl(tryfirst=True)  # The option -m must see the markers.
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Marks the tests of capabilities.yaml, and orders the files.
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Marks the tests of capabilities.yaml and those of the chosen share, and orders the files.
 
     Files marked `slow(first=True)` come first, so that no process works on them alone at the end. Files of the cluster
     that do not share the session of Ray come last, because each would end the session and cause another start.
     """
     _mark_capabilities(items)
+    if commit := config.getoption("share_of"):
+        for item in items:
+            is_slow = item.get_closest_marker("slow") and not item.get_closest_marker("exhaustive")
+            if is_slow and share_of(item.nodeid) == share_of(commit):
+                item.add_marker(pytest.mark.share)
     marks = ((item.path, item.get_closest_marker("slow")) for item in items)
     longest = {path for path, mark in marks if mark is not None and mark.kwargs.get("first")}
     items.sort(key=lambda item: (item.path not in longest, item.nodeid.startswith(CLUSTER) and not _shares_ray(item)))
@@ -116,7 +142,7 @@ def _mark_capabilities(items: list[pytest.Item]) -> None:
             wanted -= matched
     files = {item.nodeid.partition("::")[0] for item in items}
     absent = sorted(test for test in wanted if test.partition("::")[0] in files)
-    if absent and items[0].config.getoption("markexpr") == "capability":
+    if absent and "capability" in items[0].config.getoption("markexpr"):
         raise pytest.UsageError(f"{CAPABILITIES.name} lists tests that are absent or not slow: {absent}")
 
 

@@ -1,8 +1,11 @@
-"""The list of the slow tests that CI runs."""
+"""The slow tests that CI runs: those of the list of capabilities, and a share of the others."""
 
+import hashlib
 from pathlib import Path
 
 import yaml
+
+from ..conftest import SHARES, share_of
 
 TESTS = Path(__file__).parents[1]
 
@@ -16,3 +19,9 @@ def test_each_capability_names_an_existing_test():
             absent.append(capability)
     assert entries
     assert absent == []
+
+
+def test_the_shares_of_commits_divide_the_slow_tests():
+    tests = [f"tests/test_a.py::test_b[{number}]" for number in range(1000)]
+    commits = [hashlib.sha1(str(number).encode()).hexdigest() for number in range(300)]
+    assert set(map(share_of, commits)) == set(map(share_of, tests)) == set(range(SHARES))

@@ -107,7 +107,10 @@ class SettingForecast:
 
     def time_text(self) -> str:
         """Formats the time to the target with its unit."""
-        return f"{amount_text(self.figures['time_to_target'], '.3g')} {self.clock.duration_unit}"
+        amount = amount_text(self.figures["time_to_target"], ".3g")
+        if amount == "1" and self.clock.simulated_time_unit is None:
+            return self.clock.count(1)
+        return f"{amount} {self.clock.duration_unit}"
 
     def why_unreached(self, goal: str) -> str:
         """Returns a clause that says why the setting has no time to the target, which `goal` names."""

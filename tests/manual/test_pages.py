@@ -64,7 +64,7 @@ def test_the_readme(clinics, smaller):
     assert Path("graphs.png").is_file()
     assert list(page.synthetic) == list(page.patients)
     assert set(page.forecast.frame()["topology"]) == {"links", "star"}
-    assert (page.guesses.to_numpy().argmax(axis=1) == page.y[1200:]).mean() > 0.5
+    assert (page.guesses.idxmax(axis=1) == page.y[1200:]).mean() > 0.5
 
 
 def test_the_files_of_the_readme_are_in_a_clone():

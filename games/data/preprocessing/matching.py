@@ -159,6 +159,14 @@ def _common_units(units: Sequence[Units]) -> Units | None:
     return Units(min(steps), means[0], deviations[0], max(names), low, high)
 
 
+def _is_numeral(word: str) -> bool:
+    try:
+        float(word)
+    except ValueError:
+        return False
+    return True
+
+
 def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:
     """Renumbers the categories of a data set so that they follow new lists of category labels.
 
@@ -181,6 +189,8 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         note = Note(f"{len(words[name])} categories of all players ({numbered(words[name])})", about=column.name)
         notes = [note if old == column.note else old for old in notes]
         columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
+        if column.decimals is not None and not all(map(_is_numeral, words[name])):  # Another source has texts here.
+            columns[k] = replace(columns[k], decimals=None, dtype="", source_dtype="")
     if columns == list(dataset.columns):
         return dataset
     batch = batch_with_pixels(Space(tuple(variables.values())), {**dataset.batch.compact, **recoded})

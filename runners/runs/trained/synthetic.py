@@ -142,6 +142,9 @@ class Synthetic:
             self._write_folder(where)
         return where
 
+    def __repr__(self) -> str:
+        return f"<Synthetic: {counted(self._rows, 'row')} of {counted(len(self.batches), 'player')}>"
+
     def _repr_html_(self) -> str:
         """Returns the first images of the first players, or their first rows as a table, and the notes."""
         first = {player: next(iter(self._chunks(player))) for player in islice(self.batches, _SHOWN_PLAYERS)}

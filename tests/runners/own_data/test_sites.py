@@ -153,3 +153,14 @@ def test_a_study_compares_graphs_of_sites_and_ray_gives_the_checks_of_rounds():
     runs = [ng.run_data(sites, label="kind", settings=QUICK | engine, progress=False) for engine in engines]
     here, on_ray = ([row["nash_check"] for row in run.players] for run in runs)
     assert here == on_ray
+
+
+@pytest.mark.slow
+def test_a_column_with_numbers_at_one_site_and_words_at_another_is_generated(tmp_path):
+    rng = np.random.default_rng(0)
+    sites = {
+        name: pd.DataFrame({name: rng.normal(size=42), "y": [0, 1] * 21, "visits": np.resize(visits, 42)})
+        for name, visits in (("a", [0, 1]), ("b", ["0", "1", "many"]))
+    }
+    run = ng.run_data(sites, label="y", settings={"play.moves": 1, "after_play": []}, out=tmp_path / "run")
+    assert set(ng.generate(run, rows=200).table(typed=True)["visits"]) == {"0", "1", "many"}

@@ -170,13 +170,21 @@ def test_each_site_is_tested_on_its_own_table():
 
 
 @pytest.mark.slow
-def test_separate_test_tables_need_a_schema_if_the_kinds_of_the_sites_differ():
+def test_separate_test_tables_are_used_if_the_sites_differ_only_in_their_ranges():
     write("a_train.csv a_test.csv", label=[0, 1], visits=[0, 1])
     write("b_train.csv b_test.csv", label=[0, 1], visits=range(20))
+    assert counts(draft_experiment(ROOT)) == (2, 80, 40)
+
+
+@pytest.mark.slow
+def test_separate_test_tables_need_a_schema_if_the_kinds_of_the_sites_differ():
+    write("a_train.csv a_test.csv", label=[0, 1], visits=range(20))
+    write("b_train.csv b_test.csv", label=[0, 1], visits=["few", "many"])
     draft = draft_experiment(ROOT)
     assert counts(draft) == (2, 64, 16)
     assert "not used: the sites' test tables" in " ".join(draft.notes)
-    schema = "data.schema={columns: {visits: {kind: real, bounds: [0, 20], decimals: 0}}}"
+    visits = {"kind": "categorical", "categories": [*map(str, range(20)), "few", "many"]}
+    schema = f"data.schema={{columns: {{visits: {visits}}}}}"
     assert counts(draft_experiment(ROOT, [schema])) == (2, 80, 40)
 
 

@@ -77,7 +77,8 @@ def test_the_obstacles_agree_with_a_played_trial(settings, rows, tmp_path):
 def test_the_list_of_models_that_do_not_classify_is_complete():
     pytest.importorskip("torch")
     found = " ".join(name for name in BLACK_BOXES if _all_lack(lambda one: one.classifies, {name}))
-    assert found == "causal-lm diffusion empirical flow gaussian-mixture kernel-density ngram ppca synthesizer"
+    expected = "causal-lm diffusion empirical flow flow-matching gaussian-mixture kernel-density ngram ppca synthesizer"
+    assert found == expected
 
 
 def test_an_unforeseen_empty_column_is_reported_after_one_trial(tmp_path, caplog):

@@ -11,7 +11,7 @@ from torch import nn
 
 from nashgossip.agents import ModelError, Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
-from nashgossip.agents.models.neural import HVAE, TorchModel, training
+from nashgossip.agents.models.neural import HVAE, TorchModel, stacking
 from nashgossip.agents.models.neural.hvae_networks import Fast, _Autoregressive
 from nashgossip.agents.models.neural.steps import LossError, RowLosses
 from nashgossip.agents.models.neural.tensors import Rows, normal
@@ -26,7 +26,7 @@ PLAYERS = 5
 @pytest.fixture(autouse=True)
 def small_stacks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Few networks are computed at once, too."""
-    monkeypatch.setattr(training, "_LEAST", 2)
+    monkeypatch.setattr(stacking, "_LEAST", 2)
 
 
 def hvae(seed: int, **changes: Any) -> HVAE:

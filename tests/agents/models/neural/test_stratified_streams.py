@@ -3,7 +3,7 @@
 import numpy as np
 import torch
 
-from nashgossip.agents.models.neural import HVAE, DependencyNetwork, training
+from nashgossip.agents.models.neural import HVAE, DependencyNetwork, stacking
 from nashgossip.agents.models.neural.hvae_networks import Fast
 from nashgossip.agents.models.neural.tensors import draw_classes, stratify_by, torch_stream, uniform
 from nashgossip.games import Space, Variable
@@ -50,8 +50,8 @@ def test_a_dependency_network_stratifies_within_the_class():
 
 
 def test_a_stack_of_stratified_and_plain_players_generates_what_each_does_alone(monkeypatch):
-    monkeypatch.setattr(training, "_LEAST", 2)
-    monkeypatch.setattr(training, "usable_cpus", lambda: 1)  # one stack holds all three
+    monkeypatch.setattr(stacking, "_LEAST", 2)
+    monkeypatch.setattr(stacking, "usable_cpus", lambda: 1)  # one stack holds all three
     models = [hvae(k) for k in range(3)]
     alone, stacked = ([np.random.default_rng(0), stratified(1), stratified(2)] for _ in range(2))
     found = models[0].at_once("generate", models, [(60, rng) for rng in stacked])

@@ -178,6 +178,13 @@ def test_neural(output_here, require_data):
 
 
 @pytest.mark.exhaustive
+def test_modules(output_here, monkeypatch):
+    pytest.importorskip("torch")
+    monkeypatch.syspath_prepend(SCRIPTS.parents[1])
+    assert count(",0,#,#,#\n", output_here("modules", "one-core", "--seeds=1", "--steps=2", "--moves=1")) == 2
+
+
+@pytest.mark.exhaustive
 def test_privacy(output_here):
     pytest.importorskip("opacus")
     assert count("| # | # | # |", output_here("privacy", "--steps=1", "--repeats=1")) == 4

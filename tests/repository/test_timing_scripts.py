@@ -178,10 +178,13 @@ def test_neural(output_here, require_data):
 
 
 @pytest.mark.exhaustive
-def test_modules(output_here, monkeypatch):
+def test_modules():
     pytest.importorskip("torch")
-    monkeypatch.syspath_prepend(SCRIPTS.parents[1])
-    assert count(",0,#,#,#\n", output_here("modules", "one-core", "--seeds=1", "--steps=2", "--moves=1")) == 2
+    command = [sys.executable, "-m", "benchmarks.timing.modules", "one-core", "--seeds=1", "--steps=2", "--moves=1"]
+    done = subprocess.run(command, cwd=SCRIPTS.parents[1], capture_output=True, text=True, timeout=900, check=True)
+    rows = list(csv.DictReader(done.stdout.splitlines()))
+    assert [row["module"] for row in rows] == ["FlowMatching", "GAN"]
+    assert all(float(row["ratio"]) > 0 for row in rows)
 
 
 @pytest.mark.exhaustive

@@ -11,7 +11,7 @@ from typing import Any, Protocol, TypeAlias, runtime_checkable
 from ....games import PlayerSpec
 from ....games.model_traits import ModelTags, tags_of
 from ..exponential_family import ExponentialFamilyModel
-from ..protocol import HasClasses
+from ..protocol import HasClasses, HasLogDensity
 from .summary import GameSummary
 
 Options: TypeAlias = dict[str, Any]
@@ -68,6 +68,7 @@ class Description:
     Arguments:
         tags: how it trains, and which variables it accepts.
         classifies: whether it has `class_probabilities`.
+        has_density: whether it has `log_density`, or is an estimator of scikit-learn with `score_samples`.
         is_family: whether it is an exponential family, which is fitted in closed form.
         cost: its CPU time, or None if that is unknown.
         recommend: returns what it recommends for a game in which it is the common generator.
@@ -85,6 +86,7 @@ class Description:
 
     tags: ModelTags = field(default_factory=ModelTags)
     classifies: bool = False
+    has_density: bool = False
     is_family: bool = False
     cost: Cost | None = None
     recommend: Callable[[GameSummary], Recommendation] = lambda game: Recommendation()
@@ -120,7 +122,9 @@ def describe(model: Any) -> Description:
     """
     is_family = isinstance(model, type) and issubclass(model, ExponentialFamilyModel)
     declared = model._model_description if isinstance(model, Described) else Description()
-    return replace(declared, tags=tags_of(model), classifies=isinstance(model, HasClasses), is_family=is_family)
+    classifies = isinstance(model, HasClasses)
+    has_density = isinstance(model, HasLogDensity) or hasattr(model, "score_samples")
+    return replace(declared, tags=tags_of(model), classifies=classifies, has_density=has_density, is_family=is_family)
 
 
 def describe_player(spec: PlayerSpec) -> Description:

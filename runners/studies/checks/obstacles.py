@@ -145,8 +145,12 @@ def _no_classifier(experiment: Experiment) -> str:
 
 
 def _no_density(experiment: Experiment) -> str:
-    if _scored_kinds(experiment) <= set(NETWORKS):
+    scored = _scored_kinds(experiment)
+    if scored <= set(NETWORKS):
         return "a classifier has no log-likelihood; use accuracy_mean, or r2_mean for a regressor"
+    generators = scored - {ENSEMBLE}  # The log-likelihood beside this predictor is that of the generator.
+    if generators and _all_lack(lambda one: one.has_density, generators):
+        return f"the model {min(generators)} has no log-likelihood; use gain_accuracy, or gain_r2 for a numeric target"
     return ""
 
 
@@ -174,7 +178,8 @@ def _no_midway_measurement(experiment: Experiment) -> str:
 
 def _no_midway_accuracy(experiment: Experiment) -> str:
     kinds = {one["kind"] for one in personal_models_of(experiment)}
-    if not kinds or (kinds == {ENSEMBLE} and experiment.play.exchange == "data"):  # The generators are scored.
+    scores_generators = not kinds or (kinds == {ENSEMBLE} and experiment.play.exchange == "data")
+    if scores_generators and not _all_lack(lambda one: one.classifies, _generator_kinds(experiment)):
         return ""
     return _no_midway_personal_score(experiment)
 

@@ -30,7 +30,8 @@ UNTESTED = ["data.test_share=0", "data.holdout=0.2"]
         (CURVE, ["curves=false"], "curves is false"),
         (CURVE | {"experiment": "ring"}, [], "does not classify; set model.family=class-conditional-gaussian"),
         ({"budget": {"bytes": "1 MB"}}, ["model.personal.kind=same"], "set model.personal.curve=true"),
-        ({"objective": "max:gain_mean"}, ["model={kind: ppca, personal: {kind: null}}"], "set play.baseline=true"),
+        ({"objective": "max:gain_mean"}, ["play.baseline=false"], "set play.baseline=true"),
+        ({"objective": "max:gain_mean"}, ["model={kind: ppca}"], "the model ppca has no log-likelihood"),
         (CURVE, ["model.personal={kind: same, curve: true}", "vary.play.measurements=[2, 3]"], None),
     ],
 )
@@ -74,11 +75,13 @@ def test_the_obstacles_agree_with_a_played_trial(settings, rows, tmp_path):
 
 
 @pytest.mark.slow
-def test_the_list_of_models_that_do_not_classify_is_complete():
+def test_the_lists_of_models_without_classes_or_densities_are_complete():
     pytest.importorskip("torch")
     found = " ".join(name for name in BLACK_BOXES if _all_lack(lambda one: one.classifies, {name}))
     expected = "causal-lm diffusion empirical flow flow-matching gaussian-mixture kernel-density ngram ppca synthesizer"
     assert found == expected
+    found = " ".join(name for name in BLACK_BOXES if _all_lack(lambda one: one.has_density, {name}))
+    assert found == "dependency-network diffusion empirical flow-matching ppca synthesizer"
 
 
 def test_an_unforeseen_empty_column_is_reported_after_one_trial(tmp_path, caplog):

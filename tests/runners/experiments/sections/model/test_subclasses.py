@@ -156,7 +156,9 @@ def experiment(tmp_path):
 def results(game):
     outcome = play(game, Rounds(), moves=1, measure=10)
     rows = [batch.digest() for batch in outcome.after.values()]
-    return rows, outcome.gain.get("mean"), outcome.privacy, outcome.privacy_caveats
+    name = game.specs[game.players[0]].traits.model_class.__name__
+    caveats = [caveat.replace(name, "the model") for caveat in outcome.privacy_caveats]
+    return rows, outcome.gain.get("mean"), outcome.privacy, caveats
 
 
 def in_python(game, model_class):
@@ -169,7 +171,8 @@ def in_python(game, model_class):
 
 
 def cases(kinds, privacy):
-    return [pytest.param(kind, privacy, marks=TIERS.get(kind, ())) for kind in kinds]
+    """Leaves out `flow-matching`, which is a plain torch module, and no class of a model."""
+    return [pytest.param(kind, privacy, marks=TIERS.get(kind, ())) for kind in kinds if kind != "flow-matching"]
 
 
 @pytest.mark.slow_after(2)

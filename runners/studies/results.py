@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
+from html import escape
 from typing import Any
 
 import numpy as np
@@ -22,8 +23,8 @@ from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
 from .columns.setup_columns import SPECTRAL_GAP
-from .columns.titles import distance_units
-from .columns.units import Unit, counts_bytes
+from .columns.titles import Titles, distance_units
+from .columns.units import Unit, counts_bytes, unit_of
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of, curve_behind
@@ -85,6 +86,9 @@ A curve is listed only if its column is not called `NAME`, `NAME_mean` or `mean_
 
 _PLAIN = ("trial", "point", "replicate", "seed")
 """The numeric columns that identify a trial and are not averaged."""
+
+_MOST_SHOWN, _MOST_RESULTS = 30, 5
+"""The largest numbers of settings and of results that a notebook displays."""
 
 _MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
@@ -430,9 +434,33 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        from .notebook import study_html  # It imports this module.
+        """Returns the answer, and a narrow table of the settings from the best to the worst."""
+        title = f"{self.file.name}: {trial_count(self)}{'' if self.failed else ', 0 failed'}"
+        answer = "" if self.answer is None else f"<p><b>{escape(self.answer)}</b></p>"
+        if not len(self.points):
+            return f"{answer}<p>{escape(title)}</p>"
+        rest = f"all {len(self.points):,} settings and all columns" if len(self.points) > _MOST_SHOWN else "all columns"
+        return (
+            f"{answer}<p>{escape(title)}; mean ± standard error over seeds</p>"
+            f"{_narrow_frame(self).to_html(index=False)}<p><code>frame()</code> has {rest}.</p>"
+        )
 
-        return study_html(self)
+
+def _narrow_frame(study: Study) -> Any:
+    """Returns a pandas frame with the varied keys and the leading results of the best settings, as texts."""
+    import pandas as pd  # slow to import, and only a notebook needs it
+
+    points, objective, trials = study.points.to_pylist(), objective_of(study), successful_trials(study)
+    points = (points if objective is None else objective.ranked(points))[:_MOST_SHOWN]
+    known = [name for name in MAIN_COLUMNS if any(point.get(name) is not None for point in points)]
+    results = [name for name in dict.fromkeys(leading_columns(study) or known) if name not in study.varied]
+    titles = replace(Titles.of(trials), size="traffic")
+    columns = [(key, [mean_words(point, key) for point in points]) for key in study.varied]
+    for name in results[:_MOST_RESULTS]:
+        unit = unit_of(name, (row[name] for row in trials if row.get(name) is not None))
+        heading = str(titles.column(name)) if unit is None else unit.title(titles.column(name))
+        columns.append((heading, [mean_words(point, name, unit=unit) for point in points]))
+    return pd.DataFrame([cells for _, cells in columns], index=[heading for heading, _ in columns]).T
 
 
 def trial_count(study: Study) -> str:

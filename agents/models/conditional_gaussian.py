@@ -12,7 +12,7 @@ from scipy.special import logsumexp, softmax
 from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable, stratify_by
 from ...games.checks.model_space import require_known, require_real
 from ...games.model_traits import ModelTags
-from ...games.row_matrix import from_matrix
+from ...games.variables.row_matrix import from_matrix
 from .exponential_family import ExponentialFamilyModel, PartialFamily
 from .protocol import Array, require_choice
 

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from ...games import Batch, ExponentialFamily, Space, SpaceError, Variable
 from ...games.checks.model_space import require_real
 from ...games.model_traits import ModelTags
-from ...games.row_matrix import from_matrix, split_matrix, to_matrix
+from ...games.variables.row_matrix import from_matrix, split_matrix, to_matrix
 from ...games.variables.variable import holds_integers, with_integers
 from ...topology import named
 from ...topology._support.extras import is_instance

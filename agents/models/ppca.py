@@ -10,7 +10,7 @@ from scipy.special import ndtri
 from ...games import Batch, Space, SpaceError
 from ...games.checks.model_space import require_real
 from ...games.model_traits import ModelTags
-from ...games.row_matrix import split_matrix, to_matrix
+from ...games.variables.row_matrix import split_matrix, to_matrix
 from ...topology._support.values.counts import require_count
 from .protocol import Array, Source, State, TooFewRowsError, not_learned, require_whole
 from .sampling import row_weights

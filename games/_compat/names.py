@@ -162,7 +162,7 @@ MODULES: dict[str, str] = {
         "games.specs.lean games.specs.rows games.specs.task"
     ),
     "games.space": (
-        "games.variables.variable games.variables.pixels games.checks.model_space games.row_matrix "
+        "games.variables.variable games.variables.pixels games.checks.model_space games.variables.row_matrix "
         "topology._support.values.counts"
     ),
     "games.privacy": "games.checks.privacy_caveats",

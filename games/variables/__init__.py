@@ -1,1 +1,1 @@
-"""Single variables, of which a `Space` consists."""
+"""The variables of which a `Space` consists, and the forms in which their values are held."""

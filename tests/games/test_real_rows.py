@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from nashgossip.games import BatchError, Space, SpaceError, Variable
 from nashgossip.games.checks.model_space import require_real
-from nashgossip.games.row_matrix import from_matrix, to_matrix
+from nashgossip.games.variables.row_matrix import from_matrix, to_matrix
 
 SHAPES = st.lists(st.lists(st.integers(1, 3), max_size=3).map(tuple), min_size=1, max_size=4)
 

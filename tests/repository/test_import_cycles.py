@@ -16,7 +16,7 @@ ORDER = {
         "errors",
         "variables",
         "space",
-        "row_matrix",
+        "variables/row_matrix",
         "checks/model_space",
         "folds",
         "metadata",

@@ -12,7 +12,7 @@ from ....games import Batch, Space
 from ....games.checks.model_space import require_real
 from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
-from ....games.row_matrix import from_matrix, to_matrix
+from ....games.variables.row_matrix import from_matrix, to_matrix
 from ..encoding import standardising
 from ..protocol import not_learned, require_at_least
 from ..sampling import row_weights

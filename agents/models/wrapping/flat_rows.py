@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.row_matrix import split_matrix
+from ....games.variables.row_matrix import split_matrix
 from ..encoding import Arrays, Encoding
 from ..protocol import GenerativeModel
 

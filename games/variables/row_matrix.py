@@ -3,8 +3,8 @@
 import numpy as np
 from numpy.typing import NDArray
 
-from .space import Batch, Space
-from .variables.variable import SpaceError
+from ..space import Batch, Space
+from .variable import SpaceError
 
 
 def to_matrix(space: Space, batch: Batch) -> NDArray[np.float64]:

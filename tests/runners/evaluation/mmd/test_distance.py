@@ -99,6 +99,12 @@ def test_a_short_run_says_how_many_moves_it_lacks():
     assert play(game_of(), moves=3 + needed // 3).outcome == "budget reached"
 
 
+def test_a_short_run_at_twice_the_predicted_distance_gives_both_distances():
+    short = play(game_of(partial(Mixer, variance=0.93), samples=1500), moves=6)
+    assert "as predicted" not in short.headline
+    assert "where fully expressive models would be at" in short.headline
+
+
 @pytest.mark.parametrize("fault", [{"deaf": True}, {"variance": 0.5}])
 def test_a_faulty_model_settles_at_a_distance(fault):
     outcome = play(game_of(partial(Mixer, **fault)), moves=30)

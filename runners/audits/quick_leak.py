@@ -81,7 +81,7 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
 
 def unmeasured(reason: str) -> dict[str, Any]:
     """Returns the result of `quick_leak` for a run that could not be attacked."""
-    sentence = f"The leak of private rows was not measured, because {reason}; use --epsilon to bound it."
+    sentence = f"The leak of private rows was not measured, because {reason}; set epsilon to bound it."
     return {"auc": None, "attack": None, "players": 0, "sentence": sentence}
 
 
@@ -157,9 +157,9 @@ def _sentence(strongest: AucTest, attacks: int, target: str) -> str:
     attack = f"quick membership inference attack on {target}"
     auc = f"AUC {strongest.auc:.2f}, where 0.5 is chance"
     if not _is_significant(strongest, attacks):
-        return f"A {attack} found no leak ({auc}), but only --epsilon gives a guarantee."
+        return f"A {attack} found no leak ({auc}), but only a privacy budget (epsilon) gives a guarantee."
     leak = f"at least a {seriousness(strongest.auc)} leak of private rows ({auc})"
-    return f"A {attack} found {leak}. Other attacks may find more; use --epsilon to bound it."
+    return f"A {attack} found {leak}. Other attacks may find more; set epsilon to bound it."
 
 
 def _is_significant(strongest: AucTest, attacks: int) -> bool:

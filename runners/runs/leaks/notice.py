@@ -28,7 +28,7 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
     return [
         f"a large leak is likely for {len(exposed):,} of {len(game.players):,} players (player "
         f"{title_of(game.graph, smallest)} has only {size}); measure it with audit.batches=20 and `nashgossip audit`, "
-        "or bound it with --epsilon"
+        "or set epsilon to bound it"
     ]
 
 

@@ -59,7 +59,7 @@ def test_run_reports_its_leak_and_can_be_audited():
     assert leak["auc"] > 0.9
     assert leak["players"] == 3
     assert f"at least a serious leak of private rows (AUC {leak['auc']:.2f}" in leak["sentence"]
-    assert "--epsilon" in leak["sentence"]
+    assert "epsilon" in leak["sentence"]
     assert leak["sentence"] in words(played.stdout)
     assert leak["sentence"] in Path("run/report.html").read_text("utf-8")
     assert "a large leak is likely" not in played.stderr
@@ -109,7 +109,7 @@ def test_no_leak_is_found_in_messages_of_other_rows():
     leak = quick_leak(other_seed, game_with_rows(run.folder, other_seed), run.folder)
     assert abs(leak["auc"] - 0.5) < 4 * np.sqrt(61 / (12 * 48 * 12) / 3)
     assert "found no leak" in leak["sentence"]
-    assert "--epsilon" in leak["sentence"]
+    assert "epsilon" in leak["sentence"]
 
 
 @pytest.mark.parametrize(

@@ -278,7 +278,7 @@ def test_leak_notice_needs_few_rows_a_receiver_and_no_budget():
     save(BYTES)
     assert notes() == [
         "a large leak is likely for 4 of 4 players (player 0 has only 24 training rows of 65 values, and holds out 6 "
-        "more); measure it with audit.batches=20 and `nashgossip audit`, or bound it with --epsilon"
+        "more); measure it with audit.batches=20 and `nashgossip audit`, or set epsilon to bound it"
     ]
     assert notes(*BUDGET) == []
     assert notes("alpha.self_weight=1") == []

@@ -314,7 +314,9 @@ MODULES: dict[str, str] = {
     "runners.studies.papers": "runners.exports.paper",
     "runners.studies.plans": "runners.studies.planning.plans",
     "runners.studies.python_values": "runners.studies.definition.python_values",
-    "runners.studies.results": "runners.studies.directory",
+    "runners.studies.results": (
+        "runners.studies.directory runners.studies.columns.cells runners.studies.columns.trial_results"
+    ),
     "runners.studies.run": (
         "runners.studies.compare runners.studies.planning.trials runners.studies.playing.single_trial"
     ),

@@ -11,7 +11,9 @@ from pydantic import Field, FiniteFloat, ValidationError
 from ...topology._support.json_text import load_json
 from ..experiments.sections.section import Section
 from ..studies.columns.curves import TRAINING_TIME
-from ..studies.results import FAILED, Study, rows_by
+from ..studies.columns.trial_results import FAILED
+from ..studies.results import Study
+from ..studies.rows import rows_by
 from .quality import METRICS, QUALITY
 from .suite import ALONE, VERSIONS, BenchmarkError, Settings
 from .task import LoadedTask

@@ -168,9 +168,9 @@ def _progress(directory: str) -> float | None:
     """
     where = run_path(directory)
     if (where / "study.yaml").is_file():
+        from ..studies.columns.trial_results import FAILED
         from ..studies.definition.study_file import load_study
         from ..studies.directory import read_trials
-        from ..studies.results import FAILED
 
         return len([one for one in read_trials(where, load_study(where))[0] if one["row"]["outcome"] != FAILED])
     if (where / "experiment.yaml").is_file():

@@ -33,6 +33,7 @@ from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curv
 from .columns.method_columns import RUN_NAME, method_columns
 from .columns.run_columns import summary_columns
 from .columns.training_time import training_times
+from .columns.trial_results import Result
 from .definition.overwrites import dotted_settings
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
@@ -41,7 +42,7 @@ from .planning.trials import Trial
 from .ranking.defaults import DEFAULTS, defaults_record
 from .ranking.fairness import COMPARISON, fairness_notes
 from .ranking.unlike import ROWS
-from .results import Result, Study
+from .results import Study
 from .rows import ReadOnlyRows, Rows
 
 _APART = ("name", *DESCRIPTIVE_KEYS, "seed", "variants", "observe", "cluster", "audit")

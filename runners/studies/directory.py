@@ -22,11 +22,12 @@ from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import Stored, directory_of, holds_study
+from .columns.trial_results import FAILED, Result, tabulate
 from .definition.study_file import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
 from .ranking.budgets import budgets_of
 from .ranking.fairness import fairness_notes
 from .ranking.unlike import row_notes
-from .results import FAILED, Result, Study, tabulate
+from .results import Study
 from .tuning.record import Candidate, Tuning
 
 METRIC_CODE = "metric_code"

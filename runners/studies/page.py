@@ -20,6 +20,7 @@ from .columns.alone import alone_column
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.notes import as_sentence, derived_notes
 from .columns.titles import Titles
+from .columns.trial_results import FAILED
 from .columns.units import counts_bytes
 from .definition.study_file import StudyError
 from .directory import as_study
@@ -29,18 +30,8 @@ from .ranking.budgets import budgets_of
 from .ranking.claims import FINDING_HEADS, finding_cells, findings_note
 from .ranking.mean_tests import critical_value
 from .ranking.objective import setting_text
-from .results import (
-    FAILED,
-    MAIN_COLUMNS,
-    Study,
-    figure_columns,
-    leading_columns,
-    objective_of,
-    rows_by,
-    successful_trials,
-    trial_count,
-)
-from .rows import Rows
+from .results import MAIN_COLUMNS, Study, figure_columns, leading_columns, objective_of, successful_trials, trial_count
+from .rows import Rows, rows_by
 from .table_texts import TableTexts
 from .variation import common_columns, graph_columns
 

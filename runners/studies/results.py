@@ -1,9 +1,7 @@
 """The results of a study, as tables of trials and of their means."""
 
-import json
-import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from html import escape
@@ -12,22 +10,21 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ..plain_values import finite
-from ..reports.numbers import MISSING, size_text, with_error
 from ..storage.paths import RunPath
 from .columns.alone import with_alone_columns
-from .columns.arrow import array_of, table_of_rows
+from .columns.arrow import table_of_rows
+from .columns.cells import ColumnTexts
 from .columns.clock_columns import RATES, clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
 from .columns.setup_columns import SPECTRAL_GAP
-from .columns.titles import Titles, distance_units
-from .columns.units import Unit, counts_bytes, unit_of
+from .columns.titles import distance_units
+from .columns.trial_results import FAILED
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
-from .ranking.budgets import WITHIN, Budget, budget_columns, budgeted, budgets_of, curve_behind
+from .ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
 from .ranking.claims import ClaimFinding, check_claim
 from .ranking.convergence import convergence_sentences
 from .ranking.differences import Comparisons, Difference
@@ -35,14 +32,8 @@ from .ranking.mean_tests import SeedValues
 from .ranking.objective import Objective, headline, setting_text
 from .ranking.unlike import window_notes
 from .ranking.wording import ColumnWording
-from .rows import ReadOnlyRows, Rows
+from .rows import ReadOnlyRows, Rows, has_values, rows_by
 from .tuning.record import Tuning
-
-FAILED = "failed"
-"""The outcome of a trial that raised an exception or whose process died."""
-
-UNSCORED = "unscored"
-"""The optional key under which a trial's result says why one of its personal models has no score."""
 
 _MOST_NAMED = 3
 """The largest number of settings that a sentence about failed trials names."""
@@ -98,13 +89,6 @@ _MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "consensus": ("consensus_factor", "consensus_predicted_factor"),
 }
 """The columns of each default figure. A figure is drawn only if its first column has values."""
-
-Result = dict[str, Any]
-"""The stored result of a trial, as a dictionary.
-
-The key `row` holds the trial's row of the study's table. The key `curve` holds its values over time by column, or None.
-Without a curve, the optional key `TRAINING_TIME` holds the known values of that column.
-"""
 
 
 @dataclass(frozen=True, eq=False)
@@ -450,17 +434,14 @@ def _narrow_frame(study: Study) -> Any:
     """Returns a pandas frame with the varied keys and the leading results of the best settings, as texts."""
     import pandas as pd  # slow to import, and only a notebook needs it
 
-    points, objective, trials = study.points.to_pylist(), objective_of(study), successful_trials(study)
+    points, objective = study.points.to_pylist(), objective_of(study)
     points = (points if objective is None else objective.ranked(points))[:_MOST_SHOWN]
     known = [name for name in MAIN_COLUMNS if any(point.get(name) is not None for point in points)]
     results = [name for name in dict.fromkeys(leading_columns(study) or known) if name not in study.varied]
-    titles = replace(Titles.of(trials), size="traffic")
-    columns = [(key, [mean_words(point, key) for point in points]) for key in study.varied]
-    for name in results[:_MOST_RESULTS]:
-        unit = unit_of(name, (row[name] for row in trials if row.get(name) is not None))
-        heading = str(titles.column(name)) if unit is None else unit.title(titles.column(name))
-        columns.append((heading, [mean_words(point, name, unit=unit) for point in points]))
-    return pd.DataFrame([cells for _, cells in columns], index=[heading for heading, _ in columns]).T
+    names = [*study.varied, *results[:_MOST_RESULTS]]
+    texts = ColumnTexts(successful_trials(study), study.varied, study._averaged)
+    cells = [[texts.cell(point, name) for name in names] for point in points]
+    return pd.DataFrame(cells, columns=[texts.heading(name) for name in names])
 
 
 def trial_count(study: Study) -> str:
@@ -492,19 +473,6 @@ def _with_gaps(study: Study, conclusion: str, caveats: Sequence[str] = ()) -> st
 def successful_trials(study: Study) -> Rows:
     """Returns the rows of the trials that did not fail."""
     return [row for row in study.table.to_pylist() if row["outcome"] != FAILED]
-
-
-def has_values(row: Mapping[str, Any], values: Mapping[str, Any]) -> bool:
-    """Returns whether a row has these values of varied keys. A table holds mappings and mixed values as JSON."""
-    return all(row[key] in (value, json.dumps(value, default=str)) for key, value in finite(dict(values)).items())
-
-
-def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
-    """Groups rows by the values of these columns, in the order of first appearance."""
-    groups: dict[tuple[Any, ...], Rows] = {}
-    for row in rows:
-        groups.setdefault(tuple(row[name] for name in columns), []).append(row)
-    return groups
 
 
 def objective_of(study: Study) -> Objective | None:
@@ -571,53 +539,3 @@ def figure_columns(names: Sequence[str]) -> list[str]:
     means = [name for name in names if f"{name}_count" in names]
     beside = {f"{name}_{what}" for name in means for what in ("error", "count")}
     return [name for name in names if name not in beside]
-
-
-def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2, unit: Unit | None = None) -> str:
-    """Formats a value in a row of `Study.points` or `Study.table`. A missing value becomes a dash.
-
-    Arguments:
-        row: a row of `Study.points` or of `Study.table`.
-        name: the column.
-        digits: the number of significant digits of the standard error. The value is shown with the same number of
-            decimal places as its standard error.
-        unit: the unit that the column's heading names. Without it, bytes are followed by a unit of their own.
-
-    >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": 0.0213, "rate_count": 3}, "rate")
-    '0.410 ± 0.021'
-    >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": None, "rate_count": 1}, "rate")
-    '0.41 (1 of 3)'
-    >>> mean_words({"bytes": 4226000}, "bytes")
-    '4.226 MB'
-    >>> mean_words({"trials": 3, "moves": 7884.6, "moves_error": 656.1, "moves_count": 3}, "moves")
-    '7,880 ± 660'
-    """
-    value, error, count = row[name], row.get(f"{name}_error"), row.get(f"{name}_count")
-    if value is None or (isinstance(value, float) and not math.isfinite(value)):
-        return MISSING
-    if unit is not None:
-        text = unit.text(value, error, digits)
-    elif counts_bytes(name) and isinstance(value, int | float):
-        text = size_text(value, error, digits)
-    else:
-        text = with_error(value, error, digits)
-    return text if count is None or count == row["trials"] else f"{text} ({count} of {row['trials']})"
-
-
-# --- tables of Arrow --------------------------------------------------------------------------------------------------
-
-
-def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple[pa.Table, pa.Table | None]:
-    """Returns two tables: the trials ordered by trial number, and their curves.
-
-    The first table includes each trial's results within the `budgets`. The second is None if no trial has a curve.
-    """
-    trials = sorted(results, key=lambda result: result["row"]["trial"])
-    table = table_of_rows([trial["row"] | budget_columns(budgets, trial["curve"]) for trial in trials])
-    curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
-    if not curves:
-        return table, None
-    columns: dict[str, Any] = {"trial": pa.array([n for n, c in curves for _ in c["time"]], pa.int64())}
-    names = dict.fromkeys(name for _, curve in curves for name in curve)  # trials of earlier versions have fewer
-    columns |= {name: array_of([v for _, c in curves for v in c.get(name, [None] * len(c["time"]))]) for name in names}
-    return table, pa.table(columns)

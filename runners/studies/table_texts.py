@@ -1,77 +1,42 @@
-"""The headings, cells and notes that the tables of a study share in the terminal, in the report and in a paper."""
+"""The texts that the tables of a study share in the terminal, in the report and in a paper."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
 from functools import cached_property
-from typing import Any, final
+from typing import final
 
-from ...agents.metrics.declaration import Heading
 from ...topology.graph import first_names
-from ..evaluation.wording import outcome_label, unit_notes
-from ..reports.numbers import MISSING, size_text
+from ..evaluation.wording import unit_notes
+from ..reports.numbers import size_text
 from .columns.alone import alone_column
+from .columns.cells import NAMING, ColumnTexts
 from .columns.declarations import DECLARED, declaration_of
 from .columns.method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .columns.notes import column_notes
-from .columns.titles import Titles
-from .columns.units import Unit, unit_of
-from .results import Study, mean_words, rows_by, successful_trials
-from .rows import Rows
+from .results import Study, successful_trials
+from .rows import Rows, rows_by
 from .variation import full_keys
 
 _MOST_NAMED = 3
 """The largest number of runs, or of values that depend on the seed, that a cell names."""
 
-_NAMING = (RUN_NAME, *METHOD_KEYS)
-"""The columns whose values are listed for a setting, instead of being averaged."""
-
 
 @final
-class TableTexts:
+class TableTexts(ColumnTexts):
     """The texts of a study's tables.
 
     Attributes:
-        trials: the rows of the successful trials.
         points: the rows of `Study.points`, with the names of each setting's runs and method.
     """
 
     def __init__(self, study: Study) -> None:
+        super().__init__(successful_trials(study), study.varied, study._averaged)
         self._study = study
-        self.trials = successful_trials(study)
         by_point = rows_by(self.trials, "point")
         self.points = [point | _names_of(by_point[(point["point"],)]) for point in study.points.to_pylist()]
-        self._titles = Titles.of(self.trials)
-        self._units: dict[str, Unit | None] = {}
-
-    def unit(self, name: str) -> Unit | None:
-        """Returns the unit in which a column is shown, or None if it is shown as it is stored."""
-        if name not in self._units:
-            values = (row[name] for row in self.trials if row.get(name) is not None)
-            self._units[name] = unit_of(name, values) if name in self._study._averaged else None
-        return self._units[name]
-
-    def title(self, name: str) -> str:
-        """Returns the heading of a column for its stored values. A varied key is its own heading."""
-        return name if name in self._study.varied else str(self._titles.column(name))
-
-    def heading(self, name: str, title: Heading | None = None) -> str:
-        """Returns the heading of a column for its cells. `title` replaces the default title."""
-        unit = self.unit(name)
-        if unit is None:
-            return str(title or self.title(name))
-        return unit.title(title or replace(self._titles, size="traffic").column(name))
-
-    def cell(self, row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
-        """Formats a value of a point or a trial; see `mean_words`."""
-        if name in _NAMING:
-            return MISSING if row[name] is None else str(row[name])
-        if name == "outcome":
-            return outcome_label(row[name])
-        return mean_words(row, name, digits=digits, unit=self.unit(name))
 
     def renamed(self, names: Sequence[str]) -> list[str]:
         """Returns those of the columns that can be an objective, and whose name is not their heading."""
-        return [name for name in names if name in self._study._averaged and name not in (*_NAMING, self.heading(name))]
+        return [name for name in names if name in self._averaged and name not in (*NAMING, self.heading(name))]
 
     @cached_property
     def run_columns(self) -> list[str]:
@@ -104,9 +69,9 @@ class TableTexts:
 
 
 def _names_of(trials: Rows) -> dict[str, str | None]:
-    """Returns the texts of the columns `_NAMING` for the trials of one setting."""
+    """Returns the texts of the columns `NAMING` for the trials of one setting."""
     names: dict[str, str | None] = {}
-    for name in _NAMING:
+    for name in NAMING:
         values = dict.fromkeys(str(row[name]) for row in trials if row.get(name) is not None)
         names[name] = first_names(list(values), _MOST_NAMED) or None
     messages = sum(row.get("messages") or 0 for row in trials)

@@ -4,7 +4,7 @@ from typing import Any, final
 
 from ...runs.progress import ProgressDisplay
 from ...storage.paths import RunPath
-from ...studies.results import FAILED
+from ...studies.columns.trial_results import FAILED
 
 
 @final

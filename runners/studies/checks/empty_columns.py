@@ -8,12 +8,12 @@ from ....topology._support.values.mappings import only
 from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
 from ..columns.measures.section import measures_at
+from ..columns.trial_results import Result
 from ..definition.selection import selects
 from ..definition.study_file import StudyFile
 from ..planning.trials import Trial
 from ..ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
 from ..ranking.objective import Objective, setting_text
-from ..results import Result
 from .obstacles import Obstacles
 
 

@@ -8,13 +8,13 @@ from ...experiments.conditions import warnings_of
 from ..columns.column_checks import require_objective
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import load_metric
+from ..columns.trial_results import Result
 from ..definition.overwrites import applying_order, overwrite_warnings
 from ..directory import REVIEW
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from ..planning.trials import Trial
-from ..results import Result
 from .empty_columns import empty_column_warnings, unforeseen_warning
 from .extras import extras_warnings
 from .failing_points import failure_warnings

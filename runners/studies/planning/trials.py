@@ -18,10 +18,10 @@ from ...experiments.files.loading import experiment_of
 from ...experiments.files.overrides import given_by, override_text
 from ...storage.credentials import without_credentials
 from ..columns.measures.section import require_measures
+from ..columns.trial_results import FAILED, Result
 from ..definition.overwrites import applying_order
 from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..ranking.budgets import Budget, budgets_of
-from ..results import FAILED, Result
 from ..rows import Rows
 from .refusals import refusals
 

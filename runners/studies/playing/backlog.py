@@ -6,9 +6,9 @@ from typing import final
 
 from ...engines.cluster.placement import find_shortage
 from ...engines.cluster.session import nodes
+from ..columns.trial_results import Result
 from ..log import warn
 from ..planning.trials import Trial
-from ..results import Result
 from .relocation import Relocation
 from .resources import Allocation, Needs
 from .single_trial import FAULTY_NODE, LOST

@@ -3,9 +3,9 @@
 from collections import defaultdict
 from typing import Any, final
 
+from ..columns.trial_results import Result
 from ..log import warn
 from ..planning.trials import Trial
-from ..results import Result
 from .resources import Needs
 
 

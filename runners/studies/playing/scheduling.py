@@ -20,11 +20,11 @@ from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.nodes import Node, Request
 from ...engines.cluster.placement import find_shortage
 from ...engines.cluster.session import nodes_to_start, ray_session
+from ..columns.trial_results import Result
 from ..definition.study_file import StudyError
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.trials import Trial
-from ..results import Result
 from .backlog import Backlog
 from .resources import Needs, allocate
 from .single_trial import FAULTY_NODE, LOST, play_trial

@@ -13,6 +13,7 @@ from ...experiments.files.input_record import record_inputs
 from ...runs.progress import in_notebook, optional_display
 from ...storage.paths import RunPath
 from ..checks.study_checks import StudyChecks
+from ..columns.trial_results import FAILED, Result
 from ..directory import (
     METRIC_CODE,
     REVIEW,
@@ -27,7 +28,7 @@ from ..directory import (
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.trials import Trial
-from ..results import FAILED, Result, Study
+from ..results import Study
 from ..reuse.reconciling import Reconciled
 from ..reuse.sources import SOURCES
 from ..tuning.choice import choose

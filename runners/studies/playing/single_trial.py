@@ -36,6 +36,7 @@ from ..columns.measures.played import Played
 from ..columns.measures.section import built_in_measures, declared_columns, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
 from ..columns.training_time import training_times, untrained_personal
+from ..columns.trial_results import FAILED, UNSCORED, Result
 from ..directory import (
     REVIEW,
 )
@@ -44,7 +45,6 @@ from ..planning.within_budgets import prepare_trial
 from ..ranking.budgets import LEAST_USE
 from ..ranking.defaults import DEFAULTS, defaults_record
 from ..ranking.unlike import ROWS
-from ..results import FAILED, UNSCORED, Result
 
 _LARGE = 1.0
 """After a trial of more seconds than this, its memory is freed at once.

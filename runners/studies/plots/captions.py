@@ -10,8 +10,8 @@ from ..columns.notes import column_notes
 from ..columns.titles import Titles
 from ..definition.study_file import FigureSection
 from ..ranking.budgets import WITHIN
-from ..results import Study, rows_by, successful_trials
-from ..rows import Rows
+from ..results import Study, successful_trials
+from ..rows import Rows, rows_by
 from .labels import Labels, value_text
 from .layout import LONGEST, can_wrap
 from .trials import run_names, shown_trials

@@ -15,8 +15,8 @@ from ..columns.clock_columns import RATES
 from ..columns.declarations import is_prediction
 from ..definition.study_file import FigureSection
 from ..directory import as_study
-from ..results import Study, rows_by
-from ..rows import Rows
+from ..results import Study
+from ..rows import Rows, rows_by
 from .alone import Alone, alone_mean, draw_alone
 from .captions import describe, traffic_note
 from .labels import Labels

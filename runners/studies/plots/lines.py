@@ -14,8 +14,8 @@ from ..columns.declarations import is_prediction, predicted_column
 from ..definition.study_file import FigureSection
 from ..directory import as_study
 from ..ranking.objective import Objective
-from ..results import objective_of, rows_by
-from ..rows import Rows
+from ..results import objective_of
+from ..rows import Rows, rows_by
 from .alone import Alone, alone_mean, draw_alone
 from .captions import describe, traffic_note
 from .intervals import Sample, intervals_of

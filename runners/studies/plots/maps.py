@@ -10,7 +10,7 @@ from ...evaluation.pictures import Panels, Picture, new_picture, plain_texts, ro
 from ...storage.stored import Stored
 from ..definition.study_file import FigureSection
 from ..directory import as_study
-from ..results import rows_by
+from ..rows import rows_by
 from .captions import describe
 from .labels import Labels
 from .trials import omitted_series, require_numbers, series_of, shown_trials

@@ -14,8 +14,8 @@ from ..columns.declarations import range_of
 from ..columns.method_columns import RUN_NAME
 from ..definition.selection import selects
 from ..definition.study_file import FigureSection, StudyError
-from ..results import Study, rows_by, successful_trials
-from ..rows import Rows
+from ..results import Study, successful_trials
+from ..rows import Rows, rows_by
 from .intervals import Sample
 from .labels import value_text
 from .mean_curves import LARGEST

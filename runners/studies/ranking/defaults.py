@@ -11,8 +11,8 @@ from ...experiments.experiment import Experiment
 from ...experiments.sections.play import PlaySection
 from ..columns.declarations import DECLARED
 from ..columns.method_columns import GENERATOR, MESSAGES, METHOD_KEYS, MOVES, PREDICTOR
+from ..columns.trial_results import Result
 from ..definition.study_file import StudyFile
-from ..results import Result
 from .objective import setting_text, trials_text
 
 DEFAULTS = "defaults"

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from ..columns.clock_columns import IN_SIMULATED_TIME
 from ..columns.column_checks import measure_columns
 from ..columns.curves import TRAINING_TIME
+from ..columns.trial_results import FAILED, Result
 from ..definition.study_file import StudyFile
-from ..results import FAILED, Result
 from .budgets import budget_notes, budgets_of
 from .defaults import default_notes
 from .objective import Objective, trials_text

@@ -7,7 +7,8 @@ from typing import Any
 from ...experiments.files.plain_yaml import read_yaml
 from ..columns.column_checks import require_columns
 from ..definition.study_file import StudyError, StudyFile
-from ..results import Study, has_values, leading_columns
+from ..results import Study, leading_columns
+from ..rows import has_values
 from .differences import Difference
 
 

@@ -22,6 +22,7 @@ from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
 from ..columns.measures.section import declared_columns, measures_at
+from ..columns.trial_results import Result
 from ..definition.study_file import StudyFile, dump_study, load_study, parse_study
 from ..directory import (
     METRIC_CODE,
@@ -35,7 +36,6 @@ from ..directory import (
 from ..planning.plans import Plans
 from ..planning.trials import Trial, plan_trials
 from ..planning.within_budgets import keeps_settings
-from ..results import Result
 from ..tuning.choice import plan_tuning, tuned_settings, tuning_file
 from .revisions import earlier_revisions
 from .sources import SOURCES, edited_sources

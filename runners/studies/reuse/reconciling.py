@@ -7,6 +7,7 @@ from ..._compat.studies.study_code import upgrade_digests
 from ...storage.paths import RunPath
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import loaded_metrics
+from ..columns.trial_results import Result
 from ..definition.study_file import StudyError
 from ..directory import (
     METRIC_CODE,
@@ -19,7 +20,6 @@ from ..directory import (
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
-from ..results import Result
 from .matching import EarlierTrials
 from .revisions import budget_changes_settings, changed_sources, earlier_revisions, retire, revised_keys
 from .sources import SOURCES, Sources

@@ -14,8 +14,8 @@ from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import Input, Search, normalised
 from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
 from ...storage.paths import RunPath
+from ..columns.trial_results import Result
 from ..directory import METRIC_CODE
-from ..results import Result
 
 SOURCES = "sources"
 """The optional key under which a trial's result holds the `Sources.digests` of its experiment."""

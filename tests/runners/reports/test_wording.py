@@ -18,8 +18,8 @@ from nashgossip.runners.evaluation.answer.content import Answer
 from nashgossip.runners.evaluation.colours import COLOURS
 from nashgossip.runners.evaluation.quality.player_scores import PlayerScore
 from nashgossip.runners.studies import render_study
+from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
-from nashgossip.runners.studies.results import tabulate
 
 from ...browsers import open_page
 from ..cli.pictures import no_layout as no_layout

@@ -11,8 +11,8 @@ from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.studies import draw_figure, render_study
 from nashgossip.runners.studies.columns.alone import alone_columns
 from nashgossip.runners.studies.columns.notes import column_notes, derived_notes
+from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
-from nashgossip.runners.studies.results import tabulate
 
 from ..test_variation import printed
 

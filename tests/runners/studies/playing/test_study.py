@@ -22,12 +22,12 @@ from nashgossip.runners import ExperimentError, load_experiment, read_study, stu
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.studies import StudyError, render_study
+from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import load_study
 from nashgossip.runners.studies.figures import draw_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.runners.studies.playing.single_trial import play_trial
 from nashgossip.runners.studies.plots.trials import shown_trials
-from nashgossip.runners.studies.results import tabulate
 
 from ....ray_runs import ray_session
 

@@ -16,10 +16,10 @@ from nashgossip.runners.studies.columns.declarations import DECLARED, is_predict
 from nashgossip.runners.studies.columns.key_labels import _LABELS
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.titles import Titles
+from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.plots.captions import caption_of
 from nashgossip.runners.studies.plots.labels import Labels
-from nashgossip.runners.studies.results import tabulate
 
 X, BY = "alpha.self_weight", "loss"  # a full key and an abbreviated one
 KINDS = ("lines", "dots", "curves")

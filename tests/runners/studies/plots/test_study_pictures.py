@@ -23,8 +23,8 @@ from nashgossip.runners.studies import (
     draw_lines,
     draw_scatter,
 )
+from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
-from nashgossip.runners.studies.results import tabulate
 
 FILE = parse_study({"experiment": "ring", "vary": {"x": [1, 2], "kind": ["a", "b"]}, "seeds": 3})
 

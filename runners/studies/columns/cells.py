@@ -1,0 +1,91 @@
+"""The headings and cells of a study's tables, in the unit that suits each column."""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from ....agents.metrics.declaration import Heading
+from ...evaluation.wording import outcome_label
+from ...reports.numbers import MISSING, size_text, with_error
+from ..rows import Rows
+from .method_columns import METHOD_KEYS, RUN_NAME
+from .titles import Titles
+from .units import Unit, counts_bytes, unit_of
+
+NAMING = (RUN_NAME, *METHOD_KEYS)
+"""The columns whose values are listed for a setting, instead of being averaged."""
+
+
+class ColumnTexts:
+    """Formats the columns of a study's tables.
+
+    Arguments:
+        trials: the rows of the successful trials.
+        varied: the keys that the study varies.
+        averaged: the columns that are averaged over seeds.
+    """
+
+    def __init__(self, trials: Rows, varied: Sequence[str], averaged: Sequence[str]) -> None:
+        self.trials = trials
+        self._varied = varied
+        self._averaged = averaged
+        self._titles = Titles.of(trials)
+        self._units: dict[str, Unit | None] = {}
+
+    def unit(self, name: str) -> Unit | None:
+        """Returns the unit in which a column is shown, or None if it is shown as it is stored."""
+        if name not in self._units:
+            values = (row[name] for row in self.trials if row.get(name) is not None)
+            self._units[name] = unit_of(name, values) if name in self._averaged else None
+        return self._units[name]
+
+    def title(self, name: str) -> str:
+        """Returns the heading of a column for its stored values. A varied key is its own heading."""
+        return name if name in self._varied else str(self._titles.column(name))
+
+    def heading(self, name: str, title: Heading | None = None) -> str:
+        """Returns the heading of a column for its cells. `title` replaces the default title."""
+        unit = self.unit(name)
+        if unit is None:
+            return str(title or self.title(name))
+        return unit.title(title or replace(self._titles, size="traffic").column(name))
+
+    def cell(self, row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
+        """Formats a value of a point or a trial; see `mean_words`."""
+        if name in NAMING:
+            return MISSING if row[name] is None else str(row[name])
+        if name == "outcome":
+            return outcome_label(row[name])
+        return mean_words(row, name, digits=digits, unit=self.unit(name))
+
+
+def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2, unit: Unit | None = None) -> str:
+    """Formats a value in a row of `Study.points` or `Study.table`. A missing value becomes a dash.
+
+    Arguments:
+        row: a row of `Study.points` or of `Study.table`.
+        name: the column.
+        digits: the number of significant digits of the standard error. The value is shown with the same number of
+            decimal places as its standard error.
+        unit: the unit that the column's heading names. Without it, bytes are followed by a unit of their own.
+
+    >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": 0.0213, "rate_count": 3}, "rate")
+    '0.410 ± 0.021'
+    >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": None, "rate_count": 1}, "rate")
+    '0.41 (1 of 3)'
+    >>> mean_words({"bytes": 4226000}, "bytes")
+    '4.226 MB'
+    >>> mean_words({"trials": 3, "moves": 7884.6, "moves_error": 656.1, "moves_count": 3}, "moves")
+    '7,880 ± 660'
+    """
+    value, error, count = row[name], row.get(f"{name}_error"), row.get(f"{name}_count")
+    if value is None or (isinstance(value, float) and not math.isfinite(value)):
+        return MISSING
+    if unit is not None:
+        text = unit.text(value, error, digits)
+    elif counts_bytes(name) and isinstance(value, int | float):
+        text = size_text(value, error, digits)
+    else:
+        text = with_error(value, error, digits)
+    return text if count is None or count == row["trials"] else f"{text} ({count} of {row['trials']})"

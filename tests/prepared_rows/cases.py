@@ -13,8 +13,13 @@ _RULES_OF_0_7_0 = (
     "derived_table_models"
 )
 _RULES_OF_0_8_0 = f"{_RULES_OF_0_7_0} fitted_test_rows derived_per_player derived_curves"
+_RULES_OF_0_9_0 = (
+    f"{_RULES_OF_0_8_0} category_types matched_units converted_time_zones ordered_sites standardised_counts "
+    "derived_from_descriptions"
+)
 
 RULES = {
+    "0.9.0": {"reading_rules": _RULES_OF_0_9_0.split()},
     "0.8.0": {"reading_rules": _RULES_OF_0_8_0.split()},
     "0.7.0": {"reading_rules": _RULES_OF_0_7_0.split()},
     "0.6.0": {"reading_rules": _RULES_OF_0_6_0.split()},

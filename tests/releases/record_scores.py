@@ -2,8 +2,8 @@
 
     python tests/releases/record_scores.py NAME COMMIT [FILE...]
 
-It plays the files with the code of that commit, and writes `scores.json` into the folder NAME of the release. Scores
-that are already recorded stay. A file that the release refuses, because it uses a later feature, gets no entry.
+It plays the files with the code of that commit, and writes `scores/NAME.json`. Scores that are already recorded stay.
+A file that the release refuses, because it uses a later feature, gets no entry.
 """
 
 import argparse

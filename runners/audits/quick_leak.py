@@ -158,7 +158,7 @@ def _sentence(strongest: AucTest, attacks: int, target: str) -> str:
     auc = f"AUC {strongest.auc:.2f}, where 0.5 is chance"
     if not _is_significant(strongest, attacks):
         return f"A {attack} found no leak ({auc}), but only a privacy budget (epsilon) gives a guarantee."
-    leak = f"at least a {seriousness(strongest.auc)} leak of private rows ({auc})"
+    leak = f"a {seriousness(strongest.auc)} leak of private rows ({auc})"
     return f"A {attack} found {leak}. Other attacks may find more; set epsilon to bound it."
 
 

@@ -181,12 +181,9 @@ class Approach:
         measured = _root(curve.squares[-1])
         expected = _root(self._expected[-1])
         spread = 0.0 if curve.replay is None else float(curve.replay.histories[-1].std())
-        # Even a good model leaves a part of the first distance, but that does not excuse a multiple of the prediction.
-        left = _root(expected**2 + _CLOSE**2 * self._first_expected) - expected
-        margin = min(max(_CLOSE * expected, left), (_AT_FLOOR - 1) * expected)
         needed = self._moves_needed()
         more = "" if needed is None else f"; about {needed} more moves are needed per player"
-        agrees = abs(measured - expected) <= margin or abs(measured**2 - expected**2) <= _LIMIT * spread
+        agrees = abs(measured - expected) <= _CLOSE * expected or abs(measured**2 - expected**2) <= _LIMIT * spread
         if agrees and not curve.unpredicted:
             phrase = f"the players are still approaching the {self._goal}, as predicted{more}"
         else:

@@ -58,7 +58,7 @@ def test_run_reports_its_leak_and_can_be_audited():
     leak = read_run("run").summary["leak"]
     assert leak["auc"] > 0.9
     assert leak["players"] == 3
-    assert f"at least a serious leak of private rows (AUC {leak['auc']:.2f}" in leak["sentence"]
+    assert f"found a serious leak of private rows (AUC {leak['auc']:.2f}" in leak["sentence"]
     assert "epsilon" in leak["sentence"]
     assert leak["sentence"] in words(played.stdout)
     assert leak["sentence"] in Path("run/report.html").read_text("utf-8")

@@ -62,6 +62,7 @@ def study_data(
     Raises:
         ValueError: the data is ambiguous, or a setting is invalid; see also `study`.
     """
+    _require_study_arguments("study_data", options)
     with explaining_options(), parsing_once():
         draft, path = _drafted(data, label, player, graph, epsilon, settings, vary)
         require_outside_data(draft.experiment, out)
@@ -103,12 +104,19 @@ def forecast(
     Raises:
         ValueError: the data is ambiguous, a setting is invalid, or no setting can be forecast.
     """
-    if unknown := options.keys() - signature(study).parameters.keys():
-        raise TypeError(f"forecast() got an unexpected keyword argument {min(unknown)!r}")
+    _require_study_arguments("forecast", options)
     with explaining_options(), parsing_once():
         draft, _ = _drafted(data, label, player, graph, epsilon, settings, vary)
         tell_assumptions(draft.notes)
         return forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))
+
+
+def _require_study_arguments(function: str, options: Mapping[str, Any]) -> None:
+    if unknown := options.keys() - signature(study).parameters.keys():
+        raise TypeError(
+            f"{function}() got an unexpected keyword argument {min(unknown)!r}; keys of an experiment or a study go "
+            'into settings, as in settings={"seeds": 5}'
+        )
 
 
 def _drafted(

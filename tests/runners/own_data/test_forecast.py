@@ -313,6 +313,12 @@ def test_auto_is_refused_where_nothing_is_forecast():
 # --- the answer of a played study -------------------------------------------------------------------------------------
 
 
+@pytest.mark.parametrize("function", [ng.forecast, ng.study_data])
+def test_a_key_in_place_of_an_argument_is_directed_to_settings(function):
+    with pytest.raises(TypeError, match=f"{function.__name__}.*argument 'seeds'.*go into settings"):
+        function("rows.csv", **ROLES, seeds=2)
+
+
 def test_a_played_study_names_the_graph_that_converges_first():
     graphs = {"path": PATH, "complete": nx.complete_graph(SITES)}
     settings = UNSCORED | {"play.baseline": False, "play.moves": 3, "play.samples": 300, "seeds": 1}

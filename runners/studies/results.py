@@ -438,7 +438,8 @@ def _narrow_frame(study: Study) -> Any:
     points = (points if objective is None else objective.ranked(points))[:_MOST_SHOWN]
     known = [name for name in MAIN_COLUMNS if any(point.get(name) is not None for point in points)]
     results = [name for name in dict.fromkeys(leading_columns(study) or known) if name not in study.varied]
-    names = [*study.varied, *results[:_MOST_RESULTS]]
+    counts = ["trials"] if study.failed or len(study.table) < study.planned else []
+    names = [*study.varied, *counts, *results[:_MOST_RESULTS]]
     texts = ColumnTexts(successful_trials(study), study.varied, study._averaged)
     cells = [[texts.cell(point, name) for name in names] for point in points]
     return pd.DataFrame(cells, columns=[texts.heading(name) for name in names])

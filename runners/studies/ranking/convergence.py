@@ -16,6 +16,9 @@ from .objective import setting_text
 
 _Row: TypeAlias = Mapping[str, Any]
 
+_ZERO = 1e-9
+"""A predicted distance below this value is zero up to rounding."""
+
 
 def convergence_sentences(varied: Sequence[str], trials: Sequence[_Row], curves: pa.Table | None) -> list[str]:
     """Names the setting that first comes four times closer to its equilibrium, and counts the converged trials.
@@ -27,9 +30,11 @@ def convergence_sentences(varied: Sequence[str], trials: Sequence[_Row], curves:
     clocks = clocks_of(trials)
     axis = shared_axis(clocks)
     times = _quarter_times(curves, axis)
+    at_equilibrium = _starting_at_equilibrium(curves)
+    unranked = {row["point"] for row in trials if row["trial"] in at_equilibrium}
     points: dict[int, list[_Row]] = {}
     for row in trials:
-        if row["trial"] in times:
+        if row["trial"] in times and row["point"] not in unranked:
             points.setdefault(row["point"], []).append(row)
     if len(points) < 2:
         return []
@@ -45,8 +50,23 @@ def convergence_sentences(varied: Sequence[str], trials: Sequence[_Row], curves:
     sentences = _speed_sentences(reached, names, unit)
     if 0 < len(reached) < len(points):
         sentences.append(f"In {len(points) - len(reached)} of {len(points)} settings, not every trial gets that far.")
-    outcomes = [row["outcome"] for rows in points.values() for row in rows]
+    if unranked:
+        first = next(row for row in trials if row["point"] in unranked)
+        others = " and in other settings" if len(unranked) > 1 else ""
+        sentences.append(
+            f"With {setting_text(varied, first)}{others}, the players start at their equilibrium, so there is no speed."
+        )
+    outcomes = [row["outcome"] for row in trials if row["point"] in points or row["point"] in unranked]
     return [*sentences, f"The verdict is `converged` in {outcomes.count('converged')} of {len(outcomes)} trials."]
+
+
+def _starting_at_equilibrium(curves: pa.Table) -> set[int]:
+    """Returns the trials whose first distance is predicted to be zero. Their measured distances are only noise."""
+    if "predicted_error_rms" not in curves.column_names:
+        return set()
+    trials, firsts = np.unique(curves["trial"].to_numpy(), return_index=True)
+    predicted = np.array(curves["predicted_error_rms"].to_pylist(), float)[firsts]
+    return set(trials[predicted < _ZERO].tolist())
 
 
 def _quarter_times(curves: pa.Table, axis: str) -> dict[int, float | None]:

@@ -96,6 +96,31 @@ def test_failed_settings_are_named_and_not_ranked():
     assert made([FAILS], [FAILS]).answer.startswith("2 of 2 trials failed")
 
 
+def test_a_notebook_counts_the_trials_of_each_setting_if_some_failed():
+    assert "<th>trials</th>" not in made(LOW, HIGH)._repr_html_()
+    html = "".join(made(LOW, [99.0, 99.0, 99.0, FAILS])._repr_html_().split())
+    assert "<th>x</th><th>trials</th>" in html
+    assert "<td>0</td><td>4</td>" in html
+    assert "<td>1</td><td>3</td>" in html
+
+
+def test_a_setting_that_starts_at_its_equilibrium_is_not_the_fastest():
+    measured = [[0.4, 0.2, 0.1], [0.4, 0.1, 0.05], [0.06, 0.0, 0.0]]
+    predicted = [*measured[:2], [0.0, 0.0, 0.0]]
+    trials = [
+        {
+            "row": {"trial": x, "point": x, "replicate": 0, "x": x, "seed": 0, "outcome": "budget reached"},
+            "curve": {"time": [0.0, 1.0, 2.0], "error_rms": measured[x], "predicted_error_rms": predicted[x]},
+        }
+        for x in range(3)
+    ]
+    file = parse_study({"experiment": "ring", "vary": {"x": [0, 1, 2]}, "seeds": 1})
+    answer = Study(Path("nowhere"), file, 3, *tabulate(trials)).answer
+    assert "falls to a quarter first with x=1, after 1 " in answer
+    assert "With x=2, the players start at their equilibrium" in answer
+    assert "`converged` in 0 of 3 trials" in answer
+
+
 def test_an_unfinished_study_says_so_before_its_answer():
     assert replace(made(LOW, HIGH), planned=12).answer.startswith("Only 8 of 12 trials have been played. x=1 has")
 

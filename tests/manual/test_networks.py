@@ -52,6 +52,8 @@ def test_the_guide_to_networks(folder):
     smaller = {
         "seeds: 5": "seeds: 1",
         "[0.2, 0.6, 1.0]": "[0.2, 1.0]",
+        # The straggler plays in runs, which do not take the `seeds` of QUICK.
+        '"play.samples": 2000, "network': '"play.samples": 100, "model.kind": "naive-bayes", "network',
     }
     walk("guides/networks.md", smaller=smaller | QUICK)
 

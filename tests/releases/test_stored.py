@@ -90,7 +90,8 @@ def test_every_record_is_read_and_nothing_is_written(stored, tmp_path):
             assert {key: view.summary[key] for key in summary} == summary
             assert len(view.frame("outcome")) == 4
         if run.name != "fleet":
-            assert len(read_records(run / "records", "moves")) == len(view.run)
+            ahead = len(read_records(run / "records", "moves")) - len(view.run)
+            assert ahead in ((0,) if run.name in FINISHED else (0, 1))  # A kill can leave the last record incomplete.
     code, _ = invoke("report", stored / "virtual", "--out", tmp_path / "page.html")
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)
     assert digest(stored) == before

@@ -434,13 +434,13 @@ def _narrow_frame(study: Study) -> Any:
     """Returns a pandas frame with the varied keys and the leading results of the best settings, as texts."""
     import pandas as pd  # slow to import, and only a notebook needs it
 
-    points, objective = study.points.to_pylist(), objective_of(study)
-    points = (points if objective is None else objective.ranked(points))[:_MOST_SHOWN]
+    texts = ColumnTexts(successful_trials(study), study.points.to_pylist(), study.varied, study._averaged)
+    objective = objective_of(study)
+    points = (texts.points if objective is None else objective.ranked(texts.points))[:_MOST_SHOWN]
     known = [name for name in MAIN_COLUMNS if any(point.get(name) is not None for point in points)]
     results = [name for name in dict.fromkeys(leading_columns(study) or known) if name not in study.varied]
     counts = ["trials"] if study.failed or len(study.table) < study.planned else []
-    names = [*study.varied, *counts, *results[:_MOST_RESULTS]]
-    texts = ColumnTexts(successful_trials(study), study.varied, study._averaged)
+    names = [*study.varied, *texts.run_columns, *counts, *results[:_MOST_RESULTS]]
     cells = [[texts.cell(point, name) for name in names] for point in points]
     return pd.DataFrame(cells, columns=[texts.heading(name) for name in names])
 

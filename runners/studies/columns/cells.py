@@ -3,15 +3,20 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import Any
 
 from ....agents.metrics.declaration import Heading
+from ....topology.graph import first_names
 from ...evaluation.wording import outcome_label
 from ...reports.numbers import MISSING, size_text, with_error
-from ..rows import Rows
-from .method_columns import METHOD_KEYS, RUN_NAME
+from ..rows import Rows, rows_by
+from .method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .titles import Titles
 from .units import Unit, counts_bytes, unit_of
+
+_MOST_NAMED = 3
+"""The largest number of runs, or of values that depend on the seed, that a cell names."""
 
 NAMING = (RUN_NAME, *METHOD_KEYS)
 """The columns whose values are listed for a setting, instead of being averaged."""
@@ -22,16 +27,24 @@ class ColumnTexts:
 
     Arguments:
         trials: the rows of the successful trials.
+        points: the rows of `Study.points`. The attribute adds the names of each setting's runs and method.
         varied: the keys that the study varies.
         averaged: the columns that are averaged over seeds.
     """
 
-    def __init__(self, trials: Rows, varied: Sequence[str], averaged: Sequence[str]) -> None:
+    def __init__(self, trials: Rows, points: Rows, varied: Sequence[str], averaged: Sequence[str]) -> None:
         self.trials = trials
+        by_point = rows_by(trials, "point")
+        self.points = [point | _names_of(by_point[(point["point"],)]) for point in points]
         self._varied = varied
         self._averaged = averaged
         self._titles = Titles.of(trials)
         self._units: dict[str, Unit | None] = {}
+
+    @cached_property
+    def run_columns(self) -> list[str]:
+        """A list with the column that names compared runs, unless the varied key names them all."""
+        return [RUN_NAME] if any(point[RUN_NAME] not in (None, point.get("run")) for point in self.points) else []
 
     def unit(self, name: str) -> Unit | None:
         """Returns the unit in which a column is shown, or None if it is shown as it is stored."""
@@ -58,6 +71,19 @@ class ColumnTexts:
         if name == "outcome":
             return outcome_label(row[name])
         return mean_words(row, name, digits=digits, unit=self.unit(name))
+
+
+def _names_of(trials: Rows) -> dict[str, str | None]:
+    """Returns the texts of the columns `NAMING` for the trials of one setting."""
+    names: dict[str, str | None] = {}
+    for name in NAMING:
+        values = dict.fromkeys(str(row[name]) for row in trials if row.get(name) is not None)
+        names[name] = first_names(list(values), _MOST_NAMED) or None
+    messages = sum(row.get("messages") or 0 for row in trials)
+    if messages and names[MESSAGES] in ("parameters", "generators"):  # The size of other messages is given in rows.
+        size = sum(row["bytes"] for row in trials) / messages
+        names[MESSAGES] = f"{names[MESSAGES]} ({size_text(float(f'{size:.3g}'))})"
+    return names
 
 
 def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2, unit: Unit | None = None) -> str:

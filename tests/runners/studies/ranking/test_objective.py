@@ -1,6 +1,7 @@
 """The objective of a study: ranking, significance, the printed table, and the paired intervals of figures."""
 
 import json
+import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from nashgossip.runners import Study, read_study, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.studies import FigureSection, StudyError, draw_curves, draw_figure, render_study
+from nashgossip.runners.studies.columns.method_columns import RUN_NAME
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
 
@@ -102,6 +104,13 @@ def test_a_notebook_counts_the_trials_of_each_setting_if_some_failed():
     assert "<th>x</th><th>trials</th>" in html
     assert "<td>0</td><td>4</td>" in html
     assert "<td>1</td><td>3</td>" in html
+
+
+def test_a_notebook_names_the_runs_that_a_setting_averages():
+    row = {"point": 0, "x": 0, "outcome": "converged", "y": 1.0}
+    rows = [row | {"trial": k, "replicate": k, "seed": k, RUN_NAME: name} for k, name in enumerate(["early", "late"])]
+    found = Study(Path("nowhere"), made(LOW).file, 2, *tabulate({"row": row, "curve": None} for row in rows))
+    assert re.search("<td>early.*late</td>", found._repr_html_())
 
 
 def test_a_setting_that_starts_at_its_equilibrium_is_not_the_fastest():

@@ -1,6 +1,6 @@
 """Decides from a `DistanceCurve` whether the players approach the equilibrium, have reached it, or stay away from it.
 
-The replay says when fully expressive models would have arrived. The measured distance is compared with the noise
+The replay predicts when fully expressive models would converge. The measured distance is compared with the noise
 floor only from then on, so that the verdict depends little on chance.
 """
 
@@ -195,7 +195,7 @@ class Approach:
 
     def _too_short(self, level: float, missing: int) -> Convergence:
         needed = math.ceil(2 * missing * self._spacing)  # Half of the further records fall into the last half.
-        phrase = f"{self._progress(level)}; about {needed} more moves are needed to tell whether they have settled"
+        phrase = f"{self._progress(level)}; about {needed} more moves are needed to test whether they have settled"
         return Convergence(phrase, moves_needed=needed)
 
     def _settled(self, level: float) -> str:

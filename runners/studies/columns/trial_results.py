@@ -12,7 +12,7 @@ FAILED = "failed"
 """The outcome of a trial that raised an exception or whose process died."""
 
 UNSCORED = "unscored"
-"""The optional key under which a trial's result says why one of its personal models has no score."""
+"""The optional key under which a trial's result reports why one of its personal models has no score."""
 
 Result = dict[str, Any]
 """The stored result of a trial, as a dictionary.

@@ -378,6 +378,7 @@ class EmpiricalModel:
 
     model_tags = ModelTags(label=True)
     space: Space
+    _starts_anew = True
 
     def __init__(self, space: Space, *, rows: int = 10_000) -> None:
         require_at_least(1, rows=rows)

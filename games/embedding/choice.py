@@ -61,6 +61,16 @@ def feature_map_of(game: Game) -> FeatureMap | None:
     return FeatureMap(Space(tuple(variables)), known, first.label or numeric_target(first))
 
 
+def uncompared_variables(game: Game) -> list[str]:
+    """Returns the names of the variables that some player publishes, but that the features of the game leave out."""
+    if not needs_embedding(game):
+        return []
+    compared = {variable.name for variable in _common_variables(game)}
+    spaces = {id(spec.variables): spec.variables for spec in game.specs.values()}.values()
+    names = dict.fromkeys(v.name for space in spaces for v in space if v.publish and v.gap_of is None)
+    return [name for name in names if name not in compared]
+
+
 def has_readable_rows(spec: PlayerSpec) -> bool:
     """Returns whether this process holds a player's private rows, and no privacy budget protects them."""
     return spec.private is None and bool(spec.parts)

@@ -13,19 +13,21 @@ from ...games.game import title_of
 from ...games.theory import Design
 from ...games.theory.graph_design.design import require_optimisable
 from ...topology import self_weights, trusted, write_graph
+from ...topology._support.cache import leaving_no_rows
 from ...topology.formats.assembly import keeps_order
 from ..evaluation.forecast.simulating import NoForecastError
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.overrides import with_settings
 from ..experiments.files.overwriting import check_outputs
-from ..experiments.forecasting import linear_game_of
+from ..experiments.forecasting import linear_game_of, omissions
 from ..experiments.prepare import Prepared, prepare, reading, remote_deployment
 from .output.cells import MOST_LISTED, bare_table, one_line
 from .terminal import Terminal
 from .topology import experiment_in, file_setting, require_experiment
 
 
+@leaving_no_rows()
 def optimise_topology(
     term: Terminal, source: str, settings: Sequence[str], out: Path | None, options: Mapping[str, Any]
 ) -> None:
@@ -58,6 +60,8 @@ def optimise_topology(
     term.answer(summary, _design_parts(design, summary))
     if is_black_box:
         term.say("The errors are squared MMDs of fully expressive models. Low self-weights amplify those of real ones.")
+    for note in omissions(ready.game):
+        term.say(f"warning: {note}", "yellow")
     if has_derived_moves:
         return
     rate = predict(Game(design.graph, game.specs)).asymptotic_rate

@@ -12,6 +12,7 @@ from ...games.embedding.choice import needs_embedding
 from ...games.phases import Change
 from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, validate
+from ...topology._support.cache import leaving_no_rows
 from ..evaluation.forecast.expected_run import ExpectedRun
 from ..evaluation.forecast.simulating import NoForecastError
 from ..evaluation.graph_summary import array_figures, graph_figures
@@ -38,6 +39,7 @@ from .terminal import Terminal
 _NO_TRACKERS = "observe={}"
 
 
+@leaving_no_rows()
 def describe_topology(
     term: Terminal,
     source: str,
@@ -150,7 +152,7 @@ def _forecast(term: Terminal, ready: Prepared, target_error: float | None) -> _F
     except NoForecastError as error:
         term.say(f"there is no forecast, because {error}")
         return None
-    return _Forecast(Forecast((), [setting_forecast(ready, [run], target_error, {})]), run, linear)
+    return _Forecast(Forecast((), [setting_forecast(ready, run, target_error, {})]), run, linear)
 
 
 def _say_notes(term: Terminal, graph: Any, experiment: Experiment) -> None:

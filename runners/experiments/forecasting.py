@@ -1,11 +1,13 @@
 """Forecasts the run of an experiment, and chooses its length for `play.moves: auto`."""
 
 from collections.abc import Hashable, Sequence
+from dataclasses import replace
 
 import numpy as np
 
-from ...agents.models.describing.description import describe_player
-from ...games import FleetGame, Game
+from ...agents import GeneratorWithClassifier
+from ...agents.models.describing.description import describe, describe_player
+from ...games import FleetGame, Game, PlayerSpec
 from ...games.embedding.before_play import (
     NoFeaturesError,
     blind_linear_game,
@@ -13,22 +15,28 @@ from ...games.embedding.before_play import (
     mean_features,
     required_features,
 )
-from ...games.embedding.choice import has_readable_rows, needs_embedding
+from ...games.embedding.choice import has_readable_rows, needs_embedding, uncompared_variables
 from ...games.embedding.features import FeatureMap
 from ...games.families.base import Array
+from ...games.model_hooks import MayStartAnew, implements
+from ...games.model_traits import ModelFactory
+from ...topology.graph import first_names
 from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import call_where_players_live
+from ..evaluation.forecast.expected_run import ExpectedRun
 from ..evaluation.forecast.simulating import NoForecastError, expected_run
 from ..evaluation.reference.costs import has_hostile, has_private
 from .capabilities import simulates_time
-from .derived.moves import moves_for_records, plans_steps
+from .derived.moves import fewest_automatic_moves, moves_for_records, plans_steps
 from .experiment import Experiment, ExperimentError
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
 from .players import player_specs
 from .sections.data.entries import groups_of
 from .sections.model.lookup import tags_in
+
+_MOST_NAMED = 6
 
 
 def linear_game_of(experiment: Experiment, game: Game | FleetGame, deployment: Deployment | None) -> Game:
@@ -52,14 +60,35 @@ def linear_game_of(experiment: Experiment, game: Game | FleetGame, deployment: D
         raise NoForecastError(str(error)) from None
 
 
+def expected_run_of(
+    experiment: Experiment, game: Game, linear: Game, engine: BaseEngine, target: float | None = None
+) -> ExpectedRun:
+    """Returns the `expected_run` of an experiment, with the moves that its classes and variables need to spread."""
+    run = expected_run(game, linear, engine, seed=experiment.seed, moves=experiment.play.moves, target=target)
+    if not needs_embedding(game):
+        return run
+    return replace(run, crossing=fewest_automatic_moves(experiment, game))
+
+
+def omissions(game: Game | FleetGame) -> list[str]:
+    """Returns a warning if the forecast distances of a game leave out variables."""
+    names = uncompared_variables(game) if isinstance(game, Game) else []
+    if not names:
+        return []
+    return [
+        f"the distances leave out {first_names(names, _MOST_NAMED)}, because they cover only the numbers and "
+        "categories that all players observe and publish; a graph that looks good here may spread the rest poorly"
+    ]
+
+
 def assumptions(experiment: Experiment, game: Game) -> list[str]:
     """Returns a sentence on each thing that the forecast of a game takes for granted or leaves out."""
     sentences = []
     if needs_embedding(game):
         sentences.append("The forecast assumes fully expressive models.")
         sentences.append("Real ones settle above the noise floor, and far above it if a site has very few rows.")
-        if not all(describe_player(spec).learns_in_one_move for spec in game.specs.values()):
-            sentences.append("Networks that train gradually need more moves.")
+        if any(map(_may_train_gradually, game.specs.values())):
+            sentences.append("Models that train gradually need more moves.")
         if has_private(game):
             sentences.append("The forecast reads the private rows without their noise, so ε does not cover it.")
     if has_hostile(game):
@@ -84,7 +113,7 @@ def forecast_moves(experiment: Experiment, game: Game | FleetGame, engine: BaseE
         _require_any_length(experiment, game)
         is_blind = needs_embedding(game) and any(s.rows and not has_readable_rows(s) for s in game.specs.values())
         linear = blind_linear_game(game) if is_blind else expected_linear_game(game)
-        run = expected_run(game, linear, engine, seed=experiment.seed, moves=cap)
+        run = expected_run_of(experiment, game, linear, engine)
     except (NoForecastError, NoFeaturesError) as error:
         raise ExperimentError(
             f"play.moves is auto, but no length is forecast, because {error}; give a number"
@@ -92,6 +121,8 @@ def forecast_moves(experiment: Experiment, game: Game | FleetGame, engine: BaseE
     counts_seconds = experiment.play.runner == "ray" and experiment.play.mode == "asynchronous"
     every = 1.0 if counts_seconds and not simulates_time(experiment) else experiment.play.every or 1.0
     needed = run.moves_needed(every)
+    if run.crossing is None:
+        return cap, f"play.moves: auto plays its cap of {cap} moves, as it is unknown when all variables have arrived"
     if needed is None or needed > cap:
         return cap, f"play.moves: auto plays its cap of {cap} moves, which may be too few for a verdict"
     moves = max(needed, moves_for_records(experiment))
@@ -106,8 +137,20 @@ def forecast_moves(experiment: Experiment, game: Game | FleetGame, engine: BaseE
 def _require_any_length(experiment: Experiment, game: Game) -> None:
     if experiment.data.distil or any(plans_steps(experiment, tags) for tags in tags_in(experiment)):
         raise NoForecastError("the training of the models is planned for a given number of moves")
-    if not all(spec.model is None or describe_player(spec).learns_in_one_move for spec in game.specs.values()):
-        raise NoForecastError("a model trains gradually, so its moves are no best responses")
+    if any(map(_may_train_gradually, game.specs.values())):
+        raise NoForecastError("a model without the tag few_exchanges may train gradually, unlike a best response")
+
+
+def _may_train_gradually(spec: PlayerSpec) -> bool:
+    """Returns whether neither a player's black box nor its factory declares that one move completes a fit."""
+    if spec.traits is None or describe_player(spec).learns_in_one_move:
+        return False
+    model_class = spec.traits.model_class
+    if implements(model_class, MayStartAnew) and model_class._starts_anew:
+        return False
+    if not isinstance(spec.model, ModelFactory) or issubclass(model_class, GeneratorWithClassifier):
+        return True  # The factory of a pair describes only its generator.
+    return not describe(spec.model.source).learns_in_one_move
 
 
 def _remote_features(experiment: Experiment, game: Game, deployment: Deployment) -> Array:

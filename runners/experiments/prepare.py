@@ -93,7 +93,7 @@ class Prepared:
     findings: tuple[str, ...] = ()
     schema_draft: SchemaDraft | None = field(default=None, repr=False)
     _rows: dict[str, Any] = field(default_factory=dict, kw_only=True, repr=False)
-    """The result of `rows_in_use`. It is empty without an `examiner`."""
+    """The result of `rows_in_use`. It counts no test rows without an `examiner`."""
 
     @property
     def options(self) -> dict[str, Any]:
@@ -203,8 +203,10 @@ def _prepare(
     )
     if not supplied:
         ready = _with_data(ready, data)
-    if isinstance(game, FleetGame) or not examined:
+    if isinstance(game, FleetGame):
         return ready
+    if not examined:
+        return replace(ready, _rows=rows_in_use(data, None))
 
     tests, findings = checked_tests(experiment, game.players, data)
     if data is None:

@@ -2,6 +2,7 @@
 
 import warnings
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from operator import attrgetter
 from typing import Any, cast
 
@@ -11,15 +12,17 @@ from ...games.data.readers.parsed_files import forget_parsed, parsing_once
 from ...games.game import title_of
 from ...games.theory.message_size import require_target_error
 from ...topology._support.ignored import IgnoredSettingWarning
+from ...topology._support.values.mappings import only
+from ...topology.graph import first_names
 from ..evaluation.diagnosis.comparison import is_certain
 from ..evaluation.forecast.expected_run import ExpectedRun
-from ..evaluation.forecast.simulating import NoForecastError, expected_run
+from ..evaluation.forecast.simulating import NoForecastError
 from ..experiments.experiment import Experiment
 from ..experiments.files.inputs import SEARCH
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.overrides import override_text
 from ..experiments.files.python_values import Settings
-from ..experiments.forecasting import assumptions, linear_game_of
+from ..experiments.forecasting import assumptions, expected_run_of, linear_game_of, omissions
 from ..experiments.prepare import Prepared, prepare_for_forecast, reading, remote_deployment
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.inputs import study_search
@@ -27,10 +30,13 @@ from ..studies.definition.request import read_request
 from ..studies.definition.study_file import StudyError
 from ..studies.planning.trials import Trial, plan_trials
 from ..studies.planning.within_budgets import fitted_to_budgets
+from ..studies.ranking.unlike import ROWS, row_notes
 from .result import Forecast, SettingForecast
 
 _MOST_SEEDED = 300
 """A game of more players is forecast with one seed, because the mean over its players hardly depends on the seed."""
+
+_MOST_NAMED = 4
 
 
 def forecast_study(
@@ -57,18 +63,27 @@ def forecast_study(
     if address is not None:
         trials = [trial.with_settings(override_text("cluster.address", address)) for trial in trials]
     with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # It may apply to other settings.
-        points = _forecast_trials(base, trials, target_error)
-    return Forecast(list(file.vary), points)
+        points, results = _forecast_trials(base, trials, target_error)
+    return Forecast(list(file.vary), points, row_notes(list(file.vary), results))
 
 
 @parsing_once()
-def _forecast_trials(base: Mapping[str, Any], trials: Sequence[Trial], target: float | None) -> list[SettingForecast]:
-    """Returns the forecast of each point. Trials are taken seed by seed, because those of one seed share their rows."""
+def _forecast_trials(
+    base: Mapping[str, Any], trials: Sequence[Trial], target: float | None
+) -> tuple[list[SettingForecast], list[dict[str, Any]]]:
+    """Returns the forecast of each point, and the rows of each trial in the form that `row_notes` takes.
+
+    Trials are taken seed by seed, because those of one seed share their rows.
+    """
     points: dict[int, SettingForecast] = {}
+    results = []
     complete = set()
     errors = []
     parsed_rows = None
     for trial in sorted(trials, key=attrgetter("replicate")):
+        # If one setting is random, the others need the same seeds for a paired comparison.
+        if trial.replicate > 0 and not any(point.is_random for point in points.values()):
+            break
         if trial.point in complete:
             continue
         experiment = experiment_of(dict(base), settings=trial.settings)
@@ -82,12 +97,16 @@ def _forecast_trials(base: Mapping[str, Any], trials: Sequence[Trial], target: f
             points[trial.point] = SettingForecast(trial.values, reason=str(error))
             complete.add(trial.point)
             continue
-        earlier = points[trial.point].runs if trial.point in points else ()
-        points[trial.point] = setting_forecast(ready, [*earlier, run], target, trial.values)
-        if not _depends_on_seed(ready):
+        point = setting_forecast(ready, run, target, trial.values)
+        if earlier := points.get(trial.point):
+            point = replace(point, runs=[*earlier.runs, run], seeds=[*earlier.seeds, trial.seed])
+        points[trial.point] = point
+        row = {**trial.values, "trial": len(results), "point": trial.point, "seed": trial.seed}
+        results.append({"row": row, ROWS: _pooled_rows(ready)})
+        if len(run.players) > _MOST_SEEDED:
             complete.add(trial.point)
     if any(point.runs for point in points.values()):
-        return list(points.values())
+        return list(points.values()), results
     if isinstance(errors[0], NoForecastError):
         raise StudyError(f"nothing can be forecast, because {errors[0]}; play the study instead")
     raise errors[0]
@@ -102,12 +121,13 @@ def _forecast_trial(experiment: Experiment, trial: Trial, target: float | None) 
         return ready, forecast_run(ready, target)[0]
 
 
-def _depends_on_seed(ready: Prepared) -> bool:
-    """Returns whether further seeds are worth their time. At real sites in rounds, they only choose other test rows."""
-    game = ready.game
-    assert isinstance(game, Game)  # Arrays have no expected run.
-    has_real_sites = all(spec.owner is not None for spec in game.specs.values())
-    return len(game.specs) <= _MOST_SEEDED and not (has_real_sites and is_certain(ready.engine.played_schedule(game)))
+def _pooled_rows(ready: Prepared) -> dict[str, Any]:
+    """Returns the entries of `rows_in_use` on which a forecast depends. Rows on other nodes are only counted."""
+    if ready.experiment.data.where == "driver":
+        return only(ready._rows, ("sites", "training"))
+    specs = cast("Game", ready.game).specs
+    sites = [spec.owner or str(player) for player, spec in specs.items() if spec.owner or ready.experiment.data.players]
+    return {"sites": sites, "training": [sum(spec.rows for spec in specs.values()), ""]}
 
 
 @allocating_in_bulk()
@@ -116,23 +136,32 @@ def forecast_run(ready: Prepared, target: float | None) -> tuple[ExpectedRun, Ga
     experiment = ready.experiment
     linear = linear_game_of(experiment, ready.game, remote_deployment(experiment))
     assert isinstance(ready.game, Game)  # Arrays have no linear game.
-    run = expected_run(
-        ready.game, linear, ready.engine, seed=experiment.seed, moves=experiment.play.moves, target=target
-    )
-    return run, linear
+    return expected_run_of(experiment, ready.game, linear, ready.engine, target), linear
 
 
 def setting_forecast(
-    ready: Prepared, runs: Sequence[ExpectedRun], target: float | None, values: Mapping[str, Any]
+    ready: Prepared, run: ExpectedRun, target: float | None, values: Mapping[str, Any]
 ) -> SettingForecast:
-    """Combines the expected runs of one setting with what its prepared experiment says about them."""
+    """Combines the expected run of one seed with what its prepared experiment says about it."""
     game = ready.game
     assert isinstance(game, Game)  # Arrays have no expected run.
+    caveats = omissions(game)
+    present = set(run.players)
+    if absent := [title_of(game.graph, player) for player in game.players if player not in present]:
+        names = first_names(absent, _MOST_NAMED)
+        caveats.append(f"the pooled data lacks the players that are absent at the end: {names}")
+
+    # At real sites in rounds without loss, a seed only chooses the test rows. Simulated times may be random.
+    has_real_sites = len(_pooled_rows(ready).get("sites", ())) == len(game.specs)
+    has_fixed_timing = is_certain(ready.engine.played_schedule(game)) and run.clock.simulated_time_unit is None
     return SettingForecast(
         values,
-        runs,
+        [run],
         target,
+        seeds=[ready.experiment.seed],
+        is_random=not (has_real_sites and has_fixed_timing),
         rows=ready.experiment.play.samples,
-        titles=[title_of(game.graph, player) for player in runs[0].players],
+        titles=[title_of(game.graph, player) for player in run.players],
         assumptions=assumptions(ready.experiment, game),
+        caveats=caveats,
     )

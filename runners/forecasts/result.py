@@ -4,7 +4,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from html import escape
-from operator import attrgetter
 from typing import Any
 
 import numpy as np
@@ -14,10 +13,13 @@ from ..engines.clocks import Clock, mixed_clocks_note, shared_axis
 from ..evaluation.amounts import amount_text
 from ..evaluation.forecast.expected_run import ExpectedRun
 from ..plain_values import finite
-from ..reports.numbers import size_text
+from ..reports.numbers import ROUNDING, size_text, with_error
+from ..studies.columns.notes import as_sentence
+from ..studies.ranking.differences import Comparisons
+from ..studies.ranking.mean_tests import LEVEL, SeedValues
 from ..studies.ranking.objective import setting_text
 
-COLUMNS = (
+_FIGURES = (
     "time_to_target",
     "moves_to_target",
     "bytes_to_target",
@@ -27,9 +29,11 @@ COLUMNS = (
     "pooled_worst",
     "message_rows",
 )
-"""The columns that follow the varied keys in the frame of a forecast."""
 
 _COUNTS = ("moves_needed", "message_rows")
+
+COLUMNS = (*_FIGURES, *(f"{name}_error" for name in _FIGURES if name not in _COUNTS))
+"""The columns that follow the varied keys in the frame of a forecast."""
 
 _FEWEST_FOR_FLOOR = 12
 """A forecast of fewer moves shows its noise floor only if it has arrived there."""
@@ -46,18 +50,24 @@ class SettingForecast:
         values: the value of each varied key.
         runs: the expected run of each seed. It is empty if there is a `reason`.
         target: the target distance, or None for a quarter of each run's first distance.
+        seeds: the seed of each run.
+        is_random: whether the seed determines more than the choice of the test rows.
         rows: the rows of a message.
         titles: the title of each player of the runs.
         assumptions: sentences on what the forecast takes for granted.
+        caveats: clauses on what the figures leave out.
         reason: a clause that says why there is no forecast, or None.
     """
 
     values: Mapping[str, Any]
     runs: Sequence[ExpectedRun] = ()
     target: float | None = None
+    seeds: Sequence[int] = ()
+    is_random: bool = False
     rows: int = 0
     titles: Sequence[str] = ()
     assumptions: Sequence[str] = ()
+    caveats: Sequence[str] = ()
     reason: str | None = None
 
     @property
@@ -66,22 +76,29 @@ class SettingForecast:
         return self.runs[0].clock
 
     @cached_property
+    def by_seed(self) -> dict[str, SeedValues]:
+        """The values of each figure that is a mean, if all seeds have one."""
+        found = list(map(self._figures_of, self.runs))
+        complete = {}
+        for column in _FIGURES:
+            values = [value for figures in found if (value := figures.get(column)) is not None]
+            if values and len(values) == len(found):
+                complete[column] = SeedValues.of(zip(self.seeds, values, strict=True))
+        return complete
+
+    @cached_property
     def figures(self) -> dict[str, Any]:
         """The value of each of `COLUMNS`."""
-        if not self.runs:
-            return dict.fromkeys(COLUMNS)
-        needed = [run.moves_needed() for run in self.runs]
-        shows_floor = all(run.arrival is not None or len(run.times) > _FEWEST_FOR_FLOOR for run in self.runs)
-        return {
-            "time_to_target": self._at_target(attrgetter("times")),
-            "moves_to_target": self._at_target(attrgetter("moves")),
-            "bytes_to_target": self._at_target(attrgetter("bytes")),
-            "noise_floor": float(np.mean([run.floor for run in self.runs])) if shows_floor else None,
-            "moves_needed": None if None in needed else max(filter(None, needed)),
-            "pooled_mean": float(np.mean([run.pooled.mean() for run in self.runs])),
-            "pooled_worst": float(np.mean([run.pooled.max() for run in self.runs])),
-            "message_rows": self.rows,
-        }
+        figures: dict[str, Any] = dict.fromkeys(COLUMNS)
+        for column, values in self.by_seed.items():
+            figures[column] = values.mean
+            if len(values.by_seed) > 1:
+                figures[f"{column}_error"] = values.error
+        if self.runs:
+            needed = [run.moves_needed() for run in self.runs]
+            figures["moves_needed"] = None if None in needed else max(filter(None, needed))
+            figures["message_rows"] = self.rows
+        return figures
 
     @cached_property
     def curve(self) -> dict[str, Array]:
@@ -105,9 +122,22 @@ class SettingForecast:
         alike = [run.pooled for run in self.runs if len(run.pooled) == len(self.titles)]
         return self.titles[int(np.mean(alike, axis=0).argmax())]
 
+    def text(self, column: str, spec: str = ".3g") -> str:
+        """Formats a figure with its standard error, or else with the format `spec`."""
+        value = self.figures[column]
+        error = self.figures[f"{column}_error"]
+        if value is None:
+            return "–"
+        return with_error(value, error, 1) if error and error > ROUNDING * value else amount_text(value, spec)
+
+    def bytes_text(self) -> str:
+        """Formats the bytes to the target with their unit."""
+        size = self.figures["bytes_to_target"]
+        return "–" if size is None else size_text(size, self.figures["bytes_to_target_error"], 1)
+
     def time_text(self) -> str:
         """Formats the time to the target with its unit."""
-        amount = amount_text(self.figures["time_to_target"], ".3g")
+        amount = self.text("time_to_target")
         if amount == "1" and self.clock.simulated_time_unit is None:
             return self.clock.count(1)
         return f"{amount} {self.clock.duration_unit}"
@@ -120,11 +150,18 @@ class SettingForecast:
             return f"the noise floor is above {goal}; more play.samples lower it, unless the graph keeps changing"
         return f"the players do not reach {goal} within the forecast of {len(self.curve['time']) - 1} moves"
 
-    def _at_target(self, values_of: Callable[[ExpectedRun], Array]) -> float | None:
-        found = [run.at_target(values_of(run), self.target) for run in self.runs]
-        known = [value for value in found if value is not None]
-        exchanges = all(run.bytes.any() for run in self.runs)  # Isolated players would win every ranking.
-        return float(np.mean(known)) if exchanges and len(known) == len(found) else None
+    def _figures_of(self, run: ExpectedRun) -> dict[str, float | None]:
+        shows_floor = run.arrival is not None or len(run.times) > _FEWEST_FOR_FLOOR
+        figures: dict[str, float | None] = {
+            "noise_floor": run.floor if shows_floor else None,
+            "pooled_mean": float(run.pooled.mean()),
+            "pooled_worst": float(run.pooled.max()),
+        }
+        if run.bytes.any():  # Isolated players would win every ranking.
+            figures["time_to_target"] = run.at_target(run.times, self.target)
+            figures["moves_to_target"] = run.at_target(run.moves, self.target)
+            figures["bytes_to_target"] = run.at_target(run.bytes, self.target)
+        return figures
 
 
 @dataclass(frozen=True, eq=False)
@@ -134,10 +171,12 @@ class Forecast:
     Arguments:
         varied: the varied keys.
         settings: the forecast of each combination of their values.
+        row_notes: warnings that the settings have different rows, and thus different pooled data.
     """
 
     varied: Sequence[str]
     settings: Sequence[SettingForecast]
+    row_notes: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return self.answer
@@ -149,8 +188,8 @@ class Forecast:
 
     @cached_property
     def answer(self) -> str:
-        """The rankings by time, by bytes and by the distance from the pooled data, and the assumptions."""
-        lines = [*self._speed_lines(), *self._pooled_lines()]
+        """Any warnings, the rankings by time, by bytes and by distance from the pooled data, and the assumptions."""
+        lines = [*self._warning_lines(), *self._speed_lines(), *self._pooled_lines()]
         if len(sizes := {one.rows for one in self.known}) > 1 and "play.samples" not in self.varied:
             lines.append(f"Messages have {min(sizes):,} to {max(sizes):,} rows; give play.samples for equal sizes.")
         for reason in dict.fromkeys(one.reason for one in self.settings if one.reason):
@@ -171,9 +210,12 @@ class Forecast:
 
     def rows(self) -> list[dict[str, Any]]:
         """Returns the varied keys and the `COLUMNS` of each setting, the fastest first."""
+        return [{**one.values, **one.figures} for one in self.fastest_first()]
+
+    def fastest_first(self) -> list[SettingForecast]:
+        """Returns all settings. Those that do not reach the target come last."""
         ranked = self._ranked(self._speed_column)
-        others = [one for one in self.settings if one not in ranked]
-        return [{**one.values, **one.figures} for one in (*ranked, *others)]
+        return ranked + [one for one in self.settings if one not in ranked]
 
     def summary(self) -> dict[str, Any]:
         """Returns the answer, the points and the curves as plain values for JSON."""
@@ -206,23 +248,31 @@ class Forecast:
         known = [one for one in self.known if one.figures[column] is not None]
         return sorted(known, key=lambda one: one.figures[column])
 
+    def _warning_lines(self) -> list[str]:
+        notes = list(self.row_notes)
+        for caveat in dict.fromkeys(text for one in self.known for text in one.caveats):
+            affected = [one for one in self.known if caveat in one.caveats]
+            notes.append(caveat if len(affected) == len(self.known) else f"with {self._names(affected)}, {caveat}")
+        if any(one.is_random and len(set(one.seeds)) == 1 for one in self.known):
+            notes.append("the figures depend on chance, and one seed cannot show by how much")
+        return list(map(as_sentence, notes))
+
     def _speed_lines(self) -> list[str]:
         target = self.known[0].target
         goal = "a quarter of the first distance" if target is None else f"the target {target:g}"
         fastest = self._ranked(self._speed_column)
         lines = []
         if len(self.settings) == 1 and fastest:
-            size = size_text(fastest[0].figures["bytes_to_target"])
+            size = fastest[0].bytes_text()
             lines.append(f"The players reach {goal} after {fastest[0].time_text()}, and {size} of messages.")
         elif fastest:
             if self._speed_column == "time_to_target":
-                lines.append(f"Fastest to {goal}: {self._listed(fastest, SettingForecast.time_text)}.")
+                lines.append(f"Fastest to {goal}: {self._ranking('time_to_target', SettingForecast.time_text)}")
             else:
-                moves = self._listed(fastest, lambda one: f"{one.figures['moves_to_target']:.3g} per player")
-                lines.append(f"Fewest moves to {goal}: {moves}.")
+                moves = self._ranking("moves_to_target", lambda one: f"{one.text('moves_to_target')} per player")
+                lines.append(f"Fewest moves to {goal}: {moves}")
                 lines.append(mixed_clocks_note({one.clock for one in self.known}))
-            sizes = self._listed(self._ranked("bytes_to_target"), lambda one: size_text(one.figures["bytes_to_target"]))
-            lines.append(f"Fewest bytes: {sizes}.")
+            lines.append(f"Fewest bytes: {self._ranking('bytes_to_target', SettingForecast.bytes_text)}")
 
         unreached: dict[str, list[SettingForecast]] = {}
         for one in self.known:
@@ -232,8 +282,7 @@ class Forecast:
 
     def _pooled_lines(self) -> list[str]:
         def distances(one: SettingForecast) -> str:
-            mean, worst = one.figures["pooled_mean"], one.figures["pooled_worst"]
-            return f"{mean:.2g} on average, {worst:.2g} at most"
+            return f"{one.text('pooled_mean', '.2g')} on average, {one.text('pooled_worst', '.2g')} at most"
 
         nearest = self._ranked("pooled_mean")
         if len(nearest) == 1:
@@ -242,10 +291,28 @@ class Forecast:
             return [f"{text} (player {one.farthest_player})."]
         if len(set(map(distances, nearest))) == 1:
             return [f"In all settings, the equilibrium's distance from the pooled data is {distances(nearest[0])}."]
-        return [f"Equilibrium nearest to the pooled data: {self._listed(nearest, distances)}."]
+        return [f"Equilibrium nearest to the pooled data: {self._ranking('pooled_mean', distances)}"]
 
-    def _listed(self, ranked: Sequence[SettingForecast], value: Callable[[SettingForecast], str]) -> str:
-        return "; ".join(f"{self.name_of(one)} ({value(one)})" for one in ranked[:_RANKED])
+    def _ranking(self, column: str, value: Callable[[SettingForecast], str]) -> str:
+        """Lists the best settings, and names those that do not differ significantly from the first, as studies do."""
+        ranked = self._ranked(column)
+        text = "; ".join(f"{self.name_of(one)} ({value(one)})" for one in ranked[:_RANKED]) + "."
+        comparisons = Comparisons({place: one.by_seed[column] for place, one in enumerate(ranked)})
+        tied = []
+        close = []
+        for place, other in enumerate(ranked[1:], 1):
+            lead = comparisons.difference(place, 0)
+            if lead.mean == 0 and not lead.error:
+                tied.append(other)
+            # Unlike scores, these figures are continuous, so a lead that all seeds share exactly is no chance.
+            elif lead.error and lead.adjusted_p is not None and lead.adjusted_p > LEVEL:
+                close.append(other)
+        if tied:
+            text += f" The first is tied with {self._names(tied)}."
+        if close:
+            seeds = len(ranked[0].seeds)
+            text += f" With {seeds} seeds, the first is not distinguishable from {self._names(close)}."
+        return text
 
     def _names(self, settings: Sequence[SettingForecast]) -> str:
         named = "; ".join(map(self.name_of, settings[:_RANKED]))

@@ -9,6 +9,7 @@ from typing import Any
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.readers.parsed_files import parsing_once
+from ...topology._support.cache import leaving_no_rows
 from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
@@ -88,7 +89,8 @@ def forecast(
 
     The scheduler simulates the clocks, delays, losses and changing graphs of each trial. Its moves are then applied to
     the mean features of the private rows. The result holds for fully expressive models. It reads the private rows, so
-    ε does not cover it. docs/reference/forecasts.md describes the method and the columns.
+    ε does not cover it, but it leaves no copy of them. docs/reference/forecasts.md describes the method and the
+    columns.
 
     Arguments:
         data, label, player, graph, epsilon, settings, vary: as for `study_data`.
@@ -105,7 +107,7 @@ def forecast(
         ValueError: the data is ambiguous, a setting is invalid, or no setting can be forecast.
     """
     _require_study_arguments("forecast", options)
-    with explaining_options(), parsing_once():
+    with explaining_options(), leaving_no_rows(), parsing_once():
         draft, _ = _drafted(data, label, player, graph, epsilon, settings, vary)
         tell_assumptions(draft.notes)
         return forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))

@@ -10,7 +10,7 @@ from typing import Any
 from ...topology._support.cache import cache_folder
 
 _PREFIX = "cache:"
-_FILE = r"(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|csv|parquet|graphml)"
+_FILE = r"(?:temporary-\w+/)?(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|csv|parquet|graphml)"
 """Matches the files that `item_files` and `object_files` write, relative to the cache."""
 
 _ANY_FILE = re.compile(_FILE)

@@ -42,6 +42,8 @@ class ExpectedRun:
         slowest: the convergence rate of the slowest mode if the players share an exponential family, and else None.
         players: the players that are present at the end.
         pooled: the distance of each of their equilibria from the pooled data of these players.
+        crossing: the moves after `since` in which classes and variables reach the players that lack them, or None if
+            that is unknown. The distance hardly shows their arrival.
     """
 
     clock: Clock
@@ -54,6 +56,7 @@ class ExpectedRun:
     slowest: float | None
     players: Sequence[Hashable]
     pooled: Array
+    crossing: int | None = 0
 
     @property
     def distances(self) -> Array:
@@ -79,12 +82,16 @@ class ExpectedRun:
         return math.log(QUARTER) / time if time else None
 
     def moves_needed(self, every: float = 1.0) -> int | None:
-        """Returns the `play.moves` after which a run with this interval between records has a verdict, or None."""
-        if self.arrival is None:
+        """Returns the `play.moves` after which a run with this interval between records has a verdict, or None.
+
+        They include the `crossing`.
+        """
+        if self.arrival is None or self.crossing is None:
             return None
         approach = self.arrival - self.since
         if self.slowest is None:
-            return self.since + math.ceil((1 + _SPARE_SHARE) * approach + _SPARE_RECORDS * every)
+            settling = math.ceil((1 + _SPARE_SHARE) * approach + _SPARE_RECORDS * every)
+            return self.since + max(settling, self.crossing)
         # Exponential families are tested for a trend in the last half of the run, whose records are correlated.
         correlation = min(math.exp(2 * self.slowest * every), 0.999)
         tested = _INDEPENDENT_RECORDS * every * (1 + correlation) / (1 - correlation)

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from ....games.embedding.choice import uncompared_variables
 from ....topology.graph import first_names
 from ..monitor import Monitor
 from .convergence import Approach
@@ -30,14 +31,11 @@ def mmd_figures(monitor: Monitor, approach: Approach | None) -> dict[str, Any] |
 
 def _limits(meter: DistanceMeter, unpredicted: str | None) -> list[str]:
     """Returns a clause on each respect in which the comparison is narrower than usual."""
-    assert meter.features is not None  # A distance was measured.
     clauses = []
     if unpredicted:
         clauses.append(f"no rate is predicted, because {unpredicted}")
     if meter.from_messages.any():
         clauses.append("the equilibrium is that of the first messages")
-    spaces = {id(spec.variables): spec.variables for spec in meter.game.specs.values()}.values()
-    names = dict.fromkeys(v.name for space in spaces for v in space if v.publish and v.gap_of is None)
-    if left_out := [name for name in names if name not in meter.features.space]:
+    if left_out := uncompared_variables(meter.game):
         clauses.append(f"the distance leaves out {first_names(left_out, _NAMED)}")
     return clauses

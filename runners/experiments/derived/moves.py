@@ -8,8 +8,9 @@ from typing import Any
 import numpy as np
 
 from ....agents.models.describing.summary import class_shares_of
-from ....games import PlayerSpec
+from ....games import Game, PlayerSpec
 from ....games.data.reading_rules import DataRule
+from ....games.embedding.choice import uncompared_variables
 from ....games.model_traits import ModelTags
 from ....games.peer_sampling import SAMPLERS
 from ....games.specs.task import has_timed_training
@@ -53,6 +54,24 @@ def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     moves = max(crossing + SPARE_MOVES, moves_for_records(experiment))
     limit = max(experiment.play.moves, reach.hops + SPARE_MOVES)
     return min(moves, limit)
+
+
+def fewest_automatic_moves(experiment: Experiment, game: Game) -> int | None:
+    """Returns the moves in which black-box players receive the classes and variables that they lack.
+
+    If the timing is unpredictable, this is a rough estimate for the classes, and None if the distance leaves out a
+    variable, because nothing else then shows how long that takes.
+    """
+    reach = Reach.of(game.graph)
+    lacks_variables = bool(uncompared_variables(game))
+    if not lacks_variables:
+        reach = paying_reach(experiment, reach, game.graph, game.specs)
+    crossing = crossing_moves(experiment, reach, list(game.specs.values()))
+    if crossing is not None:
+        return crossing + SPARE_MOVES
+    if lacks_variables or experiment.network.loss >= 1:
+        return None
+    return math.ceil(_crossing_time(experiment, reach)) + SPARE_MOVES
 
 
 def paying_reach(experiment: Experiment, reach: Reach, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> Reach:

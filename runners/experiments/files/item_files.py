@@ -25,7 +25,7 @@ from ....games.data.python_data import (
 from ....games.data.readers.arrays.items import class_numbers, warn_of_numberings
 from ....games.data.readers.arrays.npz import COLUMN_ORDERS
 from ....games.data.readers.tables.hugging_face import class_names, is_hugging_face
-from ....topology._support.cache import cache_folder
+from ....topology._support.cache import private_folder
 from ...storage.atomic import private_file
 from ..experiment import ExperimentError
 from ..sections.data.loading import as_experiment_errors
@@ -185,7 +185,7 @@ def archive_file(arrays: dict[str, Any], orders: ColumnOrders, title: str) -> st
     for name, array in arrays.items():
         checksum.update(repr((name, array.dtype.str, array.shape)).encode())
         checksum.update(np.ascontiguousarray(array).view(np.uint8).data)
-    path = cache_folder("datasets") / f"{title}-{checksum.hexdigest()[:16]}.npz"
+    path = private_folder("datasets") / f"{title}-{checksum.hexdigest()[:16]}.npz"
     if not path.is_file():
         with private_file(path) as file:
             np.savez(file, **arrays)

@@ -19,7 +19,7 @@ import networkx as nx
 from ....games.data.python_data import frame_of, has_columns, has_rows
 from ....games.data.readers.tables.array_columns import with_array_columns
 from ....topology import write_graph
-from ....topology._support.cache import cache_folder
+from ....topology._support.cache import private_folder
 from ....topology._support.extras import is_instance
 from ....topology._support.plugins import reference_to
 from ...storage.atomic import private_file
@@ -127,7 +127,7 @@ def _graph_reference(graph: Any, key: str) -> str | dict[str, str]:
 
 
 def _cached_file(content: bytes, folder: str, pattern: str) -> str:
-    path = cache_folder(folder) / pattern.format(hashlib.sha256(content).hexdigest()[:16])
+    path = private_folder(folder) / pattern.format(hashlib.sha256(content).hexdigest()[:16])
     with private_file(path) as file:
         file.write(content)
     return str(path)

@@ -20,6 +20,7 @@ from ..evaluation.label_flow import label_flow
 from ..evaluation.reference.long_run import LONG_RUN_NOTES
 from ..evaluation.reference.prediction import predict_as_played, reference_of
 from ..experiments.conditions import require_game
+from ..experiments.data_view import data_lines
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
@@ -79,7 +80,8 @@ def describe_topology(
                     _say_notes(term, topology_graph(experiment), experiment)
             with reading(experiment) as reader:
                 ready = prepare(experiment, reader, examined=False)
-                for note in ready.derived.notes():
+                on_data = data_lines(ready.game, ready.notes, f"nashgossip data {shlex.quote(source)}")
+                for note in (*on_data, *ready.derived.notes()):
                     term.say(note)
                 forecast = _forecast(term, ready, target_error)
                 figures, graph, membership = _predicted(ready, forecast, target_error, influenced=full)

@@ -76,7 +76,7 @@ def _forecast_trials(
     Trials are taken seed by seed, because those of one seed share their rows.
     """
     points: dict[int, SettingForecast] = {}
-    results = []
+    results: list[dict[str, Any]] = []
     complete = set()
     errors = []
     parsed_rows = None

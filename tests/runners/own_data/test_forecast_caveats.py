@@ -57,6 +57,11 @@ def test_graphs_of_different_sites_get_the_warning_of_a_study(order, phrase):
     assert phrase in forecast(graphs).answer.splitlines()[0]
 
 
+def test_topology_names_a_site_that_its_graph_lacks():
+    nx.write_graphml(nx.path_graph(SITES[:5]), "fewer.graphml")
+    assert "rows of 'f' are left out" in call(f"topology {COMMAND} --set topology.file=fewer.graphml").stderr
+
+
 def test_a_site_that_leaves_is_named_as_missing_from_the_pooled_data():
     changes = [{}, {"kind": "membership", "events": [[3, "f", "leave"]]}]
     first, *_ = forecast(settings={"play.runner": "virtual", "play.moves": 12}, vary={"changes": changes}).answer.split(
@@ -144,6 +149,17 @@ def test_a_failed_forecast_leaves_no_file_and_keeps_those_of_runs():
         with pytest.raises(ValueError, match="weighting rule"):
             ng.forecast(data, **ROLES, settings={"alpha.rule": "learned"})
     assert cached_files() == before
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["study {} --forecast --set seeds=1", "topology {}"])
+def test_the_commands_leave_no_features_of_an_encoder(line):
+    np.savez("images.npz", **arrays() | {"x": np.random.default_rng(0).random((480, 8, 8))})
+    source = "images.npz --label kind --player site --set data.encoders.x=patches"
+    call(line.format(source))
+    assert not cached_files()
+    call(f"data {source}")
+    assert [path.suffix for path in cached_files()] == [".sqlite"]
 
 
 def test_features_of_earlier_runs_are_read_but_no_new_ones_stay():

@@ -26,6 +26,9 @@ _MOST_VALUES = 20_000_000
 _CHANCE_DELAY = 3.5
 """The number of standard errors up to which an estimated delay is attributed to the randomness of losses."""
 
+_PROMPT = 0.05
+"""The delay in moves below which messages count as delivered at once."""
+
 _ZERO = 1e-7
 """An error in a probability counts as zero up to this size, to allow for rounding in single precision."""
 
@@ -129,6 +132,7 @@ class Evidence:
         Both estimates come from a linear fit of the number of received messages against the number of sent messages,
         over the last half of the run. The value is None if the run has too few records of these numbers for a fit.
         If random losses could explain the fitted delay, the estimates come from `undelivered` instead.
+        The engine's own measurements replace the fit if they show prompt delivery, or if players wait before sending.
         """
         if self.heard is None or self.sent is None or self.moves is None:
             return None
@@ -137,6 +141,9 @@ class Evidence:
         sent = np.array([per_mover @ moves for moves in self.moves[half]])  # expected without delay and loss
         if len(self.times) < 4 or sent[-1] <= 0 or np.ptp(sent) <= 0:
             return None
+        if self._measured_delay is not None:
+            dropped = self.undelivered[-1] - self.undelivered[half][0]
+            return dropped / max(dropped + float(came[-1] - came[0]), 1.0), self._measured_delay
         slope = float(np.polyfit(sent, came, 1)[0])
         lost = min(max(1 - slope, 0.0), 1.0)
         missing = (sent - came / max(slope, 0.05)).mean()
@@ -150,7 +157,21 @@ class Evidence:
             gone = np.array(self.undelivered[half]) if is_counted else sent - came
             lost = min(float(gone[-1] / sent[-1]), 1.0)
             late = float((sent - gone - came).mean()) / (per_move * max(1 - lost, 0.05))
-        return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
+        return (0.0 if lost < 0.01 else lost), (0.0 if late < _PROMPT else late)
+
+    @cached_property
+    def _measured_delay(self) -> float | None:
+        """The moves that the last messages spent in transit, if a fit could mistake unsent messages for late ones.
+
+        A player sends nothing while it waits for a variable or for its first rows. Nor does a removed edge carry any.
+        """
+        if self.counts is None or self.heard is None:
+            return None
+        last = self.counts[-1]
+        delay = float(np.mean(last.staleness_since_sent - last.staleness))  # NaN if the engine cannot measure it
+        if any(spec.awaits for spec in self.game.specs.values()):
+            return float(np.nan_to_num(delay))
+        return delay if delay < _PROMPT and self.heard[-1].any() else None
 
 
 def gather(

@@ -2,9 +2,13 @@
 
 from itertools import product
 
+import networkx as nx
+import numpy as np
+import pandas as pd
 import pytest
 from scipy.stats import binom
 
+from nashgossip import run_data
 from nashgossip.runners import Duration, Link, Network, build_game, load_experiment, play
 from nashgossip.runners.evaluation.diagnosis.comparison import FALSE_ALARMS
 from nashgossip.runners.evaluation.diagnosis.outcomes import SIGNIFICANCE
@@ -103,3 +107,23 @@ def test_losses_do_not_hide_a_long_delay(seed):
     network = Network(compute=Duration("exponential"), link=Link(8.0, loss=0.2))
     (found,) = play(game_of("gaussian"), "virtual", network=network, moves=40, seed=seed).diagnosis.signatures
     assert "moves late" in found.sentence
+
+
+@pytest.mark.parametrize(
+    ("runner", "network", "is_bottleneck"),
+    [
+        ("rounds", {}, False),
+        ("virtual", {"compute": {"kind": "exponential"}}, False),
+        ("virtual", {"loss": 0.05, "latency": 0.2}, False),
+        ("virtual", {"loss": 0.8}, True),
+    ],
+)
+@pytest.mark.slow
+def test_waiting_for_labels_is_no_fault_of_the_links(runner, network, is_bottleneck, tmp_path):
+    rng = np.random.default_rng(0)
+    sites = {f"s{k}": pd.DataFrame({"u": rng.normal(size=100)}) for k in range(8)}
+    sites["s0"]["kind"] = np.where(sites["s0"]["u"] > 0, "a", "b")
+    settings = {"play": {"runner": runner, "samples": 100, "moves": 8}, "network": network, "after_play": []}
+    graph = nx.path_graph(list(sites))
+    run = run_data(sites, label="kind", graph=graph, settings=settings, out=tmp_path / "run", progress=False)
+    assert (BOTTLENECK in [one["name"] for one in run.diagnosis["signatures"]]) == is_bottleneck

@@ -52,6 +52,11 @@ class Space:
         return {v.name: v for v in self.variables}
 
     @cached_property
+    def _indicators(self) -> dict[str, str]:
+        """For each variable that may have missing values, the name of the variable that marks them."""
+        return {v.gap_of: v.name for v in self.variables if v.gap_of is not None}
+
+    @cached_property
     def names(self) -> tuple[str, ...]:
         """The names of the variables, in order."""
         return tuple(self._by_name)

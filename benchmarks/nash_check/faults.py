@@ -72,6 +72,18 @@ class ShiftedColumn(Resampler):
         return {"c3": rows["c3"] + 0.5}  # The column is standardised.
 
 
+class ConstantColumn(Resampler):
+    def spoil(self, rows, rng):
+        return {"c3": np.zeros_like(rows["c3"])}
+
+
+class FirstValues(Resampler):
+    """Generates only the first class, or only the first ten codes."""
+
+    def spoil(self, rows, rng):
+        return {"code": rows["code"] % 10} if "code" in rows else {"y": np.zeros_like(rows["y"])}
+
+
 def table(columns: int, seed: int) -> pd.DataFrame:
     """Returns normal columns whose means differ between four sites. The sign of the first one is the label."""
     rng = np.random.default_rng(seed)
@@ -79,6 +91,19 @@ def table(columns: int, seed: int) -> pd.DataFrame:
     x = rng.normal(size=(2000, columns))
     x[:, 1:] += 0.7 * rng.normal(size=(4, columns - 1))[site]
     return pd.DataFrame(x.round(3)).add_prefix("c").assign(y=np.where(x[:, 0] > 0, "ill", "well"), site=site)
+
+
+def rare_class(share: float, seed: int) -> pd.DataFrame:
+    """Returns a table whose second class has the given share of the rows."""
+    frame = table(4, seed)
+    return frame.assign(y=frame["c0"] > frame["c0"].quantile(1 - share))
+
+
+def coded(count: int, seed: int) -> pd.DataFrame:
+    """Returns a table with a column of many equally frequent codes."""
+    return table(4, seed).assign(
+        code=pd.Categorical(np.random.default_rng(seed).integers(count, size=2000).astype(str))
+    )
 
 
 def images(name: str, seed: int) -> dict[str, np.ndarray]:
@@ -95,6 +120,9 @@ GAMES = {
     "independent pixels of 8 × 8 digits": (IndependentPixels, images, "digits"),
     "independent pixels of MNIST": (IndependentPixels, images, "mnist"),
     "one of 30 columns shifted": (ShiftedColumn, table, 30),
+    "one of 30 columns constant": (ConstantColumn, table, 30),
+    "a rare class missing": (FirstValues, rare_class, 0.025),
+    "10 of 200 codes": (FirstValues, coded, 200),
 }
 
 

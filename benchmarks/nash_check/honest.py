@@ -1,9 +1,10 @@
-"""Plays forty long games of the default models, ten of them with several modalities, and counts the accused players.
+"""Plays fifty long games of the default models, and counts the accused players.
 
-    python -m benchmarks.nash_check.honest [--first-seed 0] [--moves 20]
+    python -m benchmarks.nash_check.honest [--first-seed 0] [--moves 20] [--only TITLE ...]
 
-Games of one modality divide at most 2,000 rows among four players on a ring, with the default label skew, and have
-three seeds. The others have two. `ratio` is the largest difference of any player, divided by its limit.
+Thirty games divide at most 2,000 rows among four players on a ring, with the default label skew. Ten have several
+modalities. In ten more, eight players have 100 simulated rows each, with rare binary columns.
+`ratio` is the largest difference of any player, divided by its limit.
 Data is read from NASHGOSSIP_DATA.
 """
 
@@ -71,6 +72,18 @@ def modalities(seed: int) -> Iterator[tuple[str, dict[str, Any]]]:
     yield "columns of Adult", divided(columns, ["private label", "private work label", "work label"], seed)
 
 
+def rare_flags(seed: int) -> pd.DataFrame:
+    """Returns eight sites of 125 rows, with twenty flags that 1 to 10 % of the rows have, and that occur together."""
+    rng = np.random.default_rng(seed)
+    site = np.arange(1000) % 8
+    frailty = rng.normal(0.3 * rng.normal(size=8)[site])
+    risks = 0.7 * frailty[:, None] + 0.7 * rng.normal(size=(1000, 20))
+    flags = risks > np.quantile(risks, 1 - rng.choice([0.01, 0.02, 0.05, 0.1], 20))
+    frame = pd.DataFrame(flags).add_prefix("flag ")
+    is_ill = frailty + flags[:, 0] + rng.normal(size=1000) > 1
+    return frame.assign(age=rng.normal(60 + 5 * frailty, 10).round(), label=is_ill, site=site)
+
+
 def games(first: int) -> Iterator[tuple[str, int, Any, dict[str, Any]]]:
     """Yields the title, the seed, the data and the settings of each game."""
     ring = {"topology": {"generator": "ring", "arguments": {"n": 4}}}
@@ -80,15 +93,20 @@ def games(first: int) -> Iterator[tuple[str, int, Any, dict[str, Any]]]:
     for seed in range(first, first + 2):
         for title, sites in modalities(seed):
             yield title, seed, sites, {"topology": nx.path_graph(list(sites))}
+    for seed in range(first, first + 10):
+        yield "rare flags", seed, rare_flags(seed), {"topology": nx.cycle_graph(8), "data.player": "site"}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--first-seed", type=int, default=0)
     parser.add_argument("--moves", type=int, default=20)
+    parser.add_argument("--only", nargs="+", metavar="TITLE", help="play only the games with these titles")
     arguments = parser.parse_args()
     print("data,seed,accused,ratio,variable")
     for title, seed, data, graph in games(arguments.first_seed):
+        if arguments.only and title not in arguments.only:
+            continue
         settings = {**SETTINGS, **graph, "play.moves": arguments.moves, "play.samples": 1000, "seed": seed}
         with tempfile.TemporaryDirectory() as folder:
             run = ng.run_data(data, label="label", settings=settings, out=f"{folder}/run", progress=False)

@@ -1,6 +1,7 @@
 """Checks whether a player generates its own training mixture, as every player does at an equilibrium."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from itertools import chain
 
 import numpy as np
 
@@ -13,11 +14,18 @@ from ...player import Player
 from ...streams import PURPOSES, keyed_stream
 from ..results import Difference, NashCheck
 from ..views import mean_parameters
+from .coverage import coverage_differences
 from .distributions import distribution_differences
 from .rows import FEWEST_ROWS, ROWS, compared_rows, is_compared
 from .utility import utility_differences
 
 _MOST_REPORTED = 2
+
+_MOST_BATCHES = 16
+"""The largest number of batches that are generated to decide whether a rare value is missing."""
+
+_SUSPECT = 4
+"""The factor by which that decision may exceed the usual budget of generated rows."""
 
 _LOOSEST = 0.5
 """A comparison with a larger limit would let gross faults pass, so passing it counts for nothing."""
@@ -36,7 +44,8 @@ def check_player(player: Player) -> NashCheck | None:
     label = spec.label or numeric_target(spec)
     left_out = [v.name for v in model.space if v.gap_of is None and not is_compared(v)]
     omission = f"texts are not compared ({first_names(left_out, _MOST_REPORTED)})" if left_out else None
-    count = min(ROWS, spec.samples * max(player.moves // 2, 1))  # Sampling must not take longer than it did in play.
+    affordable = spec.samples * max(player.moves // 2, 1)  # Sampling must not take longer than it did in play.
+    count = min(ROWS, affordable)
     if left_out and not any(is_compared(v) and v.name != label for v in model.space):
         return NashCheck(omission=omission)
     if spec.private is not None and not implements(model, DelegatesRelease):
@@ -47,8 +56,9 @@ def check_player(player: Player) -> NashCheck | None:
     rng = keyed_stream(*player.key, PURPOSES.index("inspect"), player.moves)
     try:
         sources = player.mixture() if spec.private is None else _released_mixture(player, rng)
-        generated = Request(player.name, player.moves, model, "generate", count, rng, for_message=True).answer()
-        differences = compare(sources, generated, label, rng)
+        request = Request(player.name, player.moves, model, "generate", count, rng, for_message=True)
+        batches = (request.answer() for _ in range(min(_SUSPECT * affordable // count, _MOST_BATCHES)))
+        differences = compare(sources, next(batches), label, rng, batches)
     except Exception as error:  # The run has finished, and its other results must not be lost.
         return NashCheck(omission=f"the comparison failed ({error_text(error)})")
     return NashCheck(differences, omission if differences else _TOO_FEW_ROWS)
@@ -56,21 +66,27 @@ def check_player(player: Player) -> NashCheck | None:
 
 @limited_threads(1)  # The rounding must not depend on the engine.
 def compare(
-    sources: Sequence[Source], generated: Batch, label: str | None, rng: np.random.Generator
+    sources: Sequence[Source],
+    generated: Batch,
+    label: str | None,
+    rng: np.random.Generator,
+    further: Iterable[Batch] = (),
 ) -> tuple[Difference, ...]:
     """Returns `NashCheck.differences` for generated rows and the sources of a mixture.
 
-    A variable with wrong values also spoils the predictions of others, so distributions come first.
+    A variable with wrong values also spoils the predictions of others, so distributions come first. `further`
+    generated rows are drawn only if a rare value seems to be missing.
     """
     rows = compared_rows(sources, generated, rng)
     if rows is None:
         return ()
     found = [*distribution_differences(rows, rng), *utility_differences(rows, label, rng)]
+    found += coverage_differences(sources, chain([generated], further), rng)
     failed = sorted((one for one in found if one.value > one.limit), key=lambda one: -one.value)
     if not failed:
         decisive = [one for one in found if one.limit <= _LOOSEST]
         return (max(decisive, key=lambda one: one.value / one.limit),) if decisive else ()
-    worst: dict[str, dict[str, Difference]] = {"distribution": {}, "utility": {}}
+    worst: dict[str, dict[str, Difference]] = {"coverage": {}, "distribution": {}, "utility": {}}
     for one in failed:
         worst[one.measure].setdefault(one.variable, one)
     return tuple(one for by_name in worst.values() for one in list(by_name.values())[:_MOST_REPORTED])

@@ -13,16 +13,13 @@ import numpy as np
 from ...models.protocol import Array
 from ...models.sampling import allocated_indices
 from ..results import Difference
-from .rows import ROWS, ComparedRows, Matrix, effective_size
+from .rows import ROWS, ComparedRows, Matrix, effective_size, worst_column
 
 _TOLERANCE = 0.15
 """The shortfall that passes with any number of rows. A normal column has it if it is shifted by half its deviation."""
 
 _SLACK = 0.1
 """Numbers count as equal if they differ by this many standard deviations, so that rounding makes no difference."""
-
-_OF_IMAGE = 0.9
-"""The quantile of its pixels' shortfalls that stands for an image, in which single pixels matter little."""
 
 _QUANTILES = 32
 
@@ -49,7 +46,7 @@ def distribution_differences(rows: ComparedRows, rng: np.random.Generator) -> It
             value = np.maximum(wanted - generated.sum(axis=0) / max(len(generated), 1), 0).sum()
             noise += np.sqrt(variance * wanted / (2 * np.pi)).sum()  # Each category adds its mean shortfall.
         else:
-            value = np.quantile(of_numbers[columns], _OF_IMAGE if len(variable.shape) > 1 else 1.0)
+            value = of_numbers[columns[worst_column(variable, of_numbers[columns])]]
         yield Difference(variable.name, "distribution", float(value), max(_TOLERANCE, float(noise)))
 
 

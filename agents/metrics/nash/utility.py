@@ -34,6 +34,12 @@ _LEAST_VARIANCE = 0.05
 
 _STANDARD_ERRORS = 4.0
 
+_FEWEST_INFORMATIVE = 12
+"""The number of rows that must carry the variance of a predicted variable, as the few ones of a rare flag do.
+
+With fewer, the learners fit noise, which the standard error over the test rows does not show.
+"""
+
 _MOST_VIEWS, _MOST_COLUMNS = 4, 160
 
 
@@ -60,35 +66,58 @@ def _differences(
     generated: Matrix,
     rng: np.random.Generator,
 ) -> Iterator[Difference]:
+    """Yields the loss of each variable on all rows of the mixture, and then on its private rows."""
     is_known = ~np.isnan(mixture)
     centre = (weights @ np.nan_to_num(mixture) / np.maximum(weights @ is_known, 1e-12)).astype(np.float32)
     mixture = np.where(is_known, mixture - centre, 0)
     candidates = _candidates(np.nan_to_num(generated - centre), weights.sum())
     found = np.stack([residuals(blocks, label, training, mixture) for training in candidates])
-    reference = np.empty_like(found[0])
-    for held_out, others in permutations(np.array_split(rng.permutation(len(mixture)), 2)):
-        training = others[allocated_indices(weights[others] / weights[others].sum(), len(generated), rng)]
-        reference[:, held_out] = residuals(blocks, label, mixture[training], mixture[held_out])
+    reference = _cross_validated(blocks, label, mixture, weights, len(generated), rng)
 
-    # From here on, the last axis is that of the variables.
+    # From here on, the last axis is that of the variables, and the one before it is that of the rows.
     firsts = [block.columns[0] for block in blocks]
-    spread, of_generated, of_mixture = (np.add.reduceat(one**2, firsts, axis=-1) for one in (mixture, found, reference))
+    spread = np.add.reduceat(mixture**2, firsts, axis=-1)
+    of_generated = np.add.reduceat(found**2, firsts, axis=-1)
+    of_mixture = np.add.reduceat(reference**2, firsts, axis=-1)
     known = weights[:, None] * is_known[:, firsts]
     is_label = np.array([block.variable.name == label for block in blocks])
     least = np.where(is_label, _LEAST_OF_LABEL, _LEAST_EXPLAINED) * np.maximum(_means(spread, known), _LEAST_VARIANCE)
     tolerance = np.where(is_label, _TOLERANCE_OF_LABEL, _TOLERANCE) + _OTHER_SOURCES * (1 - weights.sum())
+    informative = effective_size(known * spread) * min(len(generated) / len(mixture), 1)
     for tested in (known, known * is_private[:, None]):
         explained = np.maximum(_means(spread - of_mixture, tested), least)
-        losses = (of_generated - of_mixture) / explained[:, None]
-        best = _means(losses, tested).argmin(axis=0)
-        losses = np.take_along_axis(losses, best[None, :, None], axis=0)[0]
-        means = _means(losses, tested)
-        sizes = effective_size(tested)
-        errors = np.sqrt(_means((losses - means[:, None]) ** 2, tested) / np.maximum(sizes, 1))
+        means, errors = _mean_losses((of_generated - of_mixture) / explained[:, None], tested)
         limits = np.maximum(tolerance + errors, _STANDARD_ERRORS * errors)
-        for k in np.flatnonzero(sizes >= FEWEST_ROWS).tolist():
+        has_enough_rows = (effective_size(tested) >= FEWEST_ROWS) & (informative >= _FEWEST_INFORMATIVE)
+        for k in np.flatnonzero(has_enough_rows).tolist():
             worst = np.argmax(means[:, k] / limits[:, k])
             yield Difference(blocks[k].variable.name, "utility", float(means[worst, k]), float(limits[worst, k]))
+
+
+def _cross_validated(
+    blocks: Sequence[Block], label: str | None, mixture: Matrix, weights: Array, count: int, rng: np.random.Generator
+) -> Matrix:
+    """Returns the `residuals` of each half of the mixture, after training on `count` rows drawn from the other half."""
+    halves = np.array_split(rng.permutation(len(mixture)), 2)
+    found = []
+    for held_out, others in permutations(halves):
+        training = others[allocated_indices(weights[others] / weights[others].sum(), count, rng)]
+        found.append(residuals(blocks, label, mixture[training], mixture[held_out]))
+    return np.concatenate(found, axis=1)[:, np.argsort(np.concatenate(halves))]
+
+
+def _mean_losses(losses: Array, weights: Array) -> tuple[Array, Array]:
+    """Returns the mean loss of the best candidate, and its standard error, each `[learners, k]`.
+
+    Arguments:
+        losses: the loss of each row, `[candidates, learners, n, k]`.
+        weights: the weights of the rows, `[n, k]`.
+    """
+    best = _means(losses, weights).argmin(axis=0)
+    losses = np.take_along_axis(losses, best[None, :, None], axis=0)[0]
+    means = _means(losses, weights)
+    variances = _means((losses - means[:, None]) ** 2, weights)
+    return means, np.sqrt(variances / np.maximum(effective_size(weights), 1))
 
 
 def _candidates(generated: Matrix, share: float) -> list[Matrix]:

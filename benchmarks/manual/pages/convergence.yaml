@@ -62,6 +62,9 @@ tables:
       | independent pixels within each class, 8 × 8 digits | {sum(trials.converged("independent pixels of 8 × 8 digits", "x")):.0} | {sum(trials.failed_players("independent pixels of 8 × 8 digits", "x")):.0} | `x` |
       | independent pixels within each class, MNIST | {sum(trials.converged("independent pixels of MNIST", "x")):.0} | {sum(trials.failed_players("independent pixels of MNIST", "x")):.0} | `x` |
       | one of 30 columns shifted by half a standard deviation | {sum(trials.converged("one of 30 columns shifted", "c3")):.0} | {sum(trials.failed_players("one of 30 columns shifted", "c3")):.0} | `c3` |
+      | one of 30 columns constant | {sum(trials.converged("one of 30 columns constant", "c3")):.0} | {sum(trials.failed_players("one of 30 columns constant", "c3")):.0} | `c3` |
+      | a class with 2.5 % of the rows missing | {sum(trials.converged("a rare class missing", "y")):.0} | {sum(trials.failed_players("a rare class missing", "y")):.0} | `y` |
+      | only 10 of 200 codes | {sum(trials.converged("10 of 200 codes", "code")):.0} | {sum(trials.failed_players("10 of 200 codes", "code")):.0} | `code` |
   forecasts:
     text: |
       | result | letters | power plant | images |
@@ -105,4 +108,4 @@ figures:
     - '{sum(trials.accused()):.0} accused, largest ratio {max(trials.ratio()):.2}'
   nash-cost:
     - '{added_percent("letters"):.1} % and {added_percent("fashion"):.1} %'
-constants: 30 15 5 0.1 0.3 0.2 0.5 0.8
+constants: 2.5 30 15 5 0.1 0.3 0.2 0.5 0.8

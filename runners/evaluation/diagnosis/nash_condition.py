@@ -13,6 +13,9 @@ from .outcomes import Diagnosis, with_objections
 
 _MOST_REASONS = 3
 
+_ALMOST_ALL = 0.995
+"""A limit above this share is not quoted. It means that only a gross fault could be told from sampling noise."""
+
 Verdict: TypeAlias = dict[str, Any]
 """The value of `PlayerOutcome.nash_check`."""
 
@@ -53,7 +56,7 @@ def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> str | None:
     if not failed:
         return None
     # Wrong values of a sender also spoil the dependences that its receivers learn, so they are named first.
-    ranks = {player: (one["measure"] == "distribution", one["value"] - one["limit"]) for player, one in failed.items()}
+    ranks = {player: (one["measure"] != "utility", one["value"] - one["limit"]) for player, one in failed.items()}
     worst = max(ranks, key=ranks.__getitem__)
     clause = f"player {title_of(game.graph, worst)} does not generate its training mixture: {failed[worst]['detail']}"
     if others := [title_of(game.graph, player) for player in failed if player != worst]:
@@ -65,7 +68,8 @@ def _verdict(check: NashCheck, lag: float) -> Verdict:
     if not check.differences:
         fields = dict.fromkeys(Difference._fields)
         return {"result": "not covered", **fields, "detail": None, "omission": check.omission}
-    allowed = {"distribution": lag, "utility": 2 * lag**2}  # A squared error grows with the square of a difference.
+    # Coverage concerns the private rows alone, and a squared error grows with the square of a difference.
+    allowed = {"coverage": 0.0, "distribution": lag, "utility": 2 * lag**2}
     failed = [one for one in check.differences if one.value > one.limit + allowed[one.measure]]
     shown = (failed or check.differences)[0]
     result = "passed"
@@ -79,8 +83,10 @@ def _verdict(check: NashCheck, lag: float) -> Verdict:
 
 def _detail(difference: Difference) -> str:
     name, measure, value, limit = difference
-    share = f"{100 * max(value, 0):.0f} %" if value <= 1 else "all"
-    allowed = f"up to {100 * min(limit, 1):.0f} % passes"
+    share = f"{100 * max(value, 0):.2g} %" if value < _ALMOST_ALL else "all"
+    allowed = f"where up to {100 * limit:.2g} % passes" if limit < _ALMOST_ALL else "which chance does not explain"
+    if measure == "coverage":
+        return f"for some values of {name!r}, {share} of the rows that the private data requires are missing, {allowed}"
     if measure == "distribution":
-        return f"the distribution of {name!r} differs in {share} of the rows, where {allowed}"
-    return f"a model of the generated rows loses {share} of its utility for predicting {name!r}, where {allowed}"
+        return f"the distribution of {name!r} differs in {share} of the rows, {allowed}"
+    return f"a model of the generated rows loses {share} of its utility for predicting {name!r}, {allowed}"

@@ -66,14 +66,15 @@ def test_independent_pixels_fail_although_each_has_its_distribution(rng):
 def test_the_shortfall_of_a_shifted_column_is_that_of_two_normal_distributions(rng):
     generated = table(rng, 30)
     generated["c7"] += 1.1  # A tenth of the deviation is not counted, and 2 Φ(1 / 2) − 1 is 0.383.
-    first = compare([Source(rows(table(rng, 30)), 1.0, own=True)], rows(generated), "y", rng)[0]
-    assert (first.variable, first.measure) == ("c7", "distribution")
+    found = compare([Source(rows(table(rng, 30)), 1.0, own=True)], rows(generated), "y", rng)
+    (first,) = [one for one in found if one.measure == "distribution"]
+    assert first.variable == "c7"
     assert first.value == pytest.approx(0.383, abs=3 * np.sqrt(2 * 0.25 / 600))
 
 
 def test_a_model_of_the_private_rows_alone_fails_on_the_class_shares(rng):
     own, received, generated = (table(rng) | {"y": np.full(600, label)} for label in (0, 1, 0))
-    assert failures(own, received, generated)[0] == ("y", "distribution")
+    assert ("y", "distribution") in failures(own, received, generated)
 
 
 def test_rows_that_lack_a_variable_may_be_completed_in_any_way(rng):
@@ -82,13 +83,13 @@ def test_rows_that_lack_a_variable_may_be_completed_in_any_way(rng):
     far = np.arange(600) % 2
     generated = {"c0": rng.normal(6 * far), "c1": rng.normal(-4 * far)}
     assert failures(own, received, generated) == []
-    assert failures(own, received, generated | {"c1": rng.normal(-4, size=600)})[0] == ("c1", "distribution")
+    assert ("c1", "distribution") in failures(own, received, generated | {"c1": rng.normal(-4, size=600)})
 
 
 def test_the_compared_pixels_do_not_line_up_with_a_colour_channel(rng):
     own, received, generated = ({"x": rng.random((100, 30, 30, 3))} for _ in range(3))
     generated["x"][..., 1] = 99
-    assert failures(own, received, generated)[0] == ("x", "distribution")
+    assert ("x", "distribution") in failures(own, received, generated)
 
 
 def test_too_few_rows_give_no_verdict(rng):

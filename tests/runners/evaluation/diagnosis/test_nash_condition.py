@@ -1,5 +1,7 @@
 """A run converges only if each player generates its training mixture, and says what it has reached."""
 
+import re
+
 import networkx as nx
 import numpy as np
 import pandas as pd
@@ -8,8 +10,10 @@ import torch
 
 import nashgossip as ng
 from nashgossip.agents.metrics.nash import check
+from nashgossip.agents.metrics.results import Difference, NashCheck
 from nashgossip.agents.models.neural import RowLosses, TorchModel
 from nashgossip.games import ModelTags
+from nashgossip.runners.evaluation.diagnosis.nash_condition import _verdict
 
 QUICK = {"runner": "rounds", "moves": 10, "samples": 300, "measure": 0, "baseline": False}
 
@@ -143,3 +147,25 @@ def test_a_network_is_never_called_settled_and_its_plot_has_the_reference():
     assert run.summary["mmd"]["model_error"] is None
     assert run.summary["predicted"]["rate"] is None
     assert run.frame()["predicted_error_rms"].notna().all()
+
+
+class WithoutRareClass(Bootstrap):
+    def fit(self, frame):
+        self.frame = frame[frame["kind"] != 0]  # The classes are numbered alphabetically.
+
+
+def test_a_run_in_which_all_players_lose_a_rare_class_does_not_converge():
+    table = patients()
+    table.loc[::25, "kind"] = "rare"
+    run = played(table, {"kind": WithoutRareClass})
+    assert run.outcome == "budget reached"
+    assert ("failed", "kind") in checks(run).values()
+
+
+@pytest.mark.parametrize("measure", ["distribution", "coverage", "utility"])
+@pytest.mark.parametrize(("value", "limit"), [(2.4, 1.3), (1.0, 0.999), (0.025, 0.018)])
+def test_a_failure_never_quotes_a_limit_that_lets_everything_or_its_value_pass(measure, value, limit):
+    verdict = _verdict(NashCheck((Difference("x", measure, value, limit),)), 0.0)
+    percentages = [float(number) for number in re.findall(r"([\d.]+) %", verdict["detail"])]
+    assert verdict["result"] == "failed"
+    assert percentages == ([2.5, 1.8] if limit < 0.5 else [])

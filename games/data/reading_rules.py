@@ -95,6 +95,8 @@ class DataRule(StrEnum):
     """The user's own models get the variables that their classes declare or inherit."""
     STANDARDISED_COUNTS = auto()
     """A class with `fit` and `sample` receives standardised counts."""
+    MODULE_TRAINING = auto()
+    """Torch modules get a scale for each channel, short moves share a schedule, and `flow-matching` gets clusters."""
     DERIVED_SETTINGS = auto()
     """Settings that an experiment leaves out follow from its models, its data and its graph."""
     DERIVED_WITHIN_BUDGETS = auto()

@@ -25,6 +25,16 @@ def find_unscaled_kind(find: KindFinder, name: str, options: Collection[str]) ->
     return replace(kind, defaults={switch: False}) if switch in kind.parameters else kind
 
 
+def find_former_module_kind(find: KindFinder, name: str, options: Collection[str]) -> ModelKind:
+    """Returns a model kind as 0.9.0 did, in which a torch module has the scales and schedules of that version."""
+    kind = find(name, options)
+    if not hasattr(kind.model, "_builds_module"):
+        return kind
+    from ...agents._compat.module_training import former_module_model
+
+    return replace(kind, defaults={**kind.defaults, "_adapter": former_module_model})
+
+
 def device_of(kind: str, options: Mapping[str, Any]) -> str | None:
     """Use `find_kind(kind).device(options)`."""
     return find_kind(kind).device(options)

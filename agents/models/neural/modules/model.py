@@ -72,7 +72,7 @@ class ModuleModel:
             given.
         batch: the batch size.
         rate: the largest learning rate for `loss`. In each move, the rate rises over 10 steps, and falls to 0 over the
-            second half of the steps.
+            second half of the steps. Moves of fewer than 40 steps share one such cycle of about 375 steps.
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one.
         threads: the number of threads per CPU operation.
@@ -224,7 +224,7 @@ class ModuleModel:
     def _step(self, x: Tensor, y: Tensor, k: int, steps: int) -> Tensor | float | None:
         if self._optimizer is None:
             return contract.own_step(self.network, x, self._labels(y), k)
-        self._optimizer.param_groups[0]["lr"] = self._schedule.rate(k, steps)
+        self._optimizer.param_groups[0]["lr"] = self._schedule.rate(k, steps, self._history.steps)
         self._optimizer.zero_grad()
         loss = contract.mean_loss(self.network, x, self._labels(y))
         loss.backward()  # type: ignore[no-untyped-call]

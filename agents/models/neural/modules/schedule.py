@@ -12,10 +12,20 @@ _FEWEST_STEPS, _MOST_STEPS = 375, 2000
 
 _RISING_STEPS = 10
 
+_LONG_MOVE = 40
+"""The fewest steps of a move that has its own cycle. In shorter ones, the rise would take much of the move."""
+
 
 @final
 class Schedule:
-    """The training of a module in each move. The arguments are those of `ModuleModel`."""
+    """The training of a module in each move. The arguments are those of `ModuleModel`.
+
+    In a cycle, the learning rate rises, stays, and falls to 0, which removes the noise of SGD. A long move is one
+    cycle. Short moves share a cycle of the default length, so that the rates hardly depend on the steps per move.
+
+    Attributes:
+        long_move: the fewest steps of a move that has a cycle of its own.
+    """
 
     def __init__(self, batch: int, steps: int | None, warmup: int | None, rate: float) -> None:
         given = {name: count for name, count in {"steps": steps, "warmup": warmup}.items() if count is not None}
@@ -23,6 +33,7 @@ class Schedule:
         if not 0 < rate < math.inf:
             raise ValueError(f"rate is {rate}, expected a finite learning rate above 0")
         self.batch = batch
+        self.long_move = _LONG_MOVE
         self._steps = steps
         self._warmup = warmup or steps
         self._rate = rate
@@ -32,6 +43,12 @@ class Schedule:
         given = self._warmup if is_first else self._steps
         return given or min(max(math.ceil(_EPOCHS * rows / self.batch), _FEWEST_STEPS), _MOST_STEPS)
 
-    def rate(self, k: int, steps: int) -> float:
-        """Returns the learning rate of step k. It falls before a message is sent, which removes the noise of SGD."""
-        return self._rate * min((k + 1) / _RISING_STEPS, 1.0, 2 * (1 - k / steps))
+    def rate(self, k: int, steps: int, taken: int) -> float:
+        """Returns the learning rate of step k in a move of `steps` steps, which follows `taken` earlier steps."""
+        position, cycle = k, steps
+        if steps < self.long_move:
+            if taken and self._warmup and self._warmup >= self.long_move:  # The warm-up had its own cycle.
+                taken -= self._warmup
+            cycle = math.ceil(_FEWEST_STEPS / steps) * steps
+            position = (taken + k) % cycle
+        return self._rate * min((position + 1) / _RISING_STEPS, 1.0, 2 * (1 - position / cycle))

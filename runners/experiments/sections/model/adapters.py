@@ -94,15 +94,16 @@ def module_factory(module: Any, **defaults: Any) -> Any:
     }
     training_names = list(of_training)
 
-    def build(space: Space, *, label: str | None = None, **options: Any) -> Any:
+    def build(space: Space, *, label: str | None = None, _adapter: Any = ModuleModel, **options: Any) -> Any:
         options = defaults | options
         training = {name: options.pop(name) for name in training_names if name in options}
-        return ModuleModel(space, module, label=label if takes_label else None, options=options, **training)
+        return _adapter(space, module, label=label if takes_label else None, options=options, **training)
 
     vars(build).update(
         __signature__=Signature([*of_training.values(), *of_module.values()]),
         model_tags=ModelTags(label=takes_label, few_exchanges=True),
         _model_description=ModuleModel._model_description,
+        _builds_module=True,
     )
     return build
 

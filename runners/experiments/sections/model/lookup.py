@@ -6,7 +6,7 @@ from functools import partial
 from .....games.data.reading_rules import DataRule
 from .....games.model_traits import ModelTags
 from .....topology import UnknownNameError
-from ...._compat.model_kinds import find_released_kind, find_unscaled_kind
+from ...._compat.model_kinds import find_former_module_kind, find_released_kind, find_unscaled_kind
 from ...experiment import Experiment, ExperimentError
 from .entries import generators_of
 from .kinds import KindFinder, find_kind
@@ -15,8 +15,12 @@ from .kinds import KindFinder, find_kind
 def kind_finder(experiment: Experiment) -> KindFinder:
     """Returns the function that finds the experiment's kinds. A stored run keeps the models that it began with."""
     rules = experiment.data.rules
-    find = find_kind if DataRule.MODEL_TAGS in rules else find_released_kind
-    return find if DataRule.STANDARDISED_COUNTS in rules else partial(find_unscaled_kind, find)
+    find: KindFinder = find_kind if DataRule.MODEL_TAGS in rules else find_released_kind
+    if DataRule.STANDARDISED_COUNTS not in rules:
+        find = partial(find_unscaled_kind, find)
+    if DataRule.MODULE_TRAINING not in rules:
+        find = partial(find_former_module_kind, find)
+    return find
 
 
 def kind_tags(experiment: Experiment, name: str) -> ModelTags:

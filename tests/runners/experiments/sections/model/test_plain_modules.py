@@ -9,6 +9,7 @@ from sklearn.datasets import load_digits
 
 import nashgossip as ng
 from nashgossip.agents import ModelError, Source
+from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import load_experiment
 from nashgossip.runners.evaluation.quality.pooled_training import pooling_obstacle
 from nashgossip.runners.experiments.prepare import prepare
@@ -69,6 +70,16 @@ def test_options_go_to_the_constructor_or_to_the_training():
     assert (model.network.latent, model._schedule.batch) == (3, 7)
     with pytest.raises(ValueError, match=r"'latnet'.*latent"):
         prepared({"kind": Autoencoder, "options": {"latnet": 3}})
+
+
+@pytest.mark.parametrize(("left_out", "rate"), [(set(), 0.003), ({DataRule.MODULE_TRAINING}, 0.001)])
+def test_an_experiment_of_a_released_version_keeps_its_schedule(left_out, rate):
+    data = {"source": "digits", "reading_rules": sorted(map(str, ALL_DATA_RULES - left_out))}
+    spec = prepared({"kind": ClassMeans, "options": {"steps": 1, "rate": 0.01}}, data=data).game.specs[0]
+    model = spec.model()
+    for move in range(3):
+        model.learn([Source(spec.parts[0], 1.0)], np.random.default_rng(move))
+    assert model._optimizer.param_groups[0]["lr"] == pytest.approx(rate)
 
 
 def test_a_module_for_other_data_is_refused_before_play(tmp_path):

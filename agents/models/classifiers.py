@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from ...games import Batch, Space, SpaceError, Variable
 from ...games.exchange.moments import Moments
 from ...games.metadata.grid import PRESENT
+from ...topology._support.notes import Note
 from .encoding import has_channels_last, network_shape, one_hot_columns, one_hot_width, standard_scale
 from .protocol import Array, Source, State, has_numeric_target
 from .sampling import row_weights
@@ -84,7 +85,7 @@ class Inputs:
         """
         used = self.labelled(sources)
         if not used:
-            raise ValueError(f"no training row has the label {self.label} and another variable")
+            raise ValueError(Note(f"no training row has the label {self.label} and another variable", kind="no labels"))
         self.fit_scaling(used)
         return self.examples(used)
 

@@ -14,11 +14,22 @@ Kind: TypeAlias = Literal[
     "pixel advice",  # An array of counts may hold pixels.
     "task",  # The note names the task, classification or regression.
     "unused parts",  # A file has arrays that could be test rows.
+    # Findings in prepared data; see `games/data/checks/findings.py`
+    "amounts as classes",
+    "differing codes",
+    "extreme targets",
+    "identifier",
+    "nothing to learn",
+    "overlap",
+    "revealing column",
+    "site column",
+    "untrained classes",
     # Notes on the gains of a player
     "commons",
     "failed",  # The personal model failed.
     "failed alone",  # The personal model failed when it was trained alone.
     "generator instead",  # The generator is scored in place of the personal model.
+    "no labels",  # No training row has the label.
     "no scores",  # The generator has neither a density nor classes.
     # Privacy
     "membership inference",  # A test of this kind found the leak.
@@ -66,7 +77,11 @@ class Remedy(NamedTuple):
         """Returns the words of the command."""
         if self.key not in _OPTIONS or self.value is None:
             return f"--set {shlex.quote(self.setting)}"
-        return f"--{_OPTIONS[self.key]}" + ("" if self.value is ... else f" {shlex.quote(str(self.value))}")
+        option = f"--{_OPTIONS[self.key]}"
+        if self.value is ...:
+            return option
+        values = self.value if isinstance(self.value, list) else [self.value]
+        return " ".join(f"{option} {shlex.quote(str(value))}" for value in values)
 
     def in_python(self) -> str:
         """Returns the argument of `run_data`."""

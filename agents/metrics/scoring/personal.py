@@ -7,7 +7,7 @@ from typing import cast
 from ....games import Batch
 from ....games.checks.personal_scope import personal_variables
 from ....games.personal import Personal
-from ....topology._support.notes import Note
+from ....topology._support.notes import Note, reports
 from ....topology._support.phrases import error_text
 from ...models.ensemble.model import Ensemble
 from ...models.protocol import GenerativeModel, HasLogDensity, State
@@ -131,6 +131,8 @@ def _compared_with_alone(
             gains = with_pooled_gains(gains, player, model, alone, pool, own_label)
         return BaselineResult(gains)
     except Exception as error:
+        if reports(error, "no labels"):
+            return BaselineResult(Gains(note="without labelled rows, the personal model cannot be trained alone"))
         note = Note("the personal model failed when trained alone: ", error_text(error), kind="failed alone")
         return BaselineResult(Gains(note=note))
 

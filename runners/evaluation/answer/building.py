@@ -191,6 +191,10 @@ def _missing(comparisons: Sequence[MetricComparison], scores: Sequence[PlayerSco
     uniform = _with_uniform_rows(first, scores) - played
     without_score = [titles[name] for name in expected if name not in played and name not in uniform]
     sentences = missing_sentence(without_score, [titles[name] for name in without_alone])
+    if without_alone:
+        mean = first.display.text(sum(first.unpaired[name] for name in without_alone) / len(without_alone))
+        whose = "it out; its" if len(without_alone) == 1 else "them out; their mean"
+        sentences += f" The means leave {whose} {first.name} is {f'{mean} {first.unit}'.strip()}."
     if uniform:
         names = names_of([titles[name] for name in expected if name in uniform])
         sentences += f" The {first.name} leaves out {names}, whose rows all have the same label."

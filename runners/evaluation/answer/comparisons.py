@@ -3,7 +3,7 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
@@ -60,6 +60,7 @@ class MetricComparison:
         scores: the scores by player and kind of training. All players have the same kinds, including `played`. A score
             that was not finite may be NaN.
         gained, lost: the players whose difference from training alone is significant.
+        unpaired: the scores of the players that the means leave out, because only others have a baseline.
     """
 
     rows: Rows
@@ -67,6 +68,7 @@ class MetricComparison:
     scores: Mapping[str, Mapping[Training, float]]
     gained: tuple[str, ...]
     lost: tuple[str, ...]
+    unpaired: Mapping[str, float] = field(default_factory=dict)
 
     @property
     def players(self) -> int:
@@ -151,14 +153,16 @@ def _compare(rows: Rows, metric: str, scores: _ByTraining) -> MetricComparison:
     game = scores["played"]
     baseline: Training = "alone" if "alone" in scores else "before exchange"
     players = [player for player in game if player in scores.get(baseline, ())] or list(game)
+    paired = set(players)
     shown: tuple[Training, ...] = ("played", baseline, "no budget", "pooled", "constant")
-    complete = [training for training in shown if scores.get(training, {}).keys() >= set(players)]
+    complete = [training for training in shown if scores.get(training, {}).keys() >= paired]
     return MetricComparison(
         rows,
         metric,
         scores={player: {training: _value(scores[training][player]) for training in complete} for player in players},
         gained=tuple(player for player in players if game[player].verdict == "gained"),
         lost=tuple(player for player in players if game[player].verdict == "lost"),
+        unpaired={player: _value(game[player]) for player in game if player not in paired},
     )
 
 

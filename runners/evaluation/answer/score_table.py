@@ -11,14 +11,14 @@ SCORE_COLUMNS = ["player", "population", "metric", "score", "alone", "gain", "ve
 
 
 def score_rows(answer: Answer, players: Players) -> Iterator[tuple[Any, ...]]:
-    """Yields the `SCORE_COLUMNS` of each score in the answer's means. A positive gain is always an improvement."""
+    """Yields the `SCORE_COLUMNS` of each score in the answer. A positive gain is always an improvement."""
     sites = {row["player"]: row.get("owner") or row["player"] for row in players}
     for one in answer.scores:
         population = "own" if one.rows == "held_out" else "all"
         sign = -1 if one.metric in ("rmse", "bits_per_byte") else 1
         verdicts = dict.fromkeys(one.gained, "gained") | dict.fromkeys(one.lost, "lost")
-        for player, scores in one.scores.items():
-            played = scores["played"]
-            alone = scores.get("alone", math.nan)
+        pairs = {player: (scores["played"], scores.get("alone", math.nan)) for player, scores in one.scores.items()}
+        pairs |= {player: (played, math.nan) for player, played in one.unpaired.items()}
+        for player, (played, alone) in pairs.items():
             verdict = verdicts.get(player, "unclear")
             yield sites[player], population, one.metric, played, alone, sign * (played - alone), verdict

@@ -241,9 +241,8 @@ def verdict_phrase(values: Mapping[str, Any], *, named: bool) -> str:
     unclear = total - sum(counts.values())
     for verb, count in (*counts.items(), (f"{'shows' if unclear == 1 else 'show'} no clear difference", unclear)):
         if count == total:
-            return (
-                f"{'the player' if total == 1 else 'both players' if total == 2 else f'all {total:,} players'} {verb}"
-            )
+            subject = {1: "the only compared player", 2: "both players"}.get(total, f"all {total:,} players")
+            return f"{subject} {verb}"
         if count:
             names = f" ({first_names(values[verb], _MOST_NAMED)})" if named and verb in counts else ""
             phrases.append(f"{count:,}{'' if phrases else f' of {total:,} players'} {verb}{names}")

@@ -112,7 +112,7 @@ def test_lead_adds_the_auc_if_accuracy_misses_a_difference(verdict):
         PlayerScore("a", "alone", "test", "auc", 0.6),
     ]
     _, added = Answer(all_comparisons(scores, None), "", {}).lead.split("no clear difference.", 1)
-    sentence = f" By AUC: 0.900 with the exchange, 0.600 alone; the player {verdict}."
+    sentence = f" By AUC: 0.900 with the exchange, 0.600 alone; the only compared player {verdict}."
     assert added == ("" if verdict == "unclear" else sentence)
 
 

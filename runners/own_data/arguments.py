@@ -10,17 +10,18 @@ from typing import Any
 
 from ...games.data.python_data import is_data, is_pair, is_table
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
-from ...topology._support.notes import in_python
+from ...topology._support.notes import Note, Remedy, in_python
 from ...topology._support.values.mappings import without
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
 from ..experiments.experiment import UNNAMED, ExperimentError
 from ..experiments.files.item_files import Training, saved_rows, with_item_files
+from ..experiments.files.overrides import with_settings
 from ..experiments.files.python_values import Settings, setting_texts
 from ..runs.progress import for_caller
 from ..storage.cache_references import with_cache_references
 from ..studies.definition.graph_choices import graph_settings
-from .sites import is_by_site, saved_sites
+from .sites import is_by_site, saved_sites, warn_if_sites_are_joined
 
 
 def path_and_settings(
@@ -46,11 +47,17 @@ def path_and_settings(
     path: Path | Layout
     if is_by_site(data, training.label):
         if player is not None:
-            raise ExperimentError("the keys of the data are its sites already; leave `player` out")
-        test, others = _split_test(settings)
-        path, has_tests = saved_sites(data, training.label, test)
-        training = replace(training, source="table" if path.kind is Kind.TABLE else "npz")
-        settings = others if has_tests else settings
+            raise ExperimentError(
+                Note(
+                    "the keys of the data are its sites already; leave `player` out, and drop a column of sites with ",
+                    Remedy("data.drop", [str(player)]),
+                )
+            )
+        test = _data_setting(settings, "test") if isinstance(settings, Mapping) else None
+        path, has_tests, classes = saved_sites(data, training.label, test, _data_setting(settings, "classes"))
+        training = replace(training, source="table" if path.kind is Kind.TABLE else "npz", classes=classes)
+        if has_tests and isinstance(settings, Mapping):
+            settings = _without_test(settings)
     elif isinstance(data, str | os.PathLike):
         path = Path(data).expanduser()
         if not path.exists():
@@ -60,6 +67,8 @@ def path_and_settings(
         saved, training = saved_rows(data, training, as_table=_is_joined(data))
         path = Path(saved["file"])
         keys["name"] = UNNAMED
+        if player is None:
+            warn_if_sites_are_joined(data, keys.get("data.label"), graph)
     if isinstance(settings, Mapping):
         settings = with_item_files(settings, training)
     return path, setting_texts(keys), setting_texts(settings)
@@ -81,14 +90,21 @@ def explaining_options() -> Iterator[None]:
         raise
 
 
-def _split_test(settings: Settings) -> tuple[Any, Settings]:
-    """Returns the value of `data.test`, which may be nested in its section, and the other settings."""
+def _data_setting(settings: Settings, name: str) -> Any:
+    """Returns the value of a key of `data`, which may be dotted or nested in its section, or None."""
     if not isinstance(settings, Mapping):
-        return None, settings
+        settings = with_settings({}, setting_texts(settings))
+    section = settings.get("data")
+    if isinstance(section, Mapping) and name in section:
+        return section[name]
+    return settings.get(f"data.{name}")
+
+
+def _without_test(settings: Mapping[str, Any]) -> Mapping[str, Any]:
     section = settings.get("data")
     if isinstance(section, Mapping) and "test" in section:
-        return section["test"], {**settings, "data": without(section, "test")}
-    return settings.get("data.test"), without(settings, "data.test")
+        return {**settings, "data": without(section, "test")}
+    return without(settings, "data.test")
 
 
 def _is_joined(data: Any) -> bool:

@@ -38,7 +38,8 @@ def run_data(
             Hugging Face, or the path of a file or folder. The index of a frame is ignored. An object is saved in your
             cache; see docs/reference/methods.md#python-objects. `{site: data}` gives each site its own frame, arrays,
             or dictionary of both. Variables of the same name are shared, and sites may lack the label; see
-            docs/guides/modalities.md.
+            docs/guides/modalities.md. Frames of equal length without a common column are joined, unless each is in a
+            dictionary of its own.
         label: the name of the column or array to predict, which holds classes or amounts.
         player: the name of the column or array with each row's site. If the data names no sites, its rows are divided
             among simulated ones.

@@ -1,15 +1,17 @@
 """Saves the data of a program that gives each site its own frame, arrays, or both."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
 from ...games.data.dataset import has_items
-from ...games.data.errors import abridged
+from ...games.data.errors import abridged, warn_misread
+from ...games.data.preprocessing.agreement.class_numbers import common_numbering
 from ...games.data.python_data import (
     arrays_of_parts,
     frame_of,
@@ -19,21 +21,37 @@ from ...games.data.python_data import (
     split_arrays,
     table_of_parts,
 )
+from ...games.data.readers.arrays.items import class_numbers
 from ...topology._support.values.mappings import only
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
 from ..experiments.drafting.part_names import part_named
 from ..experiments.drafting.sites import Site
 from ..experiments.experiment import ExperimentError
-from ..experiments.files.item_files import archive_file
+from ..experiments.files.item_files import archive_file, in_numbering
 from ..experiments.files.object_files import table_file
 
 
+class SavedSites(NamedTuple):
+    """The files of the sites, whether they include the test rows, and the label of each published class name."""
+
+    layout: Layout
+    has_tests: bool
+    classes: Mapping[str, int]
+
+
 class _Rows(NamedTuple):
-    """The rows of one site: a pandas frame of its single values, which may have no column, and its other arrays."""
+    """The rows of one site.
+
+    Arguments:
+        frame: a pandas frame of its single values, which may have no column.
+        arrays: its other arrays.
+        classes: the label of each class name, if the rows come from a `Dataset` that publishes the names.
+    """
 
     frame: Any
     arrays: Mapping[str, NDArray[Any]]
+    classes: Mapping[str, int]
 
     @property
     def names(self) -> frozenset[str]:
@@ -71,10 +89,27 @@ def is_by_site(data: Any, label: str | None) -> bool:
     return True
 
 
-def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any) -> tuple[Layout, bool]:
-    """Saves each site's rows in the cache, and returns their layout, and whether that includes the `test` rows.
+def warn_if_sites_are_joined(data: Any, label: str | None, graph: Any) -> None:
+    """Warns if the values of a dictionary, which are read as parts of the same rows, may be meant as sites."""
+    if not isinstance(data, dict) or len(data) < 2 or label in data:
+        return
+    keys = list(map(str, data))
+    are_nodes = isinstance(graph, nx.Graph) and set(keys) <= set(map(str, graph))
+    # A frame with only the label, or with only the variable that its key names, is no site.
+    are_tables = all(is_table(part) and set(map(str, frame_of(part))) - {label, str(key)} for key, part in data.items())
+    if are_nodes or are_tables:
+        warn_misread(
+            f"{abridged(list(map(repr, keys)), 6)} have equally many rows, so they are joined, and are not sites; "
+            f"for sites, put the data of each in a dictionary, as in {{{keys[0]!r}: {{'x': data}}, {keys[1]!r}: …}}, "
+            "and for parts of one table, pass pandas.concat(frames, axis=1)"
+        )
+
+
+def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: object) -> SavedSites:
+    """Saves each site's rows in the cache.
 
     Test rows are one object or a dictionary by site. They are left to the caller if all sites can read one file.
+    `classes` is the value of `data.classes`.
 
     Raises:
         ExperimentError: there are fewer than two sites, or their data does not fit together.
@@ -87,15 +122,19 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any) -> tuple[
             "than 'default'; pass the data of a single site directly to simulate several"
         )
     _require_same_shapes(sites)
+    numbering = common_numbering([rows.classes for rows in sites.values()], classes)
+    sites = {site: _matched(rows, name, numbering, classes) for site, rows in sites.items()}
     tables = {site for site, rows in sites.items() if set(rows.frame) - {name} or not rows.arrays}
     if tables:  # An archive would number the classes False and True, which a table names.
         tables |= {site for site, rows in sites.items() if name in rows.frame and rows.frame[name].dtype == bool}
     are_alike = len({rows.names for rows in sites.values()}) == 1 and not any(sites[site].arrays for site in tables)
     tests: dict[str, _Rows] = {}
     if isinstance(test, Mapping) and test and sites.keys() >= set(map(str, test)):
-        tests = {str(site): _rows_of(site, rows, name) for site, rows in test.items()}
+        for site, rows in test.items():
+            wanted = numbering or sites[str(site)].classes
+            tests[str(site)] = _matched(_rows_of(site, rows, name), name, wanted, classes)
     elif is_data(test) and not are_alike:
-        tests = dict.fromkeys(sites, _rows_of("the test rows", test, name))
+        tests = dict.fromkeys(sites, _matched(_rows_of("the test rows", test, name), name, numbering, classes))
     saved = []
     for site, rows in sites.items():
         file = _saved(rows, rows.names, site, as_table=site in tables)
@@ -107,7 +146,8 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any) -> tuple[
     if tests and not any(site.test for site in saved):
         raise ExperimentError("data.test has none of the sites' variables; name its columns and arrays like theirs")
     kind = Kind.TABLE if tables else Kind.ARRAYS
-    return Layout(kind, tuple(saved), separate=not are_alike or bool(tests)), bool(tests)
+    layout = Layout(kind, tuple(saved), doubts=tuple(_doubts_about(sites)), separate=not are_alike or bool(tests))
+    return SavedSites(layout, bool(tests), numbering)
 
 
 def _has_parts(value: Any) -> bool:
@@ -122,7 +162,9 @@ def _has_parts(value: Any) -> bool:
 def _rows_of(site: Any, data: Any, label: str) -> _Rows:
     try:
         columns, arrays = split_arrays(named_parts(data, label, tabular=is_table(data)), label)
-        rows = _Rows(table_of_parts(columns, label).rename(columns=str), arrays_of_parts(arrays))
+        frame = table_of_parts(columns, label).rename(columns=str)
+        classes = class_numbers(data, np.asarray(frame[label])) if label in frame else {}
+        rows = _Rows(frame, arrays_of_parts(arrays), classes)
     except (TypeError, ValueError) as error:
         raise ExperimentError(f"the data of {site} cannot be used: {error}") from error
     lengths = {name: len(part) for name, part in (*rows.frame.iloc[:, :1].items(), *rows.arrays.items())}
@@ -132,6 +174,28 @@ def _rows_of(site: Any, data: Any, label: str) -> _Rows:
     if twice := sorted(rows.arrays.keys() & set(rows.frame)):
         raise ExperimentError(f"{site} has both a column and an array {twice[0]!r}; rename one of them")
     return rows
+
+
+def _matched(rows: _Rows, label: str, numbering: Mapping[str, int], listed: object) -> _Rows:
+    """Gives rows with published class names the labels of a numbering. `listed` is the value of `data.classes`."""
+    if not rows.classes:
+        return rows
+    is_listed = isinstance(listed, list | tuple) and rows.classes.keys() <= set(listed)
+    if is_listed and len(rows.frame.columns) > 1:  # A table matches its cells to the list by name, not by position.
+        labels = rows.frame[label].map({number: name for name, number in rows.classes.items()})
+    else:
+        labels = in_numbering(rows.frame[label].to_numpy(), rows.classes, numbering)
+    return rows._replace(frame=rows.frame.assign(**{label: labels}))
+
+
+def _doubts_about(sites: Mapping[str, _Rows]) -> Iterator[str]:
+    """Yields a warning for each site that would be test rows if it were a file in a folder."""
+    for site in sites:
+        if part_named(site) in ("test", "validation"):
+            yield (
+                f"a player trains on {site!r}, but its name suggests test rows; pass those in the setting data.test, "
+                "or else rename the site"
+            )
 
 
 def _require_same_shapes(sites: Mapping[str, _Rows]) -> None:

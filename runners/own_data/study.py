@@ -8,22 +8,24 @@ from typing import Any
 
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
+from ...games.data.errors import warn_misread
 from ...games.data.readers.parsed_files import parsing_once
 from ...topology._support.cache import leaving_no_rows
 from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
-from ..experiments.drafting.layout import Layout
+from ..experiments.experiment import Experiment
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.python_values import Settings, setting_texts
-from ..experiments.prepare import prepare
+from ..experiments.prepare import Prepared, prepare, prepare_for_forecast
+from ..experiments.sections.data.loading import checked_tests
 from ..forecasts.forecasting import forecast_study
 from ..forecasts.result import Forecast
 from ..storage.paths import RunPath
 from ..studies.checks.problems import reporting_all_problems, require_no_problems
 from ..studies.definition.drafting import StudyDraft, draft_study
 from ..studies.definition.graph_choices import GRAPHS, graph_choices
-from ..studies.definition.study_file import parse_study
+from ..studies.definition.study_file import StudyFile, parse_study
 from ..studies.planning.trials import plan_trials
 from ..studies.results import Study
 from ..studies.run import study
@@ -65,11 +67,10 @@ def study_data(
     """
     _require_study_arguments("study_data", options)
     with explaining_options(), parsing_once():
-        draft, path = _drafted(data, label, player, graph, epsilon, settings, vary)
+        draft = _drafted(data, label, player, graph, epsilon, settings, vary)
         require_outside_data(draft.experiment, out)
         tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
-        more = f"nashgossip data {path}" if isinstance(path, Path) else "nashgossip data RUN, after `run_data`"
-        tell_assumptions(checked_data_notes(draft, more))
+        tell_assumptions(checked_data_notes(draft, _data_command(data)))
     return study(draft.content, out=out, **options)
 
 
@@ -108,8 +109,9 @@ def forecast(
     """
     _require_study_arguments("forecast", options)
     with explaining_options(), leaving_no_rows(), parsing_once():
-        draft, _ = _drafted(data, label, player, graph, epsilon, settings, vary)
+        draft = _drafted(data, label, player, graph, epsilon, settings, vary)
         tell_assumptions(draft.notes)
+        tell_assumptions(forecast_data_notes(draft, _data_command(data)))
         return forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))
 
 
@@ -129,8 +131,8 @@ def _drafted(
     epsilon: float | None,
     settings: Settings,
     vary: Mapping[str, Any] | None,
-) -> tuple[StudyDraft, Path | Layout]:
-    """Returns the draft of a study for the arguments of `study_data`, and the path of its data."""
+) -> StudyDraft:
+    """Returns the draft of a study for the arguments of `study_data`."""
     varied = dict(vary or {})
     compared = varied.pop(GRAPHS, ())
     if compared and graph is not None:
@@ -142,7 +144,7 @@ def _drafted(
     path, given, changes = path_and_settings(data, label, player, graph, settings)
     changes += setting_texts({f"vary.{key}": values for key, values in varied.items()})
     given += recipe_settings(epsilon, secret=False)
-    return draft_study(path, with_options(given, changes), graph_choices(compared)), path
+    return draft_study(path, with_options(given, changes), graph_choices(compared))
 
 
 def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
@@ -153,10 +155,41 @@ def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
     with reporting_all_problems(draft.content):
         file = parse_study(draft.content)
     require_no_problems(draft.content, file)
-    whole = file.whole()
-    base = whole.base()
-    experiment = experiment_of(base, settings=plan_trials(whole, base)[0].settings)
     with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # The study considers all points.
-        ready = prepare(experiment, examined=False)
+        ready = prepare(_first_experiment(file), examined=False)
+    _check_test_files(ready)
     caveats = privacy_caveats(ready.game) if isinstance(ready.game, Game) else ()
     return [*data_lines(ready.game, ready.notes, more), *caveats]
+
+
+def forecast_data_notes(draft: StudyDraft, more: str) -> list[str]:
+    """Returns the notes on the data of a forecast's first trial; see `checked_data_notes`.
+
+    There are none if that trial cannot be prepared in this process. The forecast reports the errors of each setting.
+    """
+    try:
+        with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):
+            ready = prepare_for_forecast(_first_experiment(parse_study(draft.content)), None)
+    except ValueError:
+        return []
+    try:
+        _check_test_files(ready)
+    except ValueError as error:  # A forecast does not need them.
+        warn_misread(f"a run would refuse the test rows: {error}")
+    return data_lines(ready.game, ready.notes, more)
+
+
+def _first_experiment(file: StudyFile) -> Experiment:
+    whole = file.whole()
+    base = whole.base()
+    return experiment_of(base, settings=plan_trials(whole, base)[0].settings)
+
+
+def _check_test_files(ready: Prepared) -> None:
+    """Reads the test rows that have their own files, and warns of their faults, as a run does."""
+    if any(preprocessor.source.test for preprocessor in ready.preprocessors):
+        checked_tests(ready.experiment, ready.game.players)
+
+
+def _data_command(data: Any) -> str:
+    return f"nashgossip data {data}" if isinstance(data, str | Path) else "nashgossip data RUN, after `run_data`"

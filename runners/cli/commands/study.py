@@ -162,6 +162,7 @@ def _show_forecast(
 ) -> None:
     """Prints the forecast of a study or of data. It writes no file."""
     from ...forecasts.forecasting import forecast_study
+    from ...own_data.study import forecast_data_notes
     from ...studies.definition.drafting import draft_study, names_study_data
     from ..output.forecast import forecast_parts
 
@@ -169,6 +170,8 @@ def _show_forecast(
     if names_study_data(source):
         draft = draft_study(Path(source).expanduser(), settings)
         for note in draft.notes:
+            term.say(note)
+        for note in forecast_data_notes(draft, f"nashgossip data {shlex.quote(source)}"):
             term.say(note)
         definition = draft.content
         settings = []  # The definition has them.

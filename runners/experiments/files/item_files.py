@@ -11,6 +11,7 @@ import numpy as np
 
 from ....games.data.coding import ColumnOrders, numbered_alike, renumbered
 from ....games.data.dataset import has_items
+from ....games.data.preprocessing.agreement.class_numbers import common_numbering
 from ....games.data.python_data import (
     arrays_of_parts,
     column_orders,
@@ -22,7 +23,7 @@ from ....games.data.python_data import (
     needs_table,
     table_of_parts,
 )
-from ....games.data.readers.arrays.items import class_numbers, warn_of_numberings
+from ....games.data.readers.arrays.items import class_numbers, published_classes, warn_of_numberings
 from ....games.data.readers.arrays.npz import COLUMN_ORDERS
 from ....games.data.readers.tables.hugging_face import class_names, is_hugging_face
 from ....topology._support.cache import private_folder
@@ -53,7 +54,7 @@ class Training:
     Arguments:
         label, player, group, source: the values of these keys of `data`.
         orders: the columns of the frames that stand for arrays.
-        classes: the label of each class name, if the rows are a `Dataset` that publishes the names.
+        classes: the label of each class name, if the rows come from `Dataset`s that publish the names.
     """
 
     label: Any = _UNNAMED
@@ -75,9 +76,11 @@ def with_item_files(content: Mapping[str, Any], training: Training | None = None
     The files are in the user's cache, where only the user can read them, because a run directory holds no private rows.
     `training` describes training rows that were given apart from the mapping.
     """
+    training = training or Training()
     if isinstance(data := content.get("data"), Mapping):
         content = {**content, "data": _with_common_source(data)}
-    return _with_files(content, "", _with_keys(training or Training(), content, "data.", _ROLES))
+        training = replace(training, classes=_numbering_of_sources(data) or training.classes)
+    return _with_files(content, "", _with_keys(training, content, "data.", _ROLES))
 
 
 @as_experiment_errors()
@@ -99,11 +102,28 @@ def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
 
     classes = class_numbers(data, rows[label]) if label in rows else None
     if classes is not None and training.classes is not None:
-        rows[label] = _numbered_like(rows[label], classes, training.classes)
+        rows[label] = in_numbering(rows[label], classes, training.classes)
     orders = training.orders or column_orders(parts)  # Test rows have been put in the order of the training rows.
     title = type(data).__name__ if has_items(data) else "arrays"
     keys = {"source": "npz", "file": archive_file(rows, orders, title), **keys}
-    return keys, replace(training, label=label, source="npz", orders=orders, classes=classes)
+    return keys, replace(training, label=label, source="npz", orders=orders, classes=training.classes or classes)
+
+
+def in_numbering(labels: Any, own: Mapping[str, int], classes: Mapping[str, int]) -> Any:
+    """Translates labels from their `own` numbering to the `classes` of the training rows, or warns that they differ."""
+    if own.keys() <= classes.keys() and not numbered_alike([classes, own]):
+        return renumbered(labels, own, classes)
+    warn_of_numberings("data.source and data.test", [classes, own])
+    return labels
+
+
+def _numbering_of_sources(data: Mapping[str, Any]) -> Mapping[str, int]:
+    """Returns the `common_numbering` of the `Dataset`s on which the players train. A table names its own classes."""
+    players = data.get("players")
+    sections = [data, *players.values()] if isinstance(players, Mapping) else [data]
+    sources = [section.get(key) for section in sections if isinstance(section, Mapping) for key in ("source", "file")]
+    numberings = [published_classes(source) for source in sources if is_data(source) and not is_table(source)]
+    return common_numbering(numberings, data.get("classes"))
 
 
 def _with_keys(training: Training, section: Mapping[str, Any], stem: str, names: Collection[str]) -> Training:
@@ -169,14 +189,6 @@ def _default_label(source: Any, names: Collection[str]) -> dict[str, str]:
         return {"label": "label"}
     candidates = [name for name in class_names(source) if name in names] if is_hugging_face(source) else []
     return {"label": candidates[0]} if len(candidates) == 1 else {}
-
-
-def _numbered_like(labels: Any, own: Mapping[str, int], classes: Mapping[str, int]) -> Any:
-    """Returns the labels of a test set in the numbering `classes` of the training set, if both name their classes."""
-    if own.keys() <= classes.keys() and not numbered_alike([classes, own]):
-        return renumbered(labels, own, classes)
-    warn_of_numberings("data.source and data.test", [classes, own])
-    return labels
 
 
 def archive_file(arrays: dict[str, Any], orders: ColumnOrders, title: str) -> str:

@@ -1,11 +1,14 @@
 """`run_data` and `study_data` take another kind of data for each site."""
 
+import warnings
+
 import networkx as nx
 import numpy as np
 import pandas as pd
 import pytest
 
 import nashgossip as ng
+from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.item_files import with_item_files
 from nashgossip.runners.experiments.files.loading import experiment_of
@@ -164,3 +167,109 @@ def test_a_column_with_numbers_at_one_site_and_words_at_another_is_generated(tmp
     }
     run = ng.run_data(sites, label="y", settings={"play.moves": 1, "after_play": []}, out=tmp_path / "run")
     assert set(ng.generate(run, rows=200).table(typed=True)["visits"]) == {"0", "1", "many"}
+
+
+SPECIES = ["heron", "lynx", "otter", "viper"]
+
+
+class Folder:
+    """Numbers its classes by their sorted names, as a folder of images does. Each row shows its species' position."""
+
+    def __init__(self, *names, with_column=False):
+        self.class_to_idx = {name: label for label, name in enumerate(sorted(names))}
+        rng = np.random.default_rng(len(names))
+        self._items = []
+        for name in names * 20:
+            item = {"x": SPECIES.index(name) + rng.random(3) / 4, "label": self.class_to_idx[name]}
+            self._items.append(item | {"age": rng.normal()} if with_column else item)
+
+    def __len__(self):
+        return len(self._items)
+
+    def __getitem__(self, k):
+        return self._items[k]
+
+
+def as_sites(sites, data):
+    path, given, changes = path_and_settings(sites, "label", None, None, {f"data.{key}": data[key] for key in data})
+    return draft_experiment(path, [*given, *changes]).experiment()
+
+
+def as_experiment(sites, data):
+    data = {"label": "label", "players": {site: {"source": rows} for site, rows in sites.items()}, **data}
+    plan = {"name": "species", "topology": {"generator": "complete", "arguments": {"n": 2}}, "data": data}
+    return experiment_of(with_item_files(plan | {"play": {"runner": "rounds"}}))
+
+
+def labels_of_species(batches):
+    return {(int(x[0]), int(label)) for rows in batches for x, label in zip(rows["x"], rows["label"], strict=True)}
+
+
+@pytest.mark.parametrize("entrance", [as_sites, as_experiment])
+@pytest.mark.parametrize("with_column", [False, True])
+@pytest.mark.parametrize(
+    ("first", "second", "data"),
+    [
+        (("heron", "lynx", "viper"), ("otter", "viper"), {}),
+        (("heron", "otter"), ("lynx", "viper"), {"classes": SPECIES}),
+        (SPECIES, SPECIES, {}),
+    ],
+)
+def test_classes_of_data_sets_and_their_test_rows_are_matched_by_name(entrance, with_column, first, second, data):
+    sites = {"marsh": Folder(*first, with_column=with_column), "forest": Folder(*second, with_column=with_column)}
+    ready = prepare(entrance(sites, data | {"test": Folder("lynx", "otter", "viper", with_column=with_column)}))
+    assert labels_of_species(spec.data for spec in ready.game.specs.values()) == {(k, k) for k in range(4)}
+    assert labels_of_species(map(ready.measurements.test_of, ready.game.players)) == {(k, k) for k in range(1, 4)}
+
+
+def test_each_sites_test_rows_are_matched_by_name():
+    sites = {"marsh": Folder("heron", "lynx", "viper"), "forest": Folder("otter", "viper")}
+    ready = prepare(as_sites(sites, {"test": {"marsh": Folder("lynx", "viper"), "forest": Folder("viper")}}))
+    assert labels_of_species(map(ready.measurements.test_of, ready.game.players)) == {(1, 1), (3, 3)}
+
+
+@pytest.mark.parametrize("entrance", [as_sites, as_experiment])
+def test_data_sets_without_a_common_class_cause_a_warning(entrance):
+    with pytest.warns(DatasetWarning, match="0 heron.*0 lynx.*data.classes"):
+        entrance({"marsh": Folder("heron", "otter"), "forest": Folder("lynx", "viper")}, {})
+
+
+def test_frames_that_may_be_sites_are_joined_with_a_warning_that_either_explicit_form_avoids():
+    x, table, label = rows(0)
+    bank, shop = table[["ink"]].assign(kind=label), table[["pen"]]
+    with pytest.warns(DatasetWarning, match="'bank', 'shop'"):
+        assert len(game_of({"bank": bank, "shop": shop}).players) == 3
+    with pytest.warns(DatasetWarning, match="'a', 'b'"):
+        path_and_settings({"a": x, "b": x}, None, None, nx.path_graph("ab"))
+
+    with warnings.catch_warnings(action="error", category=DatasetWarning):
+        game = game_of({"bank": {"x": bank}, "shop": {"x": shop}})
+        assert [set(game.space(site).names) for site in ("bank", "shop")] == [{"ink", "kind"}, {"pen", "kind"}]
+        for parts in (pd.concat([bank, shop], axis=1), {"features": table, "classes": bank[["kind"]]}):
+            path_and_settings(parts, "kind", None, None)
+
+
+def test_a_site_that_is_named_like_test_rows_causes_a_warning():
+    frames = [table.assign(kind=label) for _, table, label in map(rows, range(3))]
+    with pytest.warns(DatasetWarning, match="'test'.*data.test"):
+        game_of(dict(zip(("north", "south", "test"), frames, strict=True)))
+
+
+@pytest.mark.slow
+def test_a_site_without_the_target_has_its_r2_and_no_failure():
+    def houses(seed):
+        area, age, noise = np.random.default_rng(seed).normal(size=(3, 100))
+        return pd.DataFrame({"area": area, "age": age, "price": 2 * area + 0.3 * noise})
+
+    test = houses(2)
+    sites = {"town": houses(0), "village": houses(1).drop(columns="price")}
+    run = ng.run_data(sites, label="price", settings=QUICK | {"data.test": test}, progress=False)
+    predicted = ng.predict(run, test.drop(columns="price"), player="village", typed=True).iloc[:, 0]
+    error = np.mean((predicted - test["price"]) ** 2)
+
+    scores = run.frame("scores").query("player == 'village'").set_index("metric")
+    assert scores.loc["r2", "score"] == pytest.approx(1 - error / test["price"].var(ddof=0), abs=1e-4)
+    assert scores.loc["rmse", "score"] == pytest.approx(error**0.5, abs=1e-4)
+    assert scores.loc[["r2", "rmse"], "alone"].isna().all()
+    assert f"R² is {scores.loc['r2', 'score']:.3f}" in str(run)
+    assert "failed" not in str(run)

@@ -1,6 +1,7 @@
 """Matches by name the classes of sources that number their own, as torch data sets with `class_to_idx` do."""
 
-from collections.abc import Mapping, Sequence
+import logging
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from .....topology._support.notes import not_about
@@ -9,6 +10,7 @@ from ....metadata.columns import Column
 from ....space import Space, batch_with_pixels
 from ...coding import numbered_alike, renumbered
 from ...dataset import Dataset
+from ...errors import abridged
 from ...readers.arrays.items import warn_of_numberings
 from ...spec import DataSpec
 from ..classes import classes_of, with_classes
@@ -23,8 +25,33 @@ def with_same_numbers(datasets: Sequence[Dataset], spec: DataSpec) -> list[Datas
     if spec.preprocessing.matches_classes and spec.preprocessing.compares_sources and _share_names(numberings):
         common = _union(numberings)
         return [_renumbered(dataset, common) for dataset in datasets]
-    warn_of_numberings("the players' data sets", numberings, "list all names in data.classes to match them by name")
+    _warn_of_players(numberings)
     return datasets
+
+
+def common_numbering(numberings: Iterable[Mapping[str, int]], listed: object) -> Mapping[str, int]:
+    """Returns the numbering in which the data sets of a program are saved, because an archive keeps no class names.
+
+    The rules are those of `with_same_numbers`. `listed` is the value of `data.classes`. The result is empty if the
+    labels stay as they are.
+    """
+    named = [numbering for numbering in numberings if numbering]
+    if not named:
+        return {}
+    if isinstance(listed, list | tuple) and all(numbering.keys() <= set(listed) for numbering in named):
+        return by_position(listed)
+    if numbered_alike(named):
+        return _union(named)
+    if not _share_names(named):
+        _warn_of_players(named)
+        return {}
+    common = _union(named)
+    logging.getLogger(__name__).warning(
+        "the players' data sets number their classes differently, so they are matched by name; predictions, settings "
+        "and rows without class names use the numbers %s",
+        abridged([f"{label} {name}" for name, label in common.items()], 20),
+    )
+    return common
 
 
 def numbered_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Dataset:
@@ -52,6 +79,10 @@ def named_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
         return with_classes(tests, str(tests.label), list(wanted))
     warn_of_numberings("the private rows and the test rows", [wanted, own])
     return tests
+
+
+def _warn_of_players(numberings: Sequence[Mapping[str, int]]) -> None:
+    warn_of_numberings("the players' data sets", numberings, "list all names in data.classes to match them by name")
 
 
 def _as_listed(dataset: Dataset, spec: DataSpec) -> Dataset:

@@ -69,11 +69,30 @@ def class_numbers(items: Any, labels: NDArray[Any]) -> dict[str, int]:
 
     The result is empty if there are no names, or if they do not describe `labels`, the labels of the items.
     """
-    numbering = _published(items)
+    numbering = published_classes(items)
     if labels.dtype.kind == "f" and _unlabelled_columns(items):
         labels = labels[~np.isnan(labels)].astype(np.int64)
     described = labels.dtype.kind in "iu" and np.isin(labels, list(numbering.values())).all()
     return numbering if described and numbered_alike([numbering]) else {}
+
+
+def published_classes(items: Any) -> dict[str, int]:
+    """Returns the numbering of classes that a data set has, or that the data sets inside it have."""
+    if getattr(items, "target_transform", None) is not None:  # The labels are no longer the published ones.
+        return {}
+    numbering = getattr(items, "class_to_idx", None)
+    if isinstance(numbering, Mapping) and all(isinstance(label, Integral) for label in numbering.values()):
+        return {str(name): int(label) for name, label in numbering.items()}
+    names = getattr(items, "classes", None)
+    if is_hugging_face(items) and len(columns := class_names(items)) == 1:
+        (names,) = columns.values()
+    if isinstance(names, list | tuple | np.ndarray) and all(isinstance(name, str) for name in names):
+        return {str(name): label for label, name in enumerate(names)}
+    inner = [published_classes(part) for part in _wrapped(items)]
+    warn_of_numberings(f"the parts of a {type(items).__name__}", inner)
+    if not all(inner) or not numbered_alike(inner):
+        return {}
+    return {name: label for part in inner for name, label in part.items()}
 
 
 def warn_of_numberings(
@@ -125,25 +144,6 @@ def _unlabelled_columns(items: Any) -> set[str]:
 def _with_missing_labels(labels: NDArray[Any]) -> NDArray[Any]:
     missing = labels == UNLABELLED
     return np.where(missing, np.nan, labels) if missing.any() else labels
-
-
-def _published(items: Any) -> dict[str, int]:
-    """Returns the numbering of classes that a data set has, or that the data sets inside it have."""
-    if getattr(items, "target_transform", None) is not None:  # The labels are no longer the published ones.
-        return {}
-    numbering = getattr(items, "class_to_idx", None)
-    if isinstance(numbering, Mapping) and all(isinstance(label, Integral) for label in numbering.values()):
-        return {str(name): int(label) for name, label in numbering.items()}
-    names = getattr(items, "classes", None)
-    if is_hugging_face(items) and len(columns := class_names(items)) == 1:
-        (names,) = columns.values()
-    if isinstance(names, list | tuple | np.ndarray) and all(isinstance(name, str) for name in names):
-        return {str(name): label for label, name in enumerate(names)}
-    inner = [_published(part) for part in _wrapped(items)]
-    warn_of_numberings(f"the parts of a {type(items).__name__}", inner)
-    if not all(inner) or not numbered_alike(inner):
-        return {}
-    return {name: label for part in inner for name, label in part.items()}
 
 
 def _wrapped(items: Any) -> list[Any]:

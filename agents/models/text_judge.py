@@ -10,6 +10,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, Variable
 from ...games.metadata.texts import decode_texts, text_variable
+from .logistic_regression import logistic_regression
 from .ngram import NgramModel
 from .protocol import Array, Source
 
@@ -70,7 +71,6 @@ class TextJudge:
         """
         from sklearn.decomposition import TruncatedSVD
         from sklearn.feature_extraction.text import TfidfVectorizer
-        from sklearn.linear_model import LogisticRegression
 
         written, targets = decode_texts(texts), np.asarray(labels)
         if len(written) < 10 or len(np.unique(targets)) < 2:
@@ -83,7 +83,7 @@ class TextJudge:
         letters = TfidfVectorizer(analyzer="char", ngram_range=(1, 4), max_features=50_000, sublinear_tf=True)
         counts = letters.fit_transform([written[k] for k in kept])
         projection = TruncatedSVD(min(_FEATURES, counts.shape[1] - 1), random_state=seed).fit(counts)
-        classifier = LogisticRegression(C=30.0, max_iter=1000).fit(counts, targets[kept])
+        classifier = logistic_regression(30.0, max_iter=1000).fit(counts, targets[kept])
         rows = np.asarray(texts)
         parts = [rows[kept][targets[kept] == kind] for kind in np.unique(targets[kept])]
         space = Space((text_variable(rows.shape[1], _TEXT),))

@@ -9,6 +9,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ..logistic_regression import logistic_regression
 from ..protocol import Array
 from .committee import probabilities
 from .discriminant import Rows
@@ -94,12 +95,11 @@ def _linear(scaled: Matrix, plain: Array, y: NDArray[Any], classes: int) -> Netw
 
 def _logistic(x: Array, y: NDArray[Any]) -> tuple[Array, Array]:
     from sklearn.exceptions import ConvergenceWarning
-    from sklearn.linear_model import LogisticRegression
 
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ConvergenceWarning)  # The limit on the steps is intended.
         warnings.filterwarnings("ignore", "The number of unique classes")  # Small players have few rows per class.
-        model = LogisticRegression(C=0.3, max_iter=30, tol=5e-3).fit(x.astype(np.float32), y)
+        model = logistic_regression(0.3, max_iter=30, tol=5e-3).fit(x.astype(np.float32), y)
     return model.coef_.T, model.intercept_
 
 

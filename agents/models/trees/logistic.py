@@ -73,7 +73,7 @@ class Logistic:
         blocks = [
             block - shares[start : start + len(block)] @ block for start, block in zip(starts, blocks, strict=False)
         ]
-        basis = sparse.block_diag([*blocks, np.full((1, 1), 10.0)], format="csr")
+        basis = sparse.block_diag([*blocks, sparse.coo_array([[10.0]])], format="csr")
         # Parameters are rescaled by their curvature, so that L-BFGS needs few iterations.
         scale = 1 / np.sqrt(1 + 0.15 * weights.sum() * (basis.multiply(basis).T @ np.r_[shares, 1.0]))[:, None]
         back, free = basis.T.tocsr(), 1 if len(classes) == 2 else len(classes)

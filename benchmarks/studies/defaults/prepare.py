@@ -16,10 +16,10 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
-from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
+from nashgossip.agents.models.logistic_regression import logistic_regression
 from nashgossip.games import load_dataset
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.sections.data.loading import load_data
@@ -67,7 +67,7 @@ def linear_accuracy(arrays: dict[str, Any]) -> float:
     train = arrays["x_train"].reshape(len(arrays["y_train"]), -1)
     test = arrays["x_test"].reshape(len(arrays["y_test"]), -1)
     scores = []
-    for model in (LinearDiscriminantAnalysis(solver="lsqr", shrinkage=0.1), LogisticRegression(C=0.05, max_iter=500)):
+    for model in (LinearDiscriminantAnalysis(solver="lsqr", shrinkage=0.1), logistic_regression(0.05, max_iter=500)):
         pipeline = make_pipeline(StandardScaler(), model).fit(train, arrays["y_train"])
         scores.append(pipeline.score(test, arrays["y_test"]))
     return float(max(scores))

@@ -211,7 +211,7 @@ def test_ray_trains_the_same_models_as_rounds():
         (Personal("cnn", {"rate": -1}), "expected a positive number"),
         (Personal("cnn", label="x"), "a classifier needs a class label and another variable"),
         (LinearRegression(), "LinearRegression is a regressor, but the label c has classes"),
-        (LogisticRegression(C=-1), "The 'C' parameter"),
+        (LogisticRegression(tol=-1), "The 'tol' parameter"),
         (EmpiricalModel, "EmpiricalModel has no log-density and does not classify"),
     ],
     ids=lambda value: value[:30] if isinstance(value, str) else "",
@@ -265,7 +265,7 @@ def table(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 def test_models_differ_between_players_and_are_loaded_without_the_data(table):
-    own = "model.players={1: {personal: {kind: trees}}, 2: {personal: null}, 3: {personal: {options: {C: 0.1}}}}"
+    own = "model.players={1: {personal: {kind: trees}}, 2: {personal: null}, 3: {personal: {options: {tol: 0.1}}}}"
     stored = run_experiment(TABLE, [own], out="run", progress=False)
     kinds = [player["personal_model"] for player in stored.players]
     assert kinds == ["LogisticRegression", "TreeModel", None, "LogisticRegression"]
@@ -273,7 +273,7 @@ def test_models_differ_between_players_and_are_loaded_without_the_data(table):
     assert "personal models of 3 of 4 players" in stored.headline
     game = build_game(experiment_of(TABLE))
     Path("rows.csv").unlink()
-    assert load_personal("run", 3).estimator.C == 0.1
+    assert load_personal("run", 3).estimator.tol == 0.1
     for player in (0, 1, 3):
         parts, model = game.specs[player].holdout_parts, load_personal("run", player)
         model = own_predictor(model, game.specs[player].parts, "ill")

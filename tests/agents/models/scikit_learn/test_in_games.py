@@ -110,7 +110,7 @@ def test_players_that_lack_classes_are_all_compared():
     [
         (pipeline(numbers=["weight"]), "a frame with the columns .*ward.*pulse.*column"),
         (LogisticRegression(class_weight={"Yes": 2}), "class_weight"),
-        (pipeline(classifier=LogisticRegression(C=-1)), "The 'C' parameter"),
+        (pipeline(classifier=LogisticRegression(tol=-1)), "The 'tol' parameter"),
     ],
     ids=["column", "label", "parameter"],
 )

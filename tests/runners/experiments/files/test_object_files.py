@@ -57,11 +57,11 @@ def test_a_graph_keeps_its_names_directions_and_weights():
 
 
 def test_a_run_with_a_pipeline_holds_only_its_name():
-    pipeline = make_pipeline(FunctionTransformer(lambda x: -x), LogisticRegression(C=3))
+    pipeline = make_pipeline(FunctionTransformer(lambda x: -x), LogisticRegression(max_iter=300))
     run = run_experiment(PAIR, {"model.personal": pipeline}, out="run")
     assert run.summary["accuracy"]["mean"] == 1
-    assert run.experiment.model.personal.kind.startswith("FunctionTransformer+LogisticRegression(C=3)@")
-    assert load_personal("run", 0).estimator[-1].C == 3
+    assert run.experiment.model.personal.kind.startswith("FunctionTransformer+LogisticRegression(max_iter=300)@")
+    assert load_personal("run", 0).estimator[-1].max_iter == 300
     assert not any(b"sklearn.pipeline" in file.read_bytes() for file in Path("run").rglob("*.*"))
 
     shutil.rmtree("cache")
@@ -69,12 +69,12 @@ def test_a_run_with_a_pipeline_holds_only_its_name():
     with pytest.raises(ValueError, match="was given as a Python object, and .* does not exist; copy"):
         load_personal("run", 0)
     name_of(pipeline)
-    assert load_personal("run", 0).estimator[-1].C == 3
+    assert load_personal("run", 0).estimator[-1].max_iter == 300
 
 
 def test_an_estimator_is_named_by_its_parameters_and_not_by_its_fit():
     assert name_of(LogisticRegression()) == name_of(LogisticRegression().fit(X, LABELS))
-    assert cached_model(name_of(LogisticRegression(C=2))).C == 2
+    assert cached_model(name_of(LogisticRegression(max_iter=200))).max_iter == 200
 
 
 def test_a_density_estimator_plays_like_its_built_in_kind():
@@ -111,7 +111,11 @@ def test_a_damaged_model_file_is_named():
     [
         ("topology", [nx.path_graph(2), nx.path_graph(3), nx.cycle_graph(3)], "graph 1"),
         ("data.source", [(X * k, LABELS) for k in (1, 2, 3)], "data set 1"),
-        ("model.personal.kind", [LogisticRegression(C=k) for k in (2, 3, 4)], "LogisticRegression(C=2)@"),
+        (
+            "model.personal.kind",
+            [LogisticRegression(max_iter=k) for k in (200, 300, 400)],
+            "LogisticRegression(max_iter=200)@",
+        ),
     ],
 )
 def test_a_study_plays_only_the_changed_object_again(key, values, label):

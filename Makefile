@@ -7,7 +7,7 @@ DEMO_ARGS ?=
 TEST_ARGS ?=
 # The number of test files that run side by side: one more than two cores, as tests of Ray wait.
 # The quick tests hardly wait, and each process spends half a minute on imports.
-TEST_JOBS ?= $(if $(filter test,$@),2,3)
+TEST_JOBS ?= $(if $(filter test newest,$@),2,3)
 # Its hash chooses the share of the slow tests that CI runs, so that all are reached over time.
 COMMIT ?= $(shell git rev-parse HEAD)
 BENCH_ARGS ?=
@@ -22,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
-.PHONY: help demo test test-capabilities test-slow test-all lowest lint format types bench docs release install install-dev lock clean
+.PHONY: help demo test test-capabilities test-slow test-all lowest newest lint format types bench docs release install install-dev lock clean
 
 help: ## what can be made
 	@grep -hE '^[a-z-]+:.*## ' Makefile | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
@@ -49,6 +49,12 @@ lowest: ## the quick tests with the lowest versions that pyproject.toml allows; 
 	@uv venv -q --allow-existing --python $(PYTHON) $(VENV)-lowest
 	@uv pip install -q --python $(VENV)-lowest/bin/python --resolution lowest-direct '$(TORCH)' --editable '.[neural,privacy,tensorboard,test]'
 	@$(VENV)-lowest/bin/pytest -m "not slow" $(TEST_ARGS)
+
+newest: ## the quick tests with the newest versions that pip finds; some need a recent PYTHON
+	@$(PYTHON) -m venv --clear $(VENV)-newest
+	@$(VENV)-newest/bin/python -m pip install --quiet --no-compile '$(TORCH)' --editable '.[dev]' >&2
+	$(call link,$(VENV)-newest)
+	@$(VENV)-newest/bin/pytest -n $(TEST_JOBS) --dist loadfile -m "not slow" $(TEST_ARGS)
 
 lint: types ## ruff, and mypy --strict on the package
 	@$(BIN)/ruff check .
@@ -87,7 +93,7 @@ lock: ## write constraints.txt anew from the newest versions that fit together
 	@rm -rf build nashgossip.egg-info
 
 clean: ## remove the environment, builds and caches; runs/ stays
-	rm -rf $(VENV) $(VENV)-lowest build dist site docs/gallery docs/reference/packages nashgossip.egg-info .hypothesis .mypy_cache .pytest_cache .ruff_cache
+	rm -rf $(VENV) $(VENV)-lowest $(VENV)-newest build dist site docs/gallery docs/reference/packages nashgossip.egg-info .hypothesis .mypy_cache .pytest_cache .ruff_cache
 	find $(PACKAGES) tests -name __pycache__ -prune -exec rm -rf {} +
 
 # Set-up. Stamps in $(VENV) say what is there already, so that a second call has nothing to do.
@@ -113,11 +119,11 @@ $(VENV)/.ray: constraints.txt | $(BIN)/pip
 	@touch $@
 
 # Folders and first file of the package under the names by which they are imported. Without them a program that lies
-# beside a clone called `nashgossip` would import that folder, and mypy would find nothing.
+# beside a clone called `nashgossip` would import that folder, and mypy would find nothing. $1 is the environment.
 define link
-	@mkdir -p $(VENV)/linked/nashgossip
-	@ln -sfn $(addprefix $(abspath .)/,$(PACKAGES) runners/top/__init__.py) $(VENV)/linked/nashgossip/
-	@echo '$(abspath $(VENV))/linked' >"$$($(BIN)/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/nashgossip-linked.pth"
+	@mkdir -p $1/linked/nashgossip
+	@ln -sfn $(addprefix $(abspath .)/,$(PACKAGES) runners/top/__init__.py) $1/linked/nashgossip/
+	@echo '$(abspath $1)/linked' >"$$($1/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/nashgossip-linked.pth"
 endef
 
 # The package is linked, not copied: an edit is in force at once. Each of the two resolves all dependencies once, and
@@ -125,13 +131,13 @@ endef
 $(VENV)/.package: pyproject.toml constraints.txt | $(VENV)/.ray
 	@echo 'Installing nashgossip and what it needs into $(VENV): a minute or two' >&2
 	@$(BIN)/python -m pip install --quiet --no-compile --constraint constraints.txt --editable . >&2
-	$(link)
+	$(call link,$(VENV))
 	@touch $@
 
 $(VENV)/.dev: pyproject.toml constraints.txt | $(VENV)/.ray
 	@echo 'Installing nashgossip with all extras into $(VENV): a few minutes. With CUDA, torch is a large download; see README.md' >&2
 	@$(BIN)/python -m pip install --quiet --no-compile --constraint constraints.txt --editable '.[dev]' >&2
-	$(link)
+	$(call link,$(VENV))
 	@touch $(VENV)/.package $@
 
 $(VENV)/.encoder: | $(VENV)/.dev

@@ -15,6 +15,7 @@ import ray
 from ray._private import node as ray_node
 from ray._private.parameter import RayParams
 
+from nashgossip.runners.engines.cluster.ray_internals import provide_token
 from nashgossip.runners.engines.cluster.session import loopback, start_with_retries
 
 # A raylet that was killed refuses the connection at once, and is given up after three of these checks; one that is slow
@@ -55,6 +56,7 @@ class Raylets:
         labels: Sequence[dict[str, str]] = (),
     ) -> None:
         os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
+        provide_token()  # Since Ray 2.61, no node starts without one.
         self._cpus, self._memory = cpus, memory
         self._folder = tempfile.mkdtemp(prefix="raylets-", dir="/tmp")  # sockets allow for 107 characters
         self._nodes: dict[str, Any] = {}

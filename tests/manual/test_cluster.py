@@ -2,7 +2,10 @@
 
 import os
 import re
+import shutil
 import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 from typer.main import get_command
@@ -10,11 +13,13 @@ from typer.main import get_command
 from nashgossip.runners import load_experiment, read_run
 from nashgossip.runners.cli.main import app
 
+from ..three_hosts import ADDRESSES, ThreeHosts
 from .inputs import copy_clinics
 from .pages import DOCS, blocks, shell_lines, walk
 
-ON_THREE_HOSTS = "tests/runners/engines/cluster/test_three_hosts.py"
 PREPARATIONS = ("export ", "[ -e ")
+ON_A_CLUSTER = (*PREPARATIONS, "ray ", "chmod ", "nashgossip run churn --runner ray --address")
+NODES = {"on the head node": [1], "on every node": [1, 2, 3], "on every other node": [2, 3]}
 
 
 @pytest.mark.slow
@@ -29,16 +34,47 @@ def test_the_cluster_guide(folder):
             "[100, 1000, 10000]": "[50, 100]",
             "seeds: 3": "seeds: 1",
         },
-        elsewhere={
-            **dict.fromkeys(PREPARATIONS, "tests/manual/test_cluster.py"),
-            "ray start": ON_THREE_HOSTS,
-            "nashgossip run churn --runner ray --address": ON_THREE_HOSTS,
-        },
+        elsewhere=dict.fromkeys(ON_A_CLUSTER, "tests/manual/test_cluster.py"),
     )
     assert read_run("runs/churn").frame()["time"].max() == 5
     assert read_run("runs/clinics").frame()["simulated_time"].notna().all()
     assert load_experiment("placed.yaml").cluster.players["0"].gpus == 1
     assert {"rate.pdf", "speed.pdf", "points.tex"} <= {file.name for file in (folder / "figures").iterdir()}
+
+
+def commands_of(host, code):
+    """Returns the lines of a block whose comments assign them to a host."""
+    lines = [line for line in code.splitlines() if host in NODES.get(line.partition("# ")[2], [])]
+    return "\n".join(lines).replace("HEAD", ADDRESSES[1])
+
+
+@pytest.mark.slow
+def test_the_cluster_of_the_guide_plays_and_refuses_a_client_without_its_token(folder, monkeypatch):
+    for name in [name for name in os.environ if name.startswith("RAY_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("PATH", str(Path(sys.executable).parent), prepend=os.pathsep)
+    create, start = (code for _, code in blocks(DOCS / "guides/cluster.md", "sh") if "# on the head node" in code)
+    play = shell_lines(start)[-1].replace("HEAD", ADDRESSES[1]).replace("/shared", str(folder))
+    play += " --moves 3 --set cluster.players_per_actor=7 --set cluster.placement=spread"
+    patience = {"RAY_agent_register_timeout_ms": "120000", "RAY_raylet_start_wait_time_s": "120"}  # on a busy machine
+
+    with ThreeHosts(ray=False, settings=patience) as hosts:
+
+        def shell(host, script, status=0):
+            own_disk = [f"HOME={hosts.disk}", f"RAY_TMPDIR={hosts.disk}"]
+            found, output = hosts.told(host, "env", *own_disk, "sh", "-ec", script)
+            assert found == status, output
+            return " ".join(output.split())
+
+        shell(1, commands_of(1, create))
+        shell(1, commands_of(1, start))
+        assert "~/.ray/auth_token" in shell(2, play, status=1)
+        for host in (2, 3):
+            shutil.copytree(hosts.folder / "1" / ".ray", hosts.folder / str(host) / ".ray")
+            shell(host, commands_of(host, start))
+        exports = [line for line in shell_lines(commands_of(2, start)) if line.startswith("export ")]
+        shell(2, "\n".join([*exports, play]))
+    assert read_run(folder / "runs/churn").frame()["time"].max() == 3
 
 
 @pytest.mark.parametrize("existing", [None, "cluster_name: mine\n"])

@@ -238,7 +238,7 @@ def own_handlers() -> Iterator[None]:
 _ANSWER_S = 10.0
 
 _REFUSED = "AuthenticationError"
-"""The name of the exception that Ray 2.52 and later raises if a cluster has a different token."""
+"""The name of the exception that Ray 2.52 and later raises if a token is missing or differs from the cluster's."""
 
 
 def answers(host: str, port: int) -> bool:
@@ -272,10 +272,12 @@ def why_not(address: str, error: BaseException, *, remedy: str | None = None) ->
     reason = " ".join(str(error).split()) or type(error).__name__
     if isinstance(error, ray_internals.UnsupportedRayError):
         return reason
-    if type(error).__name__ == _REFUSED:
+    concerns_token = type(error).__name__ == _REFUSED
+    if concerns_token and address != _LOCAL:
         return (
             f"the Ray cluster at {address} refuses this process, whose token is missing or different; set "
-            "RAY_AUTH_MODE=token, and RAY_AUTH_TOKEN or ~/.ray/auth_token to the token of the head"
+            "RAY_AUTH_MODE as on the head node, usually to token, and put the head's token into ~/.ray/auth_token, or "
+            "into RAY_AUTH_TOKEN, which takes precedence"
         )
     if "Version mismatch" in reason:
         return f"the Ray cluster at {address} refuses this process; install its versions here ({reason})"
@@ -288,6 +290,8 @@ def why_not(address: str, error: BaseException, *, remedy: str | None = None) ->
         remedy = "end other programs if CPUs or memory are short, and read the logs in /tmp/ray/session_latest/logs"
     if "AF_UNIX" in reason:
         remedy = "set RAY_TMPDIR to a folder with a short path, such as /tmp"
+    elif concerns_token:
+        remedy = "set RAY_AUTH_TOKEN_PATH to a file with a token, or unset it"
     elif isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
         remedy = "free some space there, or set RAY_TMPDIR to a folder on another disk"
     return f"Ray did not start on this machine ({reason}); {remedy}"
@@ -300,8 +304,8 @@ def loopback() -> Iterator[None]:
     By default, Ray's control store (`gcs_server`), its node daemon (`raylet`), every worker and this process listen on
     all interfaces. In a cluster that `ray start` creates with its defaults, the control store uses port 6379, and the
     workers and the driver use ports 10002 to 19999. The raylet uses two further ports, which `--node-manager-port` and
-    `--object-manager-port` set. Ray's agents and metrics endpoints use further ports, and the metrics need no token.
-    The dashboard and the jobs API use port 8265, and listen only on 127.0.0.1.
+    `--object-manager-port` set. Ray's agents and metrics endpoints use further ports, and before Ray 2.61 the metrics
+    need no token. The dashboard and the jobs API use port 8265, and listen only on 127.0.0.1.
 
     The only switch that makes Ray's servers bind to 127.0.0.1 is `RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0`, the default on
     Windows and macOS. `ray.init(_node_ip_address="127.0.0.1")` has no such effect, because Ray replaces that address

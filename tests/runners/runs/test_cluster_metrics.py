@@ -12,6 +12,7 @@ import pytest
 import ray
 
 from nashgossip.runners.engines import PlayerView
+from nashgossip.runners.engines.cluster.ray_internals import provide_token
 from nashgossip.runners.engines.cluster.session import loopback
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.runs.trackers import PlayerMetrics
@@ -34,6 +35,7 @@ RECORD = Record(
 
 @pytest.fixture
 def endpoint() -> Iterator[str]:
+    provide_token()
     with loopback():
         ray.init(
             num_cpus=1,
@@ -50,9 +52,16 @@ def endpoint() -> Iterator[str]:
             ray.shutdown()
 
 
+def scrape(endpoint: str) -> str:
+    """Reads the endpoint with the token of this process, which Ray requires since version 2.61."""
+    tokens = pytest.importorskip("ray._private.authentication.http_token_authentication")
+    request = urllib.request.Request(endpoint, headers=tokens.get_auth_headers_if_auth_enabled({}))
+    return urllib.request.urlopen(request, timeout=60).read().decode()
+
+
 def gauges(endpoint: str, run: str) -> dict[tuple[str, str | None], float]:
     """Name and player → value, of the gauges of one run."""
-    text = urllib.request.urlopen(endpoint, timeout=60).read().decode()
+    text = scrape(endpoint)
     found = {}
     for name, tags, value in re.findall(r"^(?:ray_)?(nashgossip_\w+)\{(.*)\} (\S+)$", text, re.MULTILINE):
         labels = dict(re.findall(r'(\w+)="([^"]*)"', tags))
@@ -70,7 +79,7 @@ def test_the_gauges_appear_at_the_prometheus_endpoint(endpoint: str) -> None:
     first.publish(replace(RECORD, regrets=None, errors=None))
     end = time.monotonic() + 60
     while not {("nashgossip_run_bytes", None)} <= (gauges(endpoint, "trial").keys() & gauges(endpoint, "large").keys()):
-        assert time.monotonic() < end, urllib.request.urlopen(endpoint, timeout=60).read().decode()[:3000]
+        assert time.monotonic() < end, scrape(endpoint)[:3000]
         time.sleep(0.2)
     found = gauges(endpoint, "trial")
     assert {key: found.get(key) for key in EXPECTED} == EXPECTED

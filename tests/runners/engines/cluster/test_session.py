@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import ray
 from ray._private import worker
 from ray._private.utils import check_version_info
 from typer.testing import CliRunner
@@ -70,6 +71,14 @@ def test_a_cluster_that_does_not_answer_is_named(name: str, tmp_path: Path, monk
     told = refused(*COMMANDS[name])
     assert f"error: no Ray cluster answers at {address} (" in told
     assert "ray start --head" in told
+
+
+def test_an_unreadable_token_of_a_local_ray_is_not_blamed_on_a_cluster() -> None:
+    if not hasattr(ray.exceptions, "AuthenticationError"):
+        pytest.skip("tokens need Ray 2.52")
+    told = sessions.why_not("local", ray.exceptions.AuthenticationError("the file tokens/mine is empty"))
+    assert "tokens/mine" in told
+    assert "RAY_AUTH_TOKEN_PATH" in told
 
 
 def test_a_cluster_of_another_version_is_told_from_one_that_does_not_answer() -> None:

@@ -45,7 +45,8 @@ assert ray.get(ray.remote(lambda: 1).remote()) == 1
 RAY_START = """
 import contextlib, os, time
 from ray.scripts.scripts import start
-from nashgossip.runners.engines.cluster.ray_internals import without_telemetry
+from nashgossip.runners.engines.cluster.ray_internals import provide_token, without_telemetry
+provide_token()
 with {}():
     start(["--head", "--num-cpus=0", "--include-dashboard=false", "--disable-usage-stats"], standalone_mode=False)
 """

@@ -36,7 +36,7 @@ def test_uniform_bytes_give_normal_numbers(monkeypatch):
     monkeypatch.setattr(os, "urandom", np.random.default_rng(0).bytes)
     rng = SecretGenerator()
     assert stats.kstest(rng.standard_normal(100_000), "norm").pvalue > 0.001
-    assert stats.kstest(rng.normal([1.0] * 10_000, 3.0), "norm", (1.0, 3.0)).pvalue > 0.001
+    assert stats.kstest(rng.normal([1.0] * 10_000, 3.0), stats.norm(1.0, 3.0).cdf).pvalue > 0.001
     assert isinstance(rng.standard_normal(), float)
     assert rng.standard_normal((2, 3), np.float32).dtype == np.float32
 

@@ -4,8 +4,8 @@
 
 A path is an archive, or a folder that is searched for `runs.tar.*`. Each run is resumed for three moves beyond its last
 record, unless it needs a Python object from its author's cache. The Python modules in a run's folder are trusted, so
-use only archives that you trust. An experiment file that `nashgossip run PATH` left in a run is played anew. These
-files beside an archive are checked too:
+use only archives that you trust. An experiment file that `nashgossip run PATH` left in a run is played anew. A run's
+subfolder `cache` stands in for the cache of its author. These files beside an archive are checked too:
 
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
   played to its planned end. Its counts must stay, and its scores may be worse only within standard errors. Other
@@ -71,7 +71,9 @@ def check_release(archive, pattern):
         for path in sorted({*Path().iterdir(), *map(Path, expected)}):
             if path.match(pattern):
                 check = check_study if (path / "trials").is_dir() else check_run
-                yield passes(release, check, path, expected.get(path.name, {}))
+                with own_cache(path):
+                    passed = passes(release, check, path, expected.get(path.name, {}))
+                yield passed
     for program in sorted(release.glob("programs/*.py")):
         if program.match(pattern):
             with unpacked(archive):
@@ -82,6 +84,14 @@ def check_release(archive, pattern):
 def unpacked(archive):
     with tempfile.TemporaryDirectory() as folder, tarfile.open(archive) as stored, contextlib.chdir(folder):
         stored.extractall(filter="data")
+        yield
+
+
+@contextlib.contextmanager
+def own_cache(run):
+    with pytest.MonkeyPatch.context() as patch:
+        if (run / "cache").is_dir():
+            patch.setenv("XDG_CACHE_HOME", str((run / "cache").resolve()))
         yield
 
 

@@ -4,6 +4,7 @@ import json
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -13,6 +14,7 @@ from ...games.phases import Change
 from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, validate
 from ...topology._support.cache import leaving_no_rows
+from ...topology._support.roles import RoleError
 from ..evaluation.forecast.expected_run import ExpectedRun
 from ..evaluation.forecast.simulating import NoForecastError
 from ..evaluation.graph_summary import array_figures, graph_figures
@@ -23,6 +25,7 @@ from ..experiments.conditions import require_game
 from ..experiments.data_view import data_lines
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.drafting.file_kinds import names_data
+from ..experiments.drafting.roles import has_label_and_sites
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
 from ..experiments.prepare import Prepared, prepare, reading
@@ -67,7 +70,8 @@ def describe_topology(
             file = {"file": source} | ({} if directed is None else {"directed": directed})
             experiment = load_experiment("ring", [f"topology={json.dumps(file)}", *settings, _NO_TRACKERS])
             require_game(experiment)
-            graph = bare_graph(experiment.topology, roles=replace(topology_roles(experiment), may_be_data=True))
+            roles = replace(topology_roles(experiment), if_like_data=partial(_warn_or_refuse, term))
+            graph = bare_graph(experiment.topology, roles=roles)
             _say_notes(term, graph, experiment)
             graph = graph_with_alpha(graph, experiment.alpha, {}, experiment.topology.rules)
             validate(graph, anchored=False)
@@ -135,6 +139,13 @@ def _names_graph(source: str, settings: Sequence[str]) -> bool:
     """Returns whether the source is a graph file. A table is data if a setting gives one of its columns a role."""
     has_roles = any(setting.startswith(("data.label=", "data.player=")) for setting in settings)
     return is_graph_file(source) and not has_roles
+
+
+def _warn_or_refuse(term: Terminal, doubt: str, columns: Mapping[str, int]) -> None:
+    """Warns of an edge list that resembles a table of data, and refuses it if it also has a label and sites."""
+    if has_label_and_sites(columns):
+        raise RoleError(doubt)
+    term.say(f"warning: {doubt}", "yellow")
 
 
 class _Forecast(NamedTuple):

@@ -55,7 +55,8 @@ class Roles:
         key: the name of the setting, for messages.
         timed: whether the caller needs a time for each edge.
         rules: the reading rules that apply.
-        may_be_data: whether nothing states that the file is a graph, so that a table of data must be refused.
+        if_like_data: called if an edge list resembles a table of data, with a sentence on this, and the number of
+            distinct values of each column that could hold a label or sites.
 
     >>> Roles({"from": ["house", "member"], "time": 1}).find("a.csv", ["t", "house", "member"], 3)
     {'from': (1, 2), 'time': (0,)}
@@ -65,7 +66,7 @@ class Roles:
     key: str = "columns"
     timed: bool = False
     rules: frozenset[GraphRule] = ALL_GRAPH_RULES
-    may_be_data: bool = False
+    if_like_data: Callable[[str, Mapping[str, int]], None] | None = None
 
     @staticmethod
     def of(columns: "Columns | Roles | None") -> "Roles":

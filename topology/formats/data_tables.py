@@ -7,21 +7,23 @@ from .assembly import as_number
 from .player_columns import names_direction, overlap, rarely_equal
 
 
-def require_edges(
-    where: str, header: Sequence[str], rows: Sequence[Sequence[str]], places: Places, roles: Roles
-) -> None:
-    """Raises `RoleError` if the columns that were taken for the players look like variables of a table of data."""
+def check_edges(where: str, header: Sequence[str], rows: Sequence[Sequence[str]], places: Places, roles: Roles) -> None:
+    """Calls `Roles.if_like_data` if the columns that were taken for the players look like variables."""
     (j,), (i,) = places["from"], places["to"]
-    if abs(i - j) == 1 and names_direction(header[j], header[i]):
+    if roles.if_like_data is None or (abs(i - j) == 1 and names_direction(header[j], header[i])):
         return
     used = {k for one in places.values() for k in one}
     others = sum(bool(name) for k, name in enumerate(header) if k not in used)
     if reason := _objection(joined(rows, [j]), joined(rows, [i]), others, timed=bool(places.get("time"))):
-        raise roles.unclear(
-            f"{where} looks like a table of data, expected a graph: in its columns {column_text((j, i), header)}, "
-            f"{reason}. `nashgossip data {where}` describes a table. If it is an edge list, its players are unclear",
+        doubt = roles.unclear(
+            f"{where} looks like a table of data: in its columns {column_text((j, i), header)}, "
+            f"{reason}. `nashgossip data {where}` describes a table. If it is an edge list, name its players",
             f"from: {column_text((j,), header)}, to: {column_text((i,), header)}",
         )
+        counts = {k: len(set(joined(rows, [k]))) for k in range(len(header))}
+        # An end that identifies the rows, as the children in a tree do, is a player whatever it is called.
+        columns = {header[k]: count for k, count in counts.items() if k not in (j, i) or count < len(rows)}
+        roles.if_like_data(str(doubt), columns)
 
 
 def _objection(one: Sequence[str], other: Sequence[str], others: int, *, timed: bool) -> str | None:

@@ -8,7 +8,7 @@ from .._support.roles import EVENT_WORDS, Places, RoleError, Roles, column_text,
 from .assembly import WEIGHTS, is_number
 from .contact_columns import TimeColumns, finest_clock, named_time_columns, small_time_column, unnamed_time_columns
 from .counts import Row
-from .data_tables import require_edges
+from .data_tables import check_edges
 from .player_columns import checked_ends, header_ends, named_ends
 
 RESERVED = ("", "alpha", "weight", "type")
@@ -74,8 +74,8 @@ def edge_columns(where: str, header: Sequence[str], rows: Sequence[Row], roles: 
         places |= {"from": (j,), "to": (i,)}
     names = _header_names(header, cells, places) if header else _role_names(width, cells, places)
     places |= {role: (names.index(role),) for role in ("weight", "alpha") if role in names}
-    if roles.may_be_data and header and "from" not in roles.named:
-        require_edges(where, header, cells, places, roles)
+    if header and "from" not in roles.named:
+        check_edges(where, header, cells, places, roles)
     notes = [
         f"contacts are instants, unless {roles.key} has {{duration: {name}}}"
         for name in header

@@ -79,6 +79,12 @@ def site_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str
     return named[0] if named else None
 
 
+def has_label_and_sites(columns: Mapping[str, int]) -> bool:
+    """Returns whether a table has a column that is named like a label, and one that could name the sites."""
+    has_label = any(values > 1 and _LABEL.fullmatch(name.strip()) for name, values in columns.items())
+    return has_label and any(_SITE.fullmatch(name.strip()) for name in _candidates(columns))
+
+
 def _candidates(columns: Mapping[str, int]) -> list[str]:
     return [name for name, values in columns.items() if 2 <= values <= _MOST_VALUES]
 

@@ -1,4 +1,4 @@
-"""`nashgossip topology FILE` describes edge lists, and refuses tables of data."""
+"""`nashgossip topology FILE` describes edge lists, warns of those that resemble data, and refuses tables of sites."""
 
 import json
 
@@ -9,8 +9,6 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.runners.cli.main import app
-from nashgossip.topology import GraphFileError, read_graph
-from nashgossip.topology._support.roles import Roles
 
 RNG = np.random.default_rng(0)
 PATIENTS = pd.DataFrame(
@@ -28,6 +26,7 @@ PATIENTS = pd.DataFrame(
         "admission_source": RNG.choice(["home", "clinic"], 200),
     }
 )
+TREE = pd.DataFrame([(k, (k - 1) // 3, k % 5 + 1) for k in range(1, 13)], columns=["child", "parent", "km"])
 
 
 def edge_list(edges, *columns):
@@ -35,9 +34,9 @@ def edge_list(edges, *columns):
     return frame.assign(km=RNG.random(len(frame)), cable=RNG.choice(["glass", "copper"], len(frame)), year=7)
 
 
-def read(frame, folder):
+def describe(frame, folder, *options):
     frame.to_csv(folder / "file.csv", index=False)
-    return read_graph(folder / "file.csv", columns=Roles(may_be_data=True))
+    return CliRunner().invoke(app, ["topology", str(folder / "file.csv"), "--json", *options])
 
 
 @pytest.mark.parametrize(
@@ -46,18 +45,35 @@ def read(frame, folder):
         "site age smoker insured weight label",
         "smoker insured age site label",
         "patient site age label",
-        "number ward age pressure",
         "x1 x2 site label",
         "q1 q2 site label",
-        "age pressure ward",
         "site date age smoker label",
         "admission_source age site target",
         "site age label",
+        "site label age",
     ],
 )
 def test_a_table_of_data_is_refused(columns, tmp_path):
-    with pytest.raises(GraphFileError, match="looks like a table of data.*from: "):
-        read(PATIENTS[columns.split()], tmp_path)
+    refused = describe(PATIENTS[columns.split()], tmp_path)
+    assert refused.exit_code == 2
+    assert "topology.columns" in refused.stderr
+
+
+@pytest.mark.parametrize(
+    ("frame", "players"),
+    [
+        (TREE, 13),
+        (TREE.set_axis(["site", "target", "km"], axis="columns"), 13),
+        (TREE.assign(label=["glass", "copper"] * 6), 13),
+        (TREE.assign(site=["north", "south"] * 6), 13),
+        (pd.DataFrame({"doctor": range(100, 112), "clinic": [1, 2, 3] * 4, "km": 5}), 15),
+        (PATIENTS[["q1", "smoker", "age"]], 7),
+    ],
+)
+def test_an_edge_list_that_resembles_data_is_read_with_a_warning(frame, players, tmp_path):
+    described = describe(frame, tmp_path)
+    assert json.loads(described.stdout)["players"] == players
+    assert "looks like a table of data" in " ".join(described.stderr.split())
 
 
 @pytest.mark.parametrize("columns", [("from", "to"), ("node1", "node2"), ("clinic", "partner")])
@@ -73,14 +89,12 @@ def test_a_table_of_data_is_refused(columns, tmp_path):
     ],
 )
 def test_an_edge_list_with_attributes_is_read(edges, columns, tmp_path):
-    assert len(read(edge_list(edges, *columns), tmp_path)) == len(nx.Graph(list(edges)))
+    described = describe(edge_list(edges, *columns), tmp_path)
+    assert json.loads(described.stdout)["players"] == len(nx.Graph(list(edges)))
+    assert "table of data" not in " ".join(described.stderr.split())
 
 
-def test_the_command_refuses_a_table_unless_its_columns_are_named(tmp_path):
-    PATIENTS[["site", "age", "smoker", "label"]].to_csv(tmp_path / "patients.csv", index=False)
-    command = ["topology", str(tmp_path / "patients.csv"), "--json"]
-    refused = CliRunner().invoke(app, command)
-    assert refused.exit_code == 2
-    assert "topology.columns" in refused.output
-    named = CliRunner().invoke(app, [*command, "--set", "topology.columns={from: site, to: smoker}"])
+def test_a_table_is_read_if_its_columns_are_named(tmp_path):
+    table = PATIENTS[["site", "age", "smoker", "label"]]
+    named = describe(table, tmp_path, "--set", "topology.columns={from: site, to: smoker}")
     assert json.loads(named.stdout)["players"] == 6

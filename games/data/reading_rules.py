@@ -85,6 +85,8 @@ class DataRule(StrEnum):
     """Tables with the same ordinary columns are standardised together, also if `data.classes` lists their classes."""
     ORDERED_SITES = auto()
     """The nodes 0, 1, … of a user's graph get the sites in their order, even if some sites have these numbers."""
+    SITE_NAMES = auto()
+    """In the keys that refer to players, a site's name means that site, even if a node has the same name."""
 
     # From the data to the models
     BOUNDS_IN_FILE_UNITS = auto()

@@ -10,6 +10,7 @@ from ...agents.garbage import allocating_in_bulk
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.checks.findings import findings_of
 from ...games.data.pipeline import PreparedData
+from ...games.data.readers.parsed_files import parsing_once
 from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
@@ -23,9 +24,10 @@ from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_data
 from .sections.data.family_rows import family_of_synthetic
 from .sections.data.loading import warn_of
+from .sections.data.players import names_in
 from .sections.data.task import target_notice
-from .sections.player_names import by_player
-from .sections.topology.graph import data_inputs, graph_with_alpha, topology_graph
+from .sections.player_names import reporting_ambiguities
+from .sections.topology.graph import data_inputs, topology_graph, weighted_graph
 from .sections.topology.overlays import designed_graph
 
 
@@ -40,7 +42,8 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
         ExperimentError: `data.where` is `players`; see `build_lean_game`.
         ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
-    game, prepared, derived = game_and_data(experiment)
+    with reporting_ambiguities():
+        game, prepared, derived = game_and_data(experiment)
     if prepared is not None:
         warn_of(findings_of(prepared))
         tell_caller(target_notice(prepared.preprocessors))
@@ -62,7 +65,7 @@ def game_and_data(experiment: Experiment) -> tuple[Game | FleetGame, PreparedDat
     require_game(experiment)
     if experiment.topology.generator in ARRAY_GRAPHS:
         return _array_game(experiment), None, DerivedSettings()
-    with inputs_of(experiment).naming_places():
+    with inputs_of(experiment).naming_places(), parsing_once():
         graph = topology_graph(experiment)
         specs, prepared = specs_and_data(experiment, list(graph), range(len(graph)))
         game, derived = derived_game(experiment, graph, specs)
@@ -72,9 +75,9 @@ def game_and_data(experiment: Experiment) -> tuple[Game | FleetGame, PreparedDat
 def derived_game(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> tuple[Game, DerivedSettings]:
     """Builds a game as `game_of` does, but derives the settings that the experiment leaves out, and returns both."""
     specs = _with_stored_releases(experiment, specs)
-    graph = _weighted_graph(experiment, graph, specs)
+    graph = _final_graph(experiment, graph, specs)
     derived = derive_settings(experiment, graph, specs)
-    entries = by_player(experiment.model.players, specs, "model.players")
+    entries = names_in(experiment, specs).by_player(experiment.model.players, "model.players")
     specs = {
         player: derived.applied_to_player(experiment, player, spec, entries.get(player, {}))
         for player, spec in specs.items()
@@ -89,7 +92,7 @@ def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec])
         PrivacyError: the experiment is that of a run with `privacy.secret`, whose releases cannot be read.
     """
     specs = _with_stored_releases(experiment, specs)
-    return Game(_weighted_graph(experiment, graph, specs), specs, anchored=experiment.alpha.anchored)
+    return Game(_final_graph(experiment, graph, specs), specs, anchored=experiment.alpha.anchored)
 
 
 def _with_stored_releases(experiment: Experiment, specs: Mapping[Any, PlayerSpec]) -> Mapping[Any, PlayerSpec]:
@@ -100,13 +103,13 @@ def _with_stored_releases(experiment: Experiment, specs: Mapping[Any, PlayerSpec
     return {player: with_release(spec, stored[player]) if player in stored else spec for player, spec in specs.items()}
 
 
-def _weighted_graph(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Any:
+def _final_graph(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Any:
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = designed_graph(experiment, specs) if data_inputs(experiment.topology) else graph.copy()
     for player, spec in specs.items():
         if spec.owner is not None and spec.owner != str(player):
             graph.nodes[player][ROWS_OF] = spec.owner
-    return graph_with_alpha(graph, experiment.alpha, sizes, experiment.topology.rules)
+    return weighted_graph(experiment, graph, sizes)
 
 
 def _array_game(experiment: Experiment) -> FleetGame:

@@ -1,6 +1,6 @@
 """The schema of an experiment file."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, Literal, Self
 
@@ -90,11 +90,12 @@ class Experiment(Section):
     _inputs: Inputs = PrivateAttr(default_factory=Inputs)
     _releases: RunPath | None = PrivateAttr(default=None)
     _preprocessing: Preprocessing | None = PrivateAttr(default=None)
+    _sites: Mapping[str, str | None] | None = PrivateAttr(default=None)
     _left_out: LeftOut = PrivateAttr(default_factory=LeftOut)
 
     def __setstate__(self, state: dict[Any, Any]) -> None:
         private = state.get("__pydantic_private__") or {"_inputs": Inputs()}  # Pickles of released versions have none.
-        defaults = {"_releases": None, "_preprocessing": None, "_left_out": LeftOut()}
+        defaults = {"_releases": None, "_preprocessing": None, "_sites": None, "_left_out": LeftOut()}
         super().__setstate__({**state, "__pydantic_private__": {**defaults, **private}})
 
     @model_validator(mode="before")
@@ -210,6 +211,18 @@ def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:
 def releases_folder(experiment: Experiment) -> RunPath | None:
     """Returns the folder of the run whose releases an experiment must use, or None if it draws its own."""
     return experiment._releases
+
+
+def with_sites(experiment: Experiment, sites: Mapping[str, str | None]) -> Experiment:
+    """Returns an experiment that knows the site of each node, for a process that cannot read the data."""
+    bound = experiment.model_copy()
+    bound._sites = sites
+    return bound
+
+
+def known_sites(experiment: Experiment) -> Mapping[str, str | None] | None:
+    """Returns the sites that `with_sites` has set, or None if they follow from the data."""
+    return experiment._sites
 
 
 def read_in_driver(experiment: Experiment, preprocessing: Preprocessing | None) -> Experiment:

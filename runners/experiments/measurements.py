@@ -13,6 +13,7 @@ from ..engines.measurements import Measurements
 from .experiment import Experiment, ExperimentError
 from .sections.data.entries import entries_of, groups_of
 from .sections.data.loading import load_tests
+from .sections.data.players import names_in
 
 _MOST_TESTS = 10_000
 """The largest number of test rows of each data set."""
@@ -48,7 +49,7 @@ def _tests_and_label(
         raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
     tests = {player: rows[id(own)] for player, own in zip(players, datasets, strict=True) if own is not None}
     if experiment.data.pool and not experiment.model.all_variables:  # The pool has variables that a player lacks.
-        observed = entries_of("data.observed", experiment.data.observed, players)
+        observed = entries_of("data.observed", experiment.data.observed, names_in(experiment, players))
         for player, (_, names) in zip(players, observed, strict=True):
             if names is not None and player in tests:
                 tests[player] = _restricted(tests[player], {*names, *labels})

@@ -26,6 +26,7 @@ from ...games.data.partition.private_rows import (
     row_groups,
 )
 from ...games.data.pipeline import PreparedData
+from ...games.data.readers.parsed_files import parsing_once
 from ...games.data.reading_rules import DataRule
 from ...games.data.streams import Purpose, spawned_rng
 from ...games.model_traits import ModelFactory, uses_dp_sgd
@@ -41,6 +42,7 @@ from .sections.audit.canaries import plant_canaries
 from .sections.conduct import attacks_of
 from .sections.data.family_rows import FamilyShard, family_shards, synthetic_shards
 from .sections.data.loading import as_experiment_errors, prepared_data
+from .sections.data.players import names_in
 from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
 from .sections.model.bounds import public_bounds, unconverted_bounds
@@ -49,7 +51,6 @@ from .sections.model.entries import ENTRY_KEYS, generator_of, with_own_messages
 from .sections.model.lookup import kind_finder
 from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
-from .sections.player_names import by_player, players_named
 from .sections.privacy.budgets import budgets_of, private_learning
 from .sections.privacy.scope import exclusions
 from .sections.verifier.building import verifiers_of
@@ -69,6 +70,7 @@ def player_specs(
     return specs_and_data(experiment, players, range(len(players)) if wanted is None else wanted)[0]
 
 
+@parsing_once()
 def specs_and_data(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
 ) -> tuple[dict[Hashable, PlayerSpec], PreparedData | None]:
@@ -107,9 +109,9 @@ def model_factories(
     arguments for differentially private training, keyed by the position of each player that has a privacy budget.
     """
     model = experiment.model
-    overrides = by_player(model.players, players, "model.players")
-    for player, override in overrides.items():
-        for key in override:
+    written = names_in(experiment, players).by_player({name: name for name in model.players}, "model.players")
+    for player, entry in model.players.items():
+        for key in entry:
             require_name(f"key of model.players.{player},", key, ENTRY_KEYS)
     factories = []
     find: Any = cache(kind_finder(experiment))  # Reading the signatures of a kind takes longer than all the rest.
@@ -117,14 +119,15 @@ def model_factories(
     common = exchange is not None and not exchange.is_plain and not exchange.forwards
     bounds_of = public_bounds if DataRule.BOUNDS_IN_FILE_UNITS in experiment.data.rules else unconverted_bounds
     for k, dataset in datasets.items():
-        own = overrides.get(players[k], {})
+        name = written.get(players[k])
+        own = {} if name is None else model.players[name]
         if not isinstance(own.get("options", {}), dict):
-            raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
+            raise ExperimentError(f"model.players.{name}.options is {own['options']!r}, expected options by name")
         stream = np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, 0 if common else k))
         seed = int(stream.generate_state(1)[0])
         kind, options = generator_of(model, own)
         options |= changes
-        where = f"model.players.{players[k]}.options" if own.keys() & {"kind", "options"} else "model.options"
+        where = f"model.players.{name}.options" if own.keys() & {"kind", "options"} else "model.options"
         budget = (private or {}).get(k)
         try:
             factory = black_box(kind, options, dataset, seed, private=budget, key=where, bounds_of=bounds_of, find=find)
@@ -155,13 +158,14 @@ def _with_behaviour(
     budgets: Mapping[Hashable, Privacy],
 ) -> dict[Hashable, PlayerSpec]:
     """Adds how each player trains, gossips, attacks and defends itself."""
-    attacks = attacks_of(experiment.conduct, players)
+    names = names_in(experiment, players)
+    attacks = attacks_of(experiment.conduct, names)
     verifiers = verifiers_of(experiment, players)
-    defences = defences_of(experiment.defence, players)
-    commons = players_named(experiment.commons, players, "commons")
+    defences = defences_of(experiment.defence, names)
+    commons = names.nodes(experiment.commons, "commons")
     gossip = _with_loaded_order(experiment.gossip)
     exchange = Exchange.of(experiment.play.exchange)
-    entries = by_player(experiment.model.players, players, "model.players")
+    entries = names.by_player(experiment.model.players, "model.players")
     private_models = (spec.model for player, spec in specs.items() if player in budgets)
     has_dp_sgd = any(uses_dp_sgd(model.source) for model in private_models if isinstance(model, ModelFactory))
     completed = {}
@@ -329,7 +333,8 @@ def _teacher(experiment: Experiment, players: Sequence[Hashable], k: int, datase
     A model with the option `learns` has a classifier of its own. Beside any other model, the personal model classifies.
     """
     model = experiment.model
-    kind = by_player(model.players, players, "model.players").get(players[k], {}).get("kind", model.kind)
+    entries = names_in(experiment, players).by_player(model.players, "model.players")
+    kind = entries.get(players[k], {}).get("kind", model.kind)
     section = personal_sections(experiment, players).get(players[k])
     rng = spawned_rng(experiment.seed, Purpose.TEACHING, k)
     teacher: PersonalModel

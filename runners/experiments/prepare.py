@@ -39,7 +39,7 @@ from .data_view import data_notes
 from .derived.choice import DerivedSettings
 from .examiner import build_examiner as build_examiner
 from .examiner import with_groups
-from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, with_all_given
+from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, known_sites, with_all_given
 from .forecasting import forecast_moves
 from .measurements import build_measurements as build_measurements
 from .measurements import measurements_with
@@ -50,12 +50,13 @@ from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
 from .sections.data.loading import checked_tests, warn_of
+from .sections.data.players import names_in
 from .sections.data.preprocessors import summarised_preprocessors
 from .sections.network.building import build_network as build_network
 from .sections.network.building import network_notes
 from .sections.network.coverage import event_notes
 from .sections.network.timeline import Timeline, read_timeline
-from .sections.player_names import players_named
+from .sections.player_names import reporting_ambiguities
 from .sections.topology.graph import topology_graph
 
 
@@ -140,7 +141,7 @@ def prepare(
         ExperimentError: a key conflicts with others. The message names the remedy.
         ValueError: an error of `topology`, `games` or the engines.
     """
-    with inputs_of(experiment).naming_places(), parsing_once():
+    with inputs_of(experiment).naming_places(), parsing_once(), reporting_ambiguities():
         ready = _prepare(experiment, read, game, examined=examined, is_auto=has_auto_moves(experiment))
         forget_parsed()
     return ready
@@ -151,7 +152,7 @@ def prepare_for_forecast(experiment: Experiment, read: SpecReader | None) -> Pre
 
     Within `parsing_once`, its data stays parsed for the next experiment.
     """
-    with inputs_of(experiment).naming_places(), parsing_once():
+    with inputs_of(experiment).naming_places(), parsing_once(), reporting_ambiguities():
         return _prepare(experiment, read, None, examined=False, is_auto=False)
 
 
@@ -352,9 +353,14 @@ def deployment_of(experiment: Experiment) -> Deployment:
     """Returns the `Deployment` of an experiment on Ray. The run directory adds the storage settings later."""
     settings = {key: value for key, value in experiment.cluster if key != "metrics"}
     settings |= {key: getattr(experiment.play, key) for key in ("workers", "rate", "patience", "checkpoint_seconds")}
+    # Until a shared data set has been read elsewhere, its sites are unknown, and no player needs a place.
+    awaits_sites = (
+        experiment.data.where == "players" and not experiment.data.players and known_sites(experiment) is None
+    )
     for key in ("nodes", "players"):
-        if settings[key]:
-            players_named(settings[key], topology_graph(experiment), f"cluster.{key}")
+        if settings[key] and not awaits_sites:
+            own = names_in(experiment, topology_graph(experiment)).by_player(settings[key], f"cluster.{key}")
+            settings[key] = {str(player): value for player, value in own.items()}
     if experiment.data.where == "players":
         settings |= {"source": spec_sources(experiment), "settled": forget_specs}
     return Deployment(**settings)

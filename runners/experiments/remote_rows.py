@@ -6,7 +6,7 @@ the label is a numeric target, which must be declared under a privacy budget. Te
 """
 
 import logging
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import lru_cache, partial
 from threading import Lock
 from typing import Any, TypeAlias
@@ -21,16 +21,16 @@ from ...topology.graph import first_names
 from .building import derived_game, game_of
 from .conditions import require_game
 from .derived.choice import DerivedSettings
-from .experiment import Experiment, ExperimentError, releases_folder
+from .experiment import Experiment, ExperimentError, releases_folder, with_sites
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
 from .players import player_specs, specs_and_data
 from .sections.data.entries import groups_of, label_name, reads_separately
 from .sections.data.loading import warn_of
-from .sections.data.spec import data_spec
+from .sections.data.players import data_spec
 from .sections.data.summaries import agreed_classes, agreed_task, require_summaries_agree
 from .sections.data.task import assumption_note, keys_declaring
-from .sections.player_names import players_named
+from .sections.player_names import PlayerNames
 from .sections.topology.graph import topology_graph
 
 SpecReader: TypeAlias = Callable[..., list[PlayerSpec]]
@@ -97,6 +97,7 @@ def _read_summaries(
         return read(dump_yaml(reloadable_content(experiment)), several, **({"draws": draws} if secret else {}))
 
     specs = summaries(experiment)
+    experiment = _with_sites_of(experiment, players, specs)
     task = agreed_task(experiment, specs)
     if task is not None and declared_task(data_spec(experiment, players)) is None:
         experiment = _declaring(experiment, task)
@@ -136,7 +137,12 @@ def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
         ValueError: `topology` or `games` rejects a setting.
     """
     graph = topology_graph(experiment)
-    return game_of(experiment, graph, _by_player(graph, specs))
+    return game_of(_with_sites_of(experiment, graph, specs), graph, _by_player(graph, specs))
+
+
+def _with_sites_of(experiment: Experiment, players: Iterable[Hashable], specs: Sequence[PlayerSpec]) -> Experiment:
+    """Returns an experiment that has the sites from the summaries, so that the driver need not read them."""
+    return with_sites(experiment, {str(player): spec.owner for player, spec in zip(players, specs, strict=False)})
 
 
 def _by_player(graph: Any, specs: Sequence[PlayerSpec]) -> dict[Hashable, PlayerSpec]:
@@ -179,7 +185,7 @@ def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True) -> 
         ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
     experiment, players, groups = _read_experiment(experiment_yaml)
-    [node] = players_named([str(player)], players, "data.where")
+    [node] = PlayerNames(players).nodes([str(player)], "data.where")
     members = next(members for members in groups if players.index(node) in members)
     return _summary(_checked_specs(experiment, players, members)[node], draws)
 
@@ -254,7 +260,7 @@ def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, Pla
     If several players share the data set, the specifications of all of them are stored in `cache`.
     """
     experiment, players, groups = _read_experiment(experiment_yaml)
-    [node] = players_named([str(player)], players, "data.where")
+    [node] = PlayerNames(players).nodes([str(player)], "data.where")
     if node in cache:
         return cache[node]
     position = players.index(node)

@@ -48,12 +48,22 @@ def assign_sites(
     return dict(zip(players, indices, strict=True)), note
 
 
+def assigned_pairs(assignment: Mapping[Any, Any]) -> list[tuple[str, str]]:
+    """Returns each player with its site, from a mapping that has sites by player or lists of players by site."""
+    pairs = []
+    for key, value in assignment.items():
+        if isinstance(value, list | tuple):
+            pairs += [(str(player), str(key)) for player in value]
+        else:
+            pairs.append((str(key), str(value)))
+    return pairs
+
+
 def _mapped(sites: Sites, players: Sequence[Hashable], assignment: Mapping[Any, Any]) -> list[int]:
     site_of: dict[str, str] = {}
-    for key, value in assignment.items():
-        for player, site in [(one, key) for one in value] if isinstance(value, list | tuple) else [(key, value)]:
-            if site_of.setdefault(plain_name(str(player)), str(site)) != str(site):
-                raise ValueError(f"the assignment puts player {player} on two sites, expected one")
+    for player, site in assigned_pairs(assignment):
+        if site_of.setdefault(plain_name(player), site) != site:
+            raise ValueError(f"the assignment puts player {player} on two sites, expected one")
     names = [plain_name(str(player)) for player in players]
     if strangers := sorted(site_of.keys() - {*names, "default"}):
         raise ValueError(f"the assignment names player {strangers[0]!r}; the players are {name_some(players)}")

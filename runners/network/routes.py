@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from ...topology._support.roles import Columns, Roles
 from ...topology.graph import name_some
 from .assignment import Assignment, assign_sites
-from .sites import SiteOptions, read_sites
+from .sites import SiteOptions, Sites, read_sites
 
 
 @dataclass(frozen=True, eq=False)
@@ -120,6 +120,10 @@ class Routes:
         found = read_sites(
             source, SiteOptions(unit, round_trip, fill_zeros, within, per_km, capacity, Roles.of(columns))
         )
+        return Routes._placed(found, players, assignment, seed)
+
+    @staticmethod
+    def _placed(found: Sites, players: Iterable[Hashable], assignment: Assignment, seed: int) -> "Routes":
         sites, note = assign_sites(found, list(players), assignment, seed)
         return Routes(sites, found.latency, found.bandwidth, found.in_seconds, (*found.notes, note))
 

@@ -15,7 +15,7 @@ from ...agents.metrics.measures import MEASURES
 from ...topology._support.values.mappings import without
 from ...topology.graph import first_names
 from ..engines.clocks import Axis, AxisError, shared_axis
-from ..experiments.experiment import DESCRIPTIVE_KEYS
+from ..experiments.experiment import DESCRIPTIVE_KEYS, with_sites
 from ..experiments.files.input_record import record_unchecked
 from ..experiments.files.loading import dump_experiment
 from ..experiments.files.overwriting import input_paths
@@ -23,7 +23,7 @@ from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
 from ..runs.provenance import LEFT_OUT
 from ..runs.run import Run, as_run
-from ..runs.trained.personal import load_personal
+from ..runs.trained.personal import personal_at, sites_of
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
@@ -219,7 +219,7 @@ def _result_of(run: Run, trial: Trial) -> Result:
             times, values = np.array([(one["time"], one[key]) for one in together], float).T
             records[name] = np.interp(run.times, times, values, right=np.nan).tolist()
     try:
-        times = training_times(run.experiment, run.measurements, partial(load_personal, run.path))
+        times = training_times(with_sites(run.experiment, sites_of(run)), run.measurements, partial(personal_at, run))
     except ValueError as error:
         logging.getLogger(__name__).warning("the time of %s lacks the training of personal models: %s", run.path, error)
         times = {}

@@ -15,12 +15,11 @@ from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
 from ....topology._support.phrases import Detail
 from ....topology._support.values.mappings import without
-from ....topology.formats.assembly import plain_name
 from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
+from ..sections.data.players import names_in
 from ..sections.model.entries import with_own_messages
 from ..sections.model.lookup import kind_tags, tags_in
 from ..sections.model.personal import personal_of
-from ..sections.player_names import by_player
 from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows
 from .mixed_kinds import default_players, without_own_kinds
@@ -58,6 +57,8 @@ class DerivedSettings:
     left_out: frozenset[str] = field(default=frozenset(), compare=False)
     player_messages: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     withheld: bool = False
+    _entry_names: Mapping[str, str] = field(default_factory=dict, kw_only=True, compare=False, repr=False)
+    """The name in `model.players` of each player with settings of its own, by the name of its node."""
 
     def notes(self) -> list[str]:
         """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
@@ -73,8 +74,10 @@ class DerivedSettings:
     def assignments(self) -> list[str]:
         """Returns each setting as `key=value`."""
         sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
-        sections |= {f"model.players.{name}.options": own for name, own in self.player_options.items()}
-        sections |= {f"model.players.{name}": keys for name, keys in self._entry_keys().items()}
+        sections |= {
+            f"model.players.{self._entry_name(name)}.options": own for name, own in self.player_options.items()
+        }
+        sections |= {f"model.players.{self._entry_name(name)}": keys for name, keys in self._entry_keys().items()}
         sections["model.personal"] = self._personal_keys()
         sections["model.personal.options"] = self.personal_options
         return [
@@ -85,13 +88,12 @@ class DerivedSettings:
         """Returns the experiment with these settings. Nothing more is derived for the result."""
         model = experiment.model
         players = dict(model.players)
-        spellings = {plain_name(name): name for name in players}
         for player, options in self.player_options.items():
-            name = spellings.get(plain_name(player), player)
+            name = self._entry_name(player)
             entry = players.get(name, {})
             players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
         for player, keys in self._entry_keys().items():
-            name = spellings.get(plain_name(player), player)
+            name = self._entry_name(player)
             players[name] = {**players.get(name, {}), **keys}
         options = {**model.personal.options, **self.personal_options}
         personal = model.personal.model_copy(update={**self._personal_keys(), "options": options})
@@ -126,6 +128,9 @@ class DerivedSettings:
             spec = replace(spec, personal=replace(personal, options={**personal.options, **self.personal_options}))
         return spec
 
+    def _entry_name(self, player: str) -> str:
+        return self._entry_names.get(player, player)
+
     def _personal_keys(self) -> dict[str, Any]:
         if self.predictor is None:
             return {}
@@ -154,7 +159,12 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
         graph: the graph with its weights α.
         specs: the players, built with the general defaults. They may have summaries in place of their rows.
     """
-    return replace(_chosen_settings(experiment, graph, specs), left_out=defaulted_keys(experiment))
+    chosen = _chosen_settings(experiment, graph, specs)
+    names = names_in(experiment, specs)
+    written = names.by_player({name: name for name in experiment.model.players}, "model.players")
+    own = {*chosen.player_options, *chosen._entry_keys()}
+    entry_names = {str(one): written.get(one) or str(names.name_of(one)) for one in specs if str(one) in own}
+    return replace(chosen, left_out=defaulted_keys(experiment), _entry_names=entry_names)
 
 
 def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
@@ -174,7 +184,7 @@ def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable
         # These are the settings of a game of default generators, with exceptions for the players that name their own.
         uniform = without_own_kinds(experiment)
         of_default = recommendation(uniform, list(defaults.values()), players)
-        entries = by_player(experiment.model.players, specs, "model.players")
+        entries = names_in(experiment, specs).by_player(experiment.model.players, "model.players")
         own = {player: entry for player, entry in entries.items() if "kind" in entry}
         per_player = _with_messages(uniform, graph, specs, of_default, own)
         if derives_per_player(experiment):
@@ -227,7 +237,7 @@ def _with_messages(
     if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players)):
         play["measure"] = measured
 
-    entries = {**by_player(experiment.model.players, specs, "model.players"), **own}
+    entries = {**names_in(experiment, specs).by_player(experiment.model.players, "model.players"), **own}
     resized = {
         player: with_own_messages(replace(spec, samples=play["samples"]), entries.get(player, {}))
         for player, spec in specs.items()

@@ -213,7 +213,7 @@ def _merged(defaults: Any, given: Any) -> Any:
 
 
 def _addresses_sites(given: Mapping[str, Any], sites: Sequence[str]) -> bool:
-    """Returns whether a key such as `model.players` has an entry for a site. Numbers there refer to nodes."""
+    """Returns whether a key such as `model.players` has an entry for a site whose name is no number."""
     entries = [section.get("players") for section in given.values() if isinstance(section, Mapping)]
     names = [str(name) for entry in entries if isinstance(entry, Mapping | list) for name in entry]
     return any(name in sites and not name.isdecimal() for name in names)

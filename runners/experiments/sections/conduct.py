@@ -1,6 +1,6 @@
 """The section `conduct`, which defines the Byzantine players and their attacks."""
 
-from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Mapping
 from functools import partial
 from inspect import isfunction, ismethod, signature
 from typing import Any, cast
@@ -9,7 +9,7 @@ import numpy as np
 
 from ....games.adversaries import ATTACKS, Attack
 from ....topology._support.values.mappings import without
-from .player_names import by_player
+from .player_names import PlayerNames
 from .plugins import plugin_at
 from .section import Conflict, ExperimentError, NoEffect, NoEffectInGame, Section, key
 
@@ -53,14 +53,15 @@ class ConductSection(Section):
     )
 
 
-def attacks_of(section: ConductSection, players: Sequence[Hashable]) -> dict[Hashable, Attack]:
+def attacks_of(section: ConductSection, names: PlayerNames) -> dict[Hashable, Attack]:
     """Returns the attack of each Byzantine (hostile) player.
 
     These are the players named in `conduct.players`, and further players that are drawn at random. `conduct.share`
     gives the number of drawn players as a fraction of all players.
     """
-    named_players = by_player(section.players, players, "conduct.players")
-    attacks = {player: _attack(options, f"conduct.players.{player}") for player, options in named_players.items()}
+    players = names.players
+    named = {name: _attack(options, f"conduct.players.{name}") for name, options in section.players.items()}
+    attacks = names.by_player(named, "conduct.players")
     if section.behaviour:
         attack = _attack(section.behaviour, "conduct.behaviour")
         others = [player for player in players if player not in attacks]

@@ -1,13 +1,13 @@
 """The section `defence`, which defines the robust aggregation of the players."""
 
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable
 from functools import partial
 from typing import Any, cast
 
 from ....games import Defence
 from ....games.adversaries import RULES, Screen, Trust
 from ....topology import named
-from .player_names import by_player
+from .player_names import PlayerNames
 from .plugins import plugin_at
 from .section import REPLACED_FOR_ALL, ExperimentError, NoEffect, Section, key
 
@@ -56,11 +56,11 @@ class DefenceSection(OneDefenceSection):
     players: dict[str, OneDefenceSection] = key({}, "Overrides by player; `{}` means no defence.")
 
 
-def defences_of(section: DefenceSection, players: Sequence[Hashable]) -> dict[Hashable, Any]:
+def defences_of(section: DefenceSection, names: PlayerNames) -> dict[Hashable, Any]:
     """Returns the defence of each player, or None for a player without one."""
-    own = by_player(section.players, players, "defence.players")
-    defences = dict.fromkeys(players, _defence(section, "defence"))
-    return defences | {player: _defence(one, f"defence.players.{player}") for player, one in own.items()}
+    own = {name: _defence(one, f"defence.players.{name}") for name, one in section.players.items()}
+    defences = dict.fromkeys(names.players, _defence(section, "defence"))
+    return defences | names.by_player(own, "defence.players")
 
 
 def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., Any] | None:

@@ -33,7 +33,6 @@ from ....games.metadata.columns import Column, column_of
 from ....games.metadata.same_encoders import EncoderError
 from ....games.model_hooks import HasLimits, implements
 from ....games.variables.variable import Units
-from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.quality.gain_summary import CaresAbout
 from ...experiments.files.encoder_record import without_recorded_options
@@ -42,9 +41,9 @@ from ...experiments.sections.data.preprocessors import template_of, unfitted_pre
 from ...experiments.sections.model.personal import personal_sections
 from ...storage.stored import Stored
 from ..run import Run
-from .personal import load_personal, stored_class_counts
+from .personal import personal_at, stored_class_counts
 from .preprocessors import read_preprocessors
-from .stored_models import StoredPlayer, stored_players
+from .stored_models import StoredPlayer, player_named, stored_players
 
 _LOG = logging.getLogger(__name__)
 
@@ -79,7 +78,7 @@ def classify(
         run: a `Run`, its directory or its URL.
         files: recordings, images, text files, folders of these, tables or `.npz` files. Any object that `run_data`
             takes may stand in place of a file. The columns of a frame are matched by name.
-        player: the name of the player in the graph or in the table.
+        player: the name of the player's site, or else of its node in the graph.
         variable: the variable that a recording, an image, a text file or a single array becomes, if several fit.
         with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
             classes, unless a scikit-learn classifier has another decision rule, such as a threshold.
@@ -151,11 +150,11 @@ def _predictor(run: Stored, player: Hashable, variable: str | None, population: 
     directory = Run.existing(run)
     experiment, players, columns, _ = stored_players(directory, needs)
     names = [one.name for one in players]
-    chosen = _find_player(players, str(player))
+    chosen = player_named(player, players)
     personal = chosen.name in personal_sections(experiment, names)
     if not personal and chosen.state is None:
         raise ValueError(f"player {player} has learned nothing; choose another one, or play more moves")
-    model = load_personal(run, chosen.name) if personal else chosen.model()
+    model = personal_at(run, chosen.name) if personal else chosen.model()
     preprocessors = read_preprocessors(directory.folder, experiment, names) or unfitted_preprocessors(experiment, names)
     own = next(one for one in preprocessors if chosen.position in one.source.players)
     target = own.template.target
@@ -203,12 +202,6 @@ def _inputs_of(files: Any) -> list[Any]:
     if not inputs or not all(has_columns(one) or isinstance(one, str | PathLike) for one in inputs):
         raise ValueError(f"files is {inputs or 'empty'!s:.60}, expected paths, a frame, an array or a Dataset")
     return inputs
-
-
-def _find_player(players: Sequence[StoredPlayer], name: str) -> StoredPlayer:
-    """Returns the player with this name in the graph, or else in the table."""
-    by_name = {one.title: one for one in players} | {one.name: one for one in players}
-    return by_name[require_name("player", name, by_name)]
 
 
 def _predicted_variable(model: Any, label: str | None, player: Hashable) -> Variable:

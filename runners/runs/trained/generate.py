@@ -11,7 +11,6 @@ import numpy as np
 from ....games import Batch, Space
 from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column
-from ....topology import require_name
 from ....topology.graph import first_names
 from ...evaluation.outcome import Outcome
 from ...evaluation.quality.table_rows import table_columns
@@ -21,8 +20,8 @@ from ..leaks.caveats import caveats_on_rows
 from ..record_tables.records import evenly_spaced
 from ..run import Run
 from .conditions import condition_of, rows_given
-from .personal import has_default_predictor, load_personal, personal_owners
-from .stored_models import StoredPlayer, players_of, stored_players
+from .personal import has_default_predictor, personal_at, personal_owners
+from .stored_models import StoredPlayer, player_named, players_of, stored_players
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
 from .within_rules import rule_notes
 
@@ -60,7 +59,7 @@ def generate(
 
     Arguments:
         run: a `Run`, its directory, its URL, or the outcome of `play(..., keep_states=True)`.
-        player: the player whose model is used, by its name in the graph or in the table, or None for all players.
+        player: the player whose model is used, by the name of its site or else of its node, or None for all players.
         rows: the number of rows per player.
         seed: the random seed. The same seed gives a player the same rows, whichever other players are selected.
         given: the cells that every row must have, by column, such as `{"diagnosis": "flu"}`. A cell value of None
@@ -82,13 +81,14 @@ def generate(
     players = source.players
     notes = list(source.notes)
 
+    chosen = None if player is None else player_named(player, players)
     owners = personal_owners(run)
     if personal:
-        players = _with_personal_models(run, players, owners, player)
+        players = _with_personal_models(run, players, owners, chosen)
         notes.append("the rows come from personal models, which no privacy budget covers; keep them private")
     elif owners and not has_default_predictor(run):
         notes.append("the rows come from the generators that played, and not from the personal models")
-    players = _trained(players, notes) if player is None else _named(players, str(player))
+    players = _trained(players, notes) if chosen is None else [one for one in players if one.name == chosen.name]
     if given:
         players = _conditioned(players, given, source.columns, notes)
     if fill_gaps:
@@ -129,26 +129,19 @@ def _trained(players: Sequence[StoredPlayer], notes: list[str]) -> list[StoredPl
     return trained
 
 
-def _named(players: Sequence[StoredPlayer], name: str) -> list[StoredPlayer]:
-    """Returns the players with this name in the graph, or else in the table."""
-    if in_graph := [one for one in players if one.name == name]:
-        return in_graph
-    require_name("player", name, [one.title for one in players])
-    return [one for one in players if one.title == name]
-
-
 def _with_personal_models(
-    run: Stored | Outcome, players: Sequence[StoredPlayer], owners: Collection[str], wanted: Hashable | None
+    run: Stored | Outcome, players: Sequence[StoredPlayer], owners: Collection[str], wanted: StoredPlayer | None
 ) -> list[StoredPlayer]:
     """Returns the players that have a personal model, or the wanted one, with that model in place of the generator."""
     if not owners:
         raise GenerationError("this run holds no personal model; play it with model.personal.kind=same")
-    named = [one for one in players if wanted is not None and str(wanted) in (one.name, one.title)]
-    if named and named[0].name not in owners:
-        raise GenerationError(f"player {wanted} has no personal model; choose one of {first_names([*owners], 10)}")
+    personal = [one for one in players if one.name in owners]
+    if wanted is not None and wanted.name not in owners:
+        others = first_names([one.title for one in personal], 10)
+        raise GenerationError(f"player {wanted.title} has no personal model; choose one of {others}")
     replaced = []
-    for one in named or [one for one in players if one.name in owners]:
-        model = load_personal(run, one.name)
+    for one in personal if wanted is None else [wanted]:
+        model = personal_at(run, one.name)
         if not hasattr(model, "generate"):
             raise GenerationError(
                 f"the personal model of player {one.title} is a classifier or regressor, which generates no rows; "

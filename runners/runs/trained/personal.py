@@ -1,6 +1,6 @@
 """Storing the trained personal models of a run, and loading them."""
 
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable
 from dataclasses import asdict
 from functools import cache, partial
 from typing import Any
@@ -17,8 +17,10 @@ from ....games.personal import ENSEMBLE
 from ....topology.graph import first_names
 from ...engines.observation import Observation
 from ...evaluation.outcome import Outcome
+from ...experiments.experiment import with_sites
 from ...experiments.files.loading import load_stored
 from ...experiments.sections.model.personal import personal_of, personal_sections
+from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore
 from ...storage.model_files import ModelFiles, index_entry
 from ...storage.paths import RunPath
@@ -42,28 +44,33 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     Arguments:
         run: a `Run`, its directory, its URL, or the outcome of `play`. The module of a user's model must be trusted;
             see `topology.trust`.
-        player: the name of the player in the graph, or of its site.
+        player: the name of the player's site, or else of its node in the graph.
 
     Raises:
         ValueError: the run holds no trained personal model of this player.
     """
+    sites = sites_of(run)
+    is_known = str(player) in (*sites, *sites.values())
+    return personal_at(run, node_named(str(player), sites) if is_known else player)
+
+
+def personal_at(run: Stored | Outcome, node: Hashable) -> Any:
+    """Returns the result of `load_personal` for a node of the graph."""
+    player = str(node)
     if isinstance(run, Outcome):
         trained = {str(name): name for name in run.personal_states}
         specs = {} if run.examiner is None else run.examiner.game.specs
-        player = _name_in_graph(player, {str(name): spec.owner for name, spec in specs.items()})
         _require_trained(player, list(trained), "this outcome")
-        spec, state = specs[trained[str(player)]], run.personal_states[trained[str(player)]]
+        spec, state = specs[trained[player]], run.personal_states[trained[player]]
         new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
         store = CheckpointStore(stored.folder, PERSONAL_MODELS)
         tree = store.load(0) if store.numbers() else {"names": [], "players": {}}
-        if store.numbers():
-            player = _name_in_graph(player, {one["player"]: one.get("owner") for one in stored.players or ()})
         try:
             names, trained = tree["names"], tree["players"]
-            if str(player) in trained:
-                entry, position = trained[str(player)], names.index(str(player))
+            if player in trained:
+                entry, position = trained[player], names.index(player)
                 space, label, state = (
                     Space(tuple(Variable(**v) for v in entry["space"])),
                     entry["label"],
@@ -72,8 +79,8 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
         except (LookupError, TypeError, ValueError) as error:
             raise RunDirectoryError(f"{store.folder} is damaged ({error}); restore it, or play the run again") from None
         _require_trained(player, list(trained), str(stored.path))
-        experiment = load_stored(stored.folder, needs=("model.",))
-        personal = personal_of(experiment, personal_sections(experiment, names)[str(player)], position, space, label)
+        experiment = with_sites(load_stored(stored.folder, needs=("model.",)), sites_of(stored))
+        personal = personal_of(experiment, personal_sections(experiment, names)[player], position, space, label)
         new_model = partial(build_personal, personal, space, label, 0)
         if personal.like_generator:
             new_model = stored_players(stored)[1][position].new_model
@@ -128,11 +135,12 @@ def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> No
         CheckpointStore(run, PERSONAL_MODELS, kept=1).save(tree, 0)
 
 
-def _name_in_graph(player: Hashable, sites: Mapping[str, str | None]) -> Hashable:
-    """Returns the player that has this name, or else the player whose site has it."""
-    if str(player) in sites:
-        return player
-    return next((name for name, site in sites.items() if site == str(player)), player)
+def sites_of(run: Stored | Outcome) -> dict[str, str | None]:
+    """Returns the site of each player, by the name of its node."""
+    if not isinstance(run, Outcome):
+        return {one["player"]: one.get("owner") or one["player"] for one in Run.existing(run).players or ()}
+    specs = {} if run.examiner is None else run.examiner.game.specs
+    return {str(player): spec.owner for player, spec in specs.items()}
 
 
 def _require_trained(player: Hashable, trained: list[str], where: str) -> None:

@@ -1,6 +1,6 @@
 """Storing the final models of a run, and restoring them without the private rows."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from functools import partial
 from operator import itemgetter
@@ -20,12 +20,13 @@ from ...engines.observation import Observation
 from ...evaluation.columns import MOST_PLAYERS
 from ...evaluation.quality.table_rows import table_columns
 from ...experiments.building import build_game
-from ...experiments.experiment import Experiment
+from ...experiments.experiment import Experiment, with_sites
 from ...experiments.files.inputs import GAME_INPUTS
 from ...experiments.files.loading import load_stored
 from ...experiments.players import model_factories
+from ...experiments.sections.data.players import names_in
 from ...experiments.sections.model.devices import on_present_devices
-from ...experiments.sections.player_names import by_player
+from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
 from ...storage.model_files import ModelFiles, index_entry
 from ...storage.paths import RunPath
@@ -89,7 +90,9 @@ def stored_players(
     models = CheckpointStore(run.folder, MODELS)
     experiment, notes = on_present_devices(load_stored(run.folder, needs=needs))
     if models.numbers():
-        return experiment, *_from_models(run, experiment, models.load(0)), notes
+        tree = models.load(0)
+        experiment = with_sites(experiment, {entry["name"]: entry["owner"] for entry in tree["players"]})
+        return experiment, *_from_models(run, experiment, tree), notes
     notes.append("the models are those of the newest checkpoint, a little before the last move")
     return experiment, *_from_checkpoints(run), notes
 
@@ -178,6 +181,12 @@ def players_of(game: Game, states: Iterable[Any]) -> list[StoredPlayer]:
     ]
 
 
+def player_named(name: Hashable, players: Sequence[StoredPlayer]) -> StoredPlayer:
+    """Returns the player that has this site, or else this node; see `node_named`."""
+    node = node_named(str(name), {one.name: one.owner for one in players})
+    return next(one for one in players if one.name == node)
+
+
 def _model_state(player_state: Mapping[str, Any] | None) -> Any:
     """Returns the state of a player's model, or None if the player is absent or has learned nothing."""
     return player_state["model"] if player_state is not None and player_state["ready"] else None
@@ -193,7 +202,7 @@ def _from_models(
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
     names, players = [entry["name"] for entry in tree["players"]], []
     files = ModelFiles(run.path / MODELS)
-    settings = by_player(experiment.model.players, names, "model.players")
+    settings = names_in(experiment, names).by_player(experiment.model.players, "model.players")
     for k, entry in enumerate(tree["players"]):
         latents = _latents(experiment, settings.get(entry["name"], {}))
         space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself

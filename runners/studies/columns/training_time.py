@@ -12,8 +12,8 @@ from ....games.model_traits import building_on_cpu
 from ...evaluation.quality.examiner import Measurement
 from ...experiments.capabilities import simulates_time
 from ...experiments.experiment import Experiment
+from ...experiments.sections.data.players import names_in
 from ...experiments.sections.model.personal import personal_sections
-from ...experiments.sections.player_names import by_player
 
 
 def training_times(
@@ -66,8 +66,8 @@ def _timer(
     if example_time is None:
         return lambda player: None
     sections = personal_sections(experiment, players)
-    speeds = by_player(experiment.network.speed, players, "network.speed")
-    budgets = by_player(experiment.privacy.players, players, "privacy.players")
+    speeds = names_in(experiment, players).by_player(experiment.network.speed, "network.speed")
+    budgets = names_in(experiment, players).by_player(experiment.privacy.players, "privacy.players")
 
     @cache
     def time_of(player: Hashable) -> float | None:

@@ -8,7 +8,7 @@ import pytest
 
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.sections.player_names import players_named
+from nashgossip.runners.experiments.sections.player_names import PlayerNames
 from nashgossip.runners.experiments.sections.topology.graph import graph_notes, graph_with_alpha
 from nashgossip.runners.experiments.sections.topology.keys import AlphaSection
 from nashgossip.topology import GraphFileError, mixing_matrix, read_graph, write_graph
@@ -239,9 +239,9 @@ def test_players_listen_by_weights_that_all_edges_have(tmp_path):
 
 def test_players_are_found_however_blanks_and_accents_are_stored():
     players = ["Ko\u0308ln", "Ulm", 3]
-    assert players_named(["K\u00f6ln", " Ulm ", "3"], players, "alpha.self_weight") == players
+    assert PlayerNames(players).nodes(["K\u00f6ln", " Ulm ", "3"], "alpha.self_weight") == players
     with pytest.raises(ExperimentError, match="names player 'Ulmm'; .* did you mean 'Ulm'?"):
-        players_named(["Ulmm"], players, "alpha.self_weight")
+        PlayerNames(players).nodes(["Ulmm"], "alpha.self_weight")
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "cp1252", "utf-8-sig"])

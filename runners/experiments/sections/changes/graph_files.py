@@ -15,11 +15,11 @@ from .....topology._support.values.mappings import by_position
 from .....topology.formats.assembly import player_names
 from .....topology.graph import AnyGraph, is_nonnegative, isolated_players
 from ...experiment import Experiment, ExperimentError
+from ..data.players import names_in
 from ..network.coverage import reaching
 from ..network.timeline import Contacts, nominal_length
-from ..player_names import players_named
 from ..topology.file_roles import topology_roles
-from ..topology.graph import graph_with_alpha
+from ..topology.graph import graph_with_alpha, weighted_graph
 from ..topology.keys import AlphaSection
 
 _MOST_ENTRIES = 1_000_000
@@ -37,20 +37,26 @@ def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
     The α in a file are used unchanged. A file without α gets its weights from the section `alpha`. If a file does not
     name a player, that player learns alone.
     """
-    pieces: list[tuple[float, AnyGraph]] = []
+    names = names_in(experiment, game.players)
+    graphs = []
     for time, file in experiment.changes.files:
         graph = read_graph(file, directed=experiment.topology.directed, columns=topology_roles(experiment))
-        if all(data.get("alpha") is None for *_, data in graph.edges(data=True)):
+        if not _has_alpha(graph):
             _require_scheme(experiment.alpha, f"{file} has no alpha")
             if experiment.topology.isolated == "drop":
                 graph.remove_nodes_from(isolated_players(graph))
-            nodes = players_named(
-                map(str, graph), game.players, f"{file}, which may only link players of the topology,"
-            )
+        names.require(map(str, graph), f"{file}, which may only link players of the topology,")
+        graphs.append((time, graph))
+    ends = [str(node) for _, graph in graphs for node in graph]
+    nodes = names.of_edges(ends, "changes.files")
+    pieces: list[tuple[float, AnyGraph]] = []
+    for time, named in graphs:
+        graph = nx.relabel_nodes(named, {node: nodes[str(node)] for node in named})
+        if not _has_alpha(graph):
             whole = graph.__class__()
             whole.add_nodes_from(game.players)
-            whole.update(nx.relabel_nodes(graph, dict(zip(graph, nodes, strict=True))))
-            graph = graph_with_alpha(whole, experiment.alpha, _sizes(game), experiment.topology.rules)
+            whole.update(graph)
+            graph = weighted_graph(experiment, whole, _sizes(game))
         pieces.append((time, graph))
     return sequence([(0.0, game.graph), *pieces] if pieces and pieces[0][0] > 0 else pieces)
 
@@ -95,11 +101,12 @@ def contact_graphs(experiment: Experiment, game: Game, contacts: Contacts, until
         windows.append(edges)
         distinct[edges] = None
     players, sizes = game.players, _sizes(game)
+    names = names_in(experiment, players)
     for edges in distinct:
         graph: nx.DiGraph[Any] = nx.DiGraph()
         graph.add_nodes_from(players)
         graph.add_weighted_edges_from((players[j], players[i], weight) for (j, i), weight in edges)
-        distinct[edges] = graph_with_alpha(graph, alpha, sizes)
+        distinct[edges] = graph_with_alpha(graph, alpha, sizes, names=names)
     return GraphSequence(tuple(times), tuple(distinct[edges] for edges in windows))
 
 
@@ -170,6 +177,10 @@ def _in_run(contacts: Contacts, every: float, until: float) -> NDArray[np.bool_]
     """Returns a mask `[n]` of the contacts that overlap a window of the run."""
     first, after = _window_numbers(contacts, every)
     return (first * every < until) & (after > 0)
+
+
+def _has_alpha(graph: AnyGraph) -> bool:
+    return any(data.get("alpha") is not None for *_, data in graph.edges(data=True))
 
 
 def _require_scheme(alpha: AlphaSection, reason: str) -> None:

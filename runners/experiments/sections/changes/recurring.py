@@ -11,8 +11,8 @@ from .....topology import GraphSequence, base_graphs, one_peer_exponential, rand
 from .....topology._support.roles import Roles
 from .....topology.generators import generator_parameters
 from ...experiment import Experiment, ExperimentError
-from ..player_names import players_named
-from ..topology.graph import bare_graph, graph_with_alpha
+from ..data.players import names_in
+from ..topology.graph import bare_graph, graph_with_alpha, weighted_graph
 from ..topology.keys import TopologySection
 
 _MOST_AVERAGED = 300
@@ -34,13 +34,14 @@ def build_recurring(experiment: Experiment, game: Game, until: float, unit: floa
         graphs = (
             _on_players(experiment, one, game.specs, f"changes.graphs.{k}") for k, one in enumerate(section.graphs)
         )
-        weighted = [graph_with_alpha(graph, experiment.alpha, rows, experiment.topology.rules) for graph in graphs]
+        weighted = [weighted_graph(experiment, graph, rows) for graph in graphs]
         return repeating(weighted, until=until, every=every, scheme="explicit")
     if section.kind == "base":
         return base_graphs(players, until=until, degree=section.degree, every=every)
     scheme = experiment.alpha.scheme or "uniform"
     # The ring serves only to read the self-weights, on a graph in which every player has a sender.
-    ring = graph_with_alpha(nx.cycle_graph(players), experiment.alpha.model_copy(update={"scheme": "uniform"}), rows)
+    uniform = experiment.alpha.model_copy(update={"scheme": "uniform"})
+    ring = graph_with_alpha(nx.cycle_graph(players), uniform, rows, names=names_in(experiment, players))
     own = dict(zip(players, self_weights(ring).tolist(), strict=True))
     if section.kind == "one-peer-exponential":
         return one_peer_exponential(players, until=until, every=every, self_weight=own, scheme=scheme)
@@ -81,7 +82,8 @@ def _on_players(experiment: Experiment, section: TopologySection, specs: Mapping
     rules = section.rules & experiment.topology.rules
     graph = bare_graph(section, specs, roles=Roles(section.columns, f"{key}.columns", rules=rules))
     if section.generator is None or not all(isinstance(node, int) for node in graph) or section.generator == "edges":
-        names = players_named(map(str, graph), players, key)
+        nodes = names_in(experiment, players).of_edges(map(str, graph), key)
+        names = [nodes[str(node)] for node in graph]
     elif len(graph) == len(players):
         names = players
     else:

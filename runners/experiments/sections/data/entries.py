@@ -10,7 +10,7 @@ from .....games.data.readers.tables.cells import TABLE_SUFFIXES
 from .....games.data.spec import OWN_FILES
 from .....topology._support.values.mappings import without
 from ...experiment import Experiment, ExperimentError
-from ..player_names import by_player
+from ..player_names import PlayerNames
 from .keys import PLAYER_KEYS
 
 T = TypeVar("T")
@@ -22,21 +22,21 @@ def groups_of(experiment: Experiment, players: Sequence[Hashable]) -> list[tuple
     Returns one pair for each group: the options, and the positions of the group's players.
     """
     groups: dict[str, tuple[dict[str, Any], list[int]]] = {}
-    for k, (_, own) in enumerate(entries_of("data.players", experiment.data.players, players)):
+    for k, (_, own) in enumerate(entries_of("data.players", experiment.data.players, PlayerNames(players))):
         options = {**experiment.data.options, **(own or {})}
         groups.setdefault(repr(sorted(options.items())), (own or {}, []))[1].append(k)
     return list(groups.values())
 
 
-def entries_of(key: str, section: Mapping[str, T], players: Sequence[Hashable]) -> list[tuple[str, T | None]]:
+def entries_of(key: str, section: Mapping[str, T], names: PlayerNames) -> list[tuple[str, T | None]]:
     """Looks up each player in a section that is keyed by player name, and falls back to the entry `default`.
 
     Returns a pair for each player: the dotted key of the entry that applies, and the value of that entry.
     """
-    names = [str(player) for player in players]
-    own = by_player(without(section, "default"), names, key)
+    given = without(section, "default")
+    own = names.by_player({name: (f"{key}.{name}", entry) for name, entry in given.items()}, key)
     default = (f"{key}.default", section.get("default"))
-    return [(f"{key}.{name}", own[name]) if name in own else default for name in names]
+    return [own.get(player, default) for player in names.players]
 
 
 def label_name(experiment: Experiment) -> str:

@@ -22,7 +22,8 @@ from .....topology._support.values.mappings import only
 from ...experiment import Experiment, ExperimentError
 from .entries import groups_of
 from .evaluation_entries import require_new_rows
-from .spec import data_spec, spec_of_groups
+from .players import data_spec
+from .spec import spec_of_groups
 from .summaries import require_encoded
 
 

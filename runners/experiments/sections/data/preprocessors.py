@@ -8,7 +8,7 @@ from .....games.data.preprocessing.preprocessor import Preprocessor
 from .....games.data.spec import DataSpec, Source
 from .....games.metadata.columns import Column
 from ...experiment import Experiment
-from .spec import data_spec
+from .players import data_spec
 from .summaries import target_of
 
 

@@ -2,24 +2,19 @@
 
 import hashlib
 import re
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
-import numpy as np
-
 from .....games._compat.rule_versions import with_named_rules
-from .....games.data.spec import OWN_FILES, DataSpec, Partitioning, PlayerData, Preprocessing, Source
-from .....games.data.streams import Purpose, spawned_rng
+from .....games.data.spec import OWN_FILES, DataSpec, Partitioning, Preprocessing, Source
 from ...._compat.data_rules import under_rules
 from ...experiment import Experiment, ExperimentError, inputs_of, stored_preprocessing
 from ..model.lookup import tags_in
 from ..section import given
 from .encoders import PRETRAINED, encoders_in
 from .entries import (
-    entries_of,
-    groups_of,
     has_schema,
     inherited_options,
     is_blind,
@@ -31,17 +26,11 @@ from .entries import (
     source_of,
 )
 from .evaluation_entries import entry_of_tests
-from .keys import NO_DATA_SET, SizeRange
+from .keys import NO_DATA_SET
 from .task import inferred_targets
 
 _PLUG_IN = re.compile(r'"[\w.]+:[\w.]+"')
 """Matches a name `my_module:Name` in JSON."""
-
-
-def data_spec(experiment: Experiment, players: Sequence[Hashable]) -> DataSpec:
-    """Returns the specification of an experiment's data. `players` lists the nodes of the graph in its order."""
-    spec = spec_of_groups(experiment, groups_of(experiment, players))
-    return replace(spec, players=player_data(experiment, players))
 
 
 def spec_of_groups(experiment: Experiment, groups: Sequence[tuple[dict[str, Any], Sequence[int]]]) -> DataSpec:
@@ -67,24 +56,6 @@ def spec_of_groups(experiment: Experiment, groups: Sequence[tuple[dict[str, Any]
     )
     spec = under_rules(spec, section.rules)
     return replace(spec, preprocessing=stored_preprocessing(experiment) or spec.preprocessing)
-
-
-def player_data(experiment: Experiment, players: Sequence[Hashable]) -> tuple[PlayerData, ...]:
-    """Returns the limits on the rows of each player."""
-    observed = entries_of("data.observed", experiment.data.observed, players)
-    missing = entries_of("data.missing", experiment.data.missing, players)
-    limits = _training_limits(experiment, len(players))
-    return tuple(
-        PlayerData(
-            name=str(player),
-            train_rows=limits[k],
-            observed=observed[k][1],
-            missing=missing[k][1] or {},
-            observed_key=observed[k][0],
-            missing_key=missing[k][0],
-        )
-        for k, player in enumerate(players)
-    )
 
 
 def _source(experiment: Experiment, own: Mapping[str, Any], key: str) -> Source:
@@ -201,17 +172,3 @@ def _are_different_files(sources: Sequence[Source]) -> bool:
     """Sources that read one file in different ways share no test rows, as one may train on those of another."""
     places = {(Path(str(one.options.get("file"))).resolve(), str(one.options.get("sheet"))) for one in sources}
     return len(places) == len(sources) > 1
-
-
-def _training_limits(experiment: Experiment, players: int) -> Sequence[int | None]:
-    """Returns the maximum number of training rows of each player."""
-    rows = experiment.data.train_rows
-    if isinstance(rows, SizeRange):
-        sizes = np.geomspace(rows.min, rows.max, players) + 1e-6  # so that 39.999… is rounded down to 40
-        return [int(size) for size in spawned_rng(experiment.seed, Purpose.TRAIN_ROWS).permutation(sizes)]
-    if isinstance(rows, list) and len(rows) != players:
-        raise ExperimentError(
-            f"data.train_rows has {len(rows)} numbers, expected one for each of the {players} players; give {players} "
-            "numbers, one number for all, or a range such as {min: 20, max: 500}"
-        )
-    return rows if isinstance(rows, list) else [rows] * players

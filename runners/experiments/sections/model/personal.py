@@ -15,7 +15,7 @@ from .....topology._support.values.mappings import without
 from ....storage.model_cache import cached_model, is_cached_name
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
-from ..player_names import by_player, players_named
+from ..data.players import names_in
 from .black_boxes import black_box
 from .keys import PersonalSection
 from .kinds import BLACK_BOXES, neural
@@ -28,19 +28,23 @@ def personal_sections(experiment: Experiment, players: Sequence[Hashable]) -> di
     The sample of `model.personal.sample` is drawn from the honest players without an entry of their own. It depends
     only on the seed and on these players, and a larger sample contains a smaller one.
     """
-    common, overrides = experiment.model.personal, by_player(experiment.model.players, players, "model.players")
+    common = experiment.model.personal
+    names = names_in(experiment, players)
+    overrides = names.by_player(experiment.model.players, "model.players")
     own = {player: entry["personal"] for player, entry in overrides.items() if "personal" in entry}
     if common.kind is None and not own:
         return {}
-    commons = players_named(experiment.commons, players, "commons")
+    commons = names.nodes(experiment.commons, "commons")
     chosen = [player for player in players if player not in own and player not in commons]
     if common.sample is not None:
-        attackers = attacks_of(experiment.conduct, players)
+        attackers = attacks_of(experiment.conduct, names)
         order = (players[k] for k in spawned_rng(experiment.seed, Purpose.PERSONAL).permutation(len(players)))
         eligible = set(chosen).difference(attackers)
         chosen = [player for player in order if player in eligible][: common.sample]
     sections = dict.fromkeys(chosen, common)
-    sections |= {player: _merged(common, entry, player) for player, entry in own.items() if entry is not None}
+    sections |= {
+        player: _merged(common, entry, names.name_of(player)) for player, entry in own.items() if entry is not None
+    }
     return {player: section for player, section in sections.items() if section.kind is not None}
 
 

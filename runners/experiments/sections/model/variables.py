@@ -16,7 +16,7 @@ from .....topology import require_name
 from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
 from ..data.entries import entries_of, is_blind
-from ..player_names import by_player
+from ..data.players import names_in
 from .lookup import kind_tags, tags_in
 
 
@@ -48,7 +48,7 @@ def offers_of(
     model = experiment.model
     if model.all_variables:
         return {k: Offer(part.dataset) for k, part in parts.items()}
-    overrides = by_player(model.players, players, "model.players")
+    overrides = names_in(experiment, players).by_player(model.players, "model.players")
     everyone = {v.name: v for part in parts.values() for v in part.dataset.batch.space}
     if len(parts) == len(players):  # Otherwise the list may name variables of the players that are not loaded.
         _require_names("model.publish", model.publish, list(everyone))
@@ -132,8 +132,8 @@ def _allowed_by_settings(
     experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
 ) -> list[set[str]]:
     """Returns the variables that `data.observed` and `data.missing` leave to each player, loaded or not."""
-    observed = entries_of("data.observed", experiment.data.observed, players)
-    missing = entries_of("data.missing", experiment.data.missing, players)
+    observed = entries_of("data.observed", experiment.data.observed, names_in(experiment, players))
+    missing = entries_of("data.missing", experiment.data.missing, names_in(experiment, players))
     names = {name for part in parts.values() for name in part.dataset.batch.space.names}
     allowed = []
     for (_, listed), (_, shares) in zip(observed, missing, strict=True):

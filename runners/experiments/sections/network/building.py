@@ -1,6 +1,7 @@
 """Builds the simulated network of an experiment."""
 
-from collections.abc import Hashable, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import fields, replace
 from typing import Any
 
@@ -10,13 +11,17 @@ from .....games.exchange.settings import SERVER
 from .....topology._support.roles import Roles
 from .....topology._support.units import bandwidth_text, time_text
 from .....topology._support.values.mappings import only, without
+from .....topology.formats.assembly import plain_name
 from ....engines.base import BaseEngine
 from ....engines.cluster.engine import Cluster
 from ....engines.local.engine import Virtual
+from ....network.assignment import Assignment, assigned_pairs
 from ....network.routes import Routes
 from ....network.settings import Link, Network, Partition
+from ....network.sites import SiteOptions, Sites, read_sites
 from ...experiment import Experiment, ExperimentError
-from ..player_names import by_player, players_named
+from ..data.players import names_in
+from ..player_names import PlayerNames
 from ..section import given
 from ..topology.file_roles import file_roles
 from .events import network_events
@@ -27,20 +32,23 @@ from .timeline import Timeline, read_timeline
 def build_network(experiment: Experiment, players: Sequence[Hashable], timeline: Timeline | None = None) -> Network:
     """Builds the network of an experiment, and resolves the names of its players."""
     section, timeline = experiment.network, timeline or read_timeline(experiment)
-    sites = _routes(section.sites, players, file_roles(experiment, section.sites.columns, "network.sites.columns"))
-    speed = by_player(section.speed, players, "network.speed")
+    names = names_in(experiment, players)
+    sites = _routes(section.sites, names, file_roles(experiment, section.sites.columns, "network.sites.columns"))
+    speed = names.by_player(section.speed, "network.speed")
     if experiment.play.exchange != "data" or repr(SERVER) in repr(section):
-        players = _with_server(players)
+        names = _with_server(names)
     link_keys = [one.name for one in fields(Link)]
     link = Link(**{name: getattr(section, name) for name in link_keys})
     links = {}
+    ends = names.of_edges([name for edge in section.edges for name in (edge.sender, edge.listener)], "network.edges")
     for edge in section.edges:
-        sender, listener = players_named([edge.sender, edge.listener], players, "network.edges")
-        links[sender, listener] = replace(link, **only(given(edge), link_keys))
-    partitions = [
-        Partition(p.start, p.end, tuple(frozenset(players_named(g, players, "network.partitions")) for g in p.groups))
-        for p in section.partitions
-    ]
+        links[ends[edge.sender], ends[edge.listener]] = replace(link, **only(given(edge), link_keys))
+    partitions = []
+    for partition in section.partitions:
+        members = [name for group in partition.groups for name in group]
+        nodes = dict(zip(members, names.nodes(members, "network.partitions"), strict=True))
+        groups = tuple(frozenset(nodes[name] for name in group) for group in partition.groups)
+        partitions.append(Partition(partition.start, partition.end, groups))
     return Network(
         compute=section.compute,
         speed=speed,
@@ -48,11 +56,11 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
         links=links,
         churn=section.churn,
         link_churn=section.link_churn,
-        events=network_events(experiment, players, timeline),
+        events=network_events(experiment, names, timeline),
         partitions=tuple(partitions),
         routes=sites,
-        uplink=_of_each(section.uplink, players, "network.uplink"),
-        downlink=_of_each(section.downlink, players, "network.downlink"),
+        uplink=_of_each(section.uplink, names, "network.uplink"),
+        downlink=_of_each(section.downlink, names, "network.downlink"),
         message_size=section.message_size,
         read_at=section.read_at,
         example_time=section.example_time,
@@ -100,26 +108,44 @@ def _training_text(experiment: Experiment, example_time: float) -> str:
     return f"training a personal network takes {time_text(example_time)} per example"
 
 
-def _with_server(players: Sequence[Hashable]) -> Sequence[Hashable]:
+def _with_server(names: PlayerNames) -> PlayerNames:
     """Adds the server, which a network may name whether or not the exchange method has one."""
-    return players if SERVER in players else [*players, SERVER]
+    return names if SERVER in names.players else replace(names, players=[*names.players, SERVER])
 
 
-def _routes(section: SitesSection, players: Sequence[Hashable], roles: Roles) -> Routes | None:
+def _routes(section: SitesSection, names: PlayerNames, roles: Roles) -> Routes | None:
     if section.file is None and not section.regions:
         return None
-    options = section.model_dump(exclude={"file", "regions", "if_missing", "columns"})
+    options = section.model_dump(exclude={"file", "regions", "if_missing", "columns", "assignment", "seed"})
     if isinstance(section.assignment, dict) and SERVER in section.assignment:
-        players = _with_server(players)
+        names = _with_server(names)
     try:
-        return Routes.read(section.file or section.regions, players, columns=roles, **options)
+        found = read_sites(section.file or section.regions, SiteOptions(**options, roles=roles))
+        return Routes._placed(found, names.players, _assignment(section.assignment, names, found), section.seed)
     except ValueError as error:
         raise ExperimentError(f"network.sites: {error}") from None
 
 
-def _of_each(
-    given: float | dict[str, float] | None, players: Sequence[Hashable], key: str
-) -> float | dict[Any, float] | None:
+def _assignment(given: Assignment, names: PlayerNames, found: Sites) -> Assignment:
+    """Returns the assignment of players to the locations of a network, with their nodes in place of their sites."""
+    if isinstance(given, Mapping):
+        pairs = assigned_pairs(given)
+        players = [player for player, _ in pairs if player != "default"]
+        nodes = dict(zip(players, names.nodes(players, "the assignment"), strict=True))
+        members = defaultdict(list)
+        for player, location in pairs:
+            members[location].append(str(nodes.get(player, player)))
+        return members
+    if given not in ("auto", "name") or not found.names:
+        return given
+    locations = set(map(plain_name, found.names))
+    has_all_sites = len(names.sites) == len(names.players) and locations.issuperset(map(plain_name, names.sites))
+    if has_all_sites and any(site != str(player) for site, player in names.sites.items()):
+        return {str(player): site for site, player in names.sites.items()}
+    return given
+
+
+def _of_each(given: float | dict[str, float] | None, names: PlayerNames, key: str) -> float | dict[Any, float] | None:
     """Converts a mapping keyed by player name to a mapping keyed by graph node.
 
     The entry `default` is applied to every player that is not named. A value that is not a mapping is returned
@@ -127,5 +153,5 @@ def _of_each(
     """
     if not isinstance(given, dict):
         return given
-    named = by_player(without(given, "default"), players, key)
-    return dict.fromkeys(players, given["default"]) | named if "default" in given else named
+    named = names.by_player(without(given, "default"), key)
+    return dict.fromkeys(names.players, given["default"]) | named if "default" in given else named

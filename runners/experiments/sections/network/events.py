@@ -2,22 +2,22 @@
 
 from collections.abc import Hashable, Sequence
 from operator import itemgetter
-from typing import Any
 
 from .....topology.changing import Event
 from ....network.timetables import EventTable
 from ...capabilities import simulates_time
 from ...experiment import Experiment, ExperimentError
-from ..player_names import players_named
+from ..data.players import names_in
+from ..player_names import PlayerNames
 from .coverage import too_late
 from .timeline import MEMBERSHIP_EVENTS, NETWORK_EVENTS, Timeline
 
 
-def network_events(experiment: Experiment, players: Sequence[Hashable], timeline: Timeline) -> tuple[Event, ...]:
+def network_events(experiment: Experiment, names: PlayerNames, timeline: Timeline) -> tuple[Event, ...]:
     """Returns the events of `network.events` and `network.events_file`."""
-    events = _with_nodes(experiment.network.events, players, "network.events")
+    events = _with_nodes(experiment.network.events, names, "network.events")
     if NETWORK_EVENTS in timeline.events:
-        events += _of_file(timeline.events[NETWORK_EVENTS], players)
+        events += _of_file(timeline.events[NETWORK_EVENTS], names, NETWORK_EVENTS)
     return tuple(events)
 
 
@@ -38,7 +38,8 @@ def membership_events(
                 f"changes.events has player {name} at time {time:g}, expected before the end of the run at "
                 f"{until:g}; raise play.moves, or leave it out"
             )
-    events = _with_nodes(experiment.changes.events, players, "changes.events")
+    names = names_in(experiment, players)
+    events = _with_nodes(experiment.changes.events, names, "changes.events")
     table = timeline.events.get(MEMBERSHIP_EVENTS)
     if table is None or not table.events:
         return events
@@ -49,22 +50,22 @@ def membership_events(
         )
     if (first := table.times.values.min()) >= until:
         raise ExperimentError(f"{MEMBERSHIP_EVENTS} has no event in the run: {too_late(experiment, first)}")
-    events = sorted([*events, *_of_file(table, players)], key=itemgetter(0))
+    events = sorted([*events, *_of_file(table, names, MEMBERSHIP_EVENTS)], key=itemgetter(0))
     firsts = {player: (time, what) for time, player, what in reversed(events)}
     never = [(0.0, player, "leave") for player, (time, what) in firsts.items() if time >= until and what == "join"]
     return [*never, *(event for event in events if event[0] < until)]
 
 
-def _of_file(table: EventTable, players: Sequence[Hashable]) -> list[Event]:
+def _of_file(table: EventTable, names: PlayerNames, key: str) -> list[Event]:
     places = dict(zip(reversed(table.players), reversed(table.places), strict=True))
-    known: dict[str, Any] = {str(player): player for player in players}
+    spellings = {name: name if name in names else name.removesuffix(".0") for name in places}  # pandas writes 1.0
     for name in dict.fromkeys(table.players):
-        if name not in known:
-            (known[name],) = players_named([name.removesuffix(".0")], players, places[name])  # pandas writes 1 as 1.0
-    return list(zip(table.times.values.tolist(), map(known.get, table.players), table.events, strict=True))
+        names.require([spellings[name]], places[name])
+    nodes = names.nodes([spellings[name] for name in table.players], key)
+    return list(zip(table.times.values.tolist(), nodes, table.events, strict=True))
 
 
-def _with_nodes(events: Sequence[tuple[float, str, str]], players: Sequence[Hashable], key: str) -> list[Event]:
+def _with_nodes(events: Sequence[tuple[float, str, str]], names: PlayerNames, key: str) -> list[Event]:
     """Returns the events with graph nodes in place of player names."""
-    nodes = players_named([name for _, name, _ in events], players, key)
+    nodes = names.nodes([name for _, name, _ in events], key)
     return [(time, player, what) for (time, _, what), player in zip(events, nodes, strict=True)]

@@ -16,8 +16,8 @@ from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
 from ..data.entries import is_blind, is_declared, reads_own_census
-from ..player_names import by_player
-from ..topology.graph import graph_with_alpha, topology_graph
+from ..data.players import names_in
+from ..topology.graph import topology_graph, weighted_graph
 
 
 def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
@@ -25,7 +25,7 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
 
     The seed of the privacy noise depends on both the player and the seed of the experiment. Secret noise has none.
     """
-    sections = by_player(experiment.privacy.players, players, "privacy.players")
+    sections = names_in(experiment, players).by_player(experiment.privacy.players, "privacy.players")
     common = experiment.privacy.model_dump(include={"noise_version", "secret"})
     common["adaptive"] = experiment.privacy.recipe or _declares_unbounded_column(experiment)
     budgets = {}
@@ -60,7 +60,7 @@ def private_learning(
     if not learners:
         return {}
     sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # sizes affect the neighbours' weights, but not α_ii
-    graph = graph_with_alpha(topology_graph(experiment), experiment.alpha, sizes, experiment.topology.rules)
+    graph = weighted_graph(experiment, topology_graph(experiment), sizes)
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
     public_gaps = (

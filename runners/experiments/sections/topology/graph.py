@@ -18,8 +18,9 @@ from .....topology.data_graphs import MOST_PLAYERS
 from .....topology.generators import generator_parameters
 from .....topology.graph import isolated_players, name_some, names_of
 from ...experiment import Experiment, ExperimentError
+from ..data.players import names_in
 from ..data.site_names import with_site_names
-from ..player_names import by_player, players_named
+from ..player_names import PlayerNames
 from ..section import given, require_unused
 from .file_roles import topology_roles
 from .graph_inputs import GRAPH_INPUTS, Specs
@@ -107,26 +108,36 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
     return graph
 
 
+def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
+    """Returns `graph_with_alpha` for a graph of all players of an experiment."""
+    return graph_with_alpha(graph, experiment.alpha, sizes, experiment.topology.rules, names_in(experiment, graph))
+
+
 def graph_with_alpha(
-    graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int], rules: frozenset[GraphRule] = ALL_GRAPH_RULES
+    graph: Any,
+    section: AlphaSection,
+    sizes: Mapping[Hashable, int],
+    rules: frozenset[GraphRule] = ALL_GRAPH_RULES,
+    names: PlayerNames | None = None,
 ) -> "nx.DiGraph[Any]":
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
-    `sizes` holds the number of rows of each player, which the scheme `size` needs. If self-loops are replaced, an
-    `IgnoredSettingWarning` is issued, and kept in the graph's attribute `IGNORED_LOOPS`.
+    `sizes` holds the number of rows of each player, which the scheme `size` needs. Without `names`, the section can
+    name only nodes. If self-loops are replaced, an `IgnoredSettingWarning` is issued, and kept in the graph's attribute
+    `IGNORED_LOOPS`.
     """
+    names = names or PlayerNames(list(graph))
     self_weight: Any = section.self_weight
     if isinstance(self_weight, dict):
-        own = by_player(without(self_weight, "default"), graph, "alpha.self_weight")
+        own = names.by_player(without(self_weight, "default"), "alpha.self_weight")
         self_weight = dict.fromkeys(graph, self_weight.get("default")) | own
-        lacking = [player for player, weight in self_weight.items() if weight is None]
+        lacking = [names.name_of(player) for player, weight in self_weight.items() if weight is None]
         if lacking:
             raise ExperimentError(f"alpha.self_weight lacks player {name_some(lacking)}; add them, or a `default`")
     explicit: Mapping[Any, float] | None
     if section.edges is not None:
-        ends = players_named([name for edge in section.edges for name in edge[:2]], graph, "alpha.edges")
-        weights = [alpha for _, _, alpha in section.edges]
-        explicit = dict(zip(zip(ends[::2], ends[1::2], strict=True), weights, strict=True))
+        nodes = names.of_edges([name for edge in section.edges for name in edge[:2]], "alpha.edges")
+        explicit = {(nodes[sender], nodes[receiver]): alpha for sender, receiver, alpha in section.edges}
     else:
         explicit = _alpha_from_weights(graph, section, rules)
     scheme = section.scheme or _default_scheme(graph, explicit)

@@ -6,8 +6,8 @@ from typing import Any
 from .....games.adversaries import SCORES, ByJudge, Verifier
 from ...experiment import Experiment, ExperimentError
 from ..data.loading import rows_to_deal
+from ..data.players import names_in
 from ..model.black_boxes import judge_of
-from ..player_names import by_player
 from ..plugins import plugin_at
 from ..section import require_unused
 from .keys import OneVerifierSection
@@ -15,7 +15,7 @@ from .keys import OneVerifierSection
 
 def verifiers_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
     """Returns the verifier of each player, or None for a player without one."""
-    own = by_player(experiment.verifier.players, players, "verifier.players")
+    own = names_in(experiment, players).by_player(experiment.verifier.players, "verifier.players")
     verifiers = {player: _verifier(experiment, players, own[player], f"verifier.players.{player}") for player in own}
     # No player uses the default verifier, and building it might train an evaluation classifier.
     if len(verifiers) == len(players):

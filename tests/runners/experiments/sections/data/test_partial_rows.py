@@ -97,7 +97,7 @@ def test_what_a_player_cannot_observe_is_refused(file: Path) -> None:
     def message(observed: dict[str, list[str]], kind: type[ValueError] = ExperimentError) -> str:
         return refusal(planned(file, {"observed": observed}), kind)
 
-    assert message({"defualt": ["a"]}) == "data.observed names player 'defualt'; the players are '0', '1', '2'"
+    assert message({"defualt": ["a"]}) == "data.observed names player 'defualt'; the players are 0, 1, 2"
     found = message({"default": ["aa"]}, UnknownNameError)
     assert "data.observed.default" in found
     assert "did you mean 'a'" in found
@@ -164,7 +164,7 @@ def test_what_cannot_be_missing_is_refused(file: Path) -> None:
     )
     assert message({"0": {"a": 0.5}}).startswith("data.missing.0 names a, but player 0 has c, x; leave it out, or give")
     assert "did you mean 'c'" in message({"0": {"cc": 0.5}}, UnknownNameError)
-    assert message({"7": {"c": 0.5}}) == "data.missing names player '7'; the players are '0', '1', '2'"
+    assert message({"7": {"c": 0.5}}) == "data.missing names player '7'; the players are 0, 1, 2"
     assert "'missing' means nothing with data.distil" in message({"0": {"c": 0.5}}, distil=True)
 
 

@@ -67,6 +67,7 @@ class Findings:
         failure: the error that prevented these scores, or None.
         losses: the training losses of the generator; see `RecordsLosses`.
         nash_check: the comparison of generated rows with the training mixture at the end, or None.
+        kept_private_images: whether the personal model fell back on the private images; see `Personal.own_rows`.
     """
 
     shares: NDArray[np.float64] | None = None
@@ -76,3 +77,4 @@ class Findings:
     failure: str | None = None
     losses: Sequence[tuple[int, float]] = ()
     nash_check: NashCheck | None = None
+    kept_private_images: bool = False

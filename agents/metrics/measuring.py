@@ -84,7 +84,7 @@ class PlayerMeasurement:
             results |= self._of_generator(player, test)
             predictor = None
             if self.personal and self.figures:
-                predictor = self._add_personal(results, player, test)
+                predictor = self._add_personal(results, found, player, test)
         if self.last and self.finishing.store_generator is not None:
             found |= self._unpaired_scores(results, player, predictor)
             # The few parameters of an exponential family are not worth a file.
@@ -132,9 +132,10 @@ class PlayerMeasurement:
         return results
 
     def _add_personal(
-        self, results: dict[str, Any], player: Player, test: Batch | Sequence[Batch] | None
+        self, results: dict[str, Any], found: dict[str, Any], player: Player, test: Batch | Sequence[Batch] | None
     ) -> GenerativeModel | None:
         """Joins the generator's results with those of the personal model, which it returns at the end of the run."""
+        from ..personal.building import inputs_of
         from .scoring.personal import measure_personal
 
         own = measure_personal(
@@ -149,6 +150,8 @@ class PlayerMeasurement:
             store = self.finishing.store_personal
             stored = None if store is None else store(player.key[1], joined.state)
             results["personal_states"] = joined.state if stored is None else stored
+        if joined.model is not None and (inputs := inputs_of(joined.model)) and inputs.kept_private_images:
+            found["kept_private_images"] = True
         return joined.model
 
     def _unpaired_scores(

@@ -47,10 +47,14 @@ class Inputs:
         classes: the number of classes, which is 0 for a numeric target.
         outputs: the number of outputs of a network: one for each class, or one for a numeric target.
         target_mean, target_deviation: the mean and the standard deviation of a numeric target in the training rows.
+        kept_private_images: whether training fell back on the private images, because generated ones failed their
+            check. It serves the run's warning, and is no part of `state`.
 
     Raises:
         SpaceError: the label is no scalar categorical or numeric variable of `space`, or there is no other variable.
     """
+
+    kept_private_images = False
 
     def __init__(self, space: Space, label: str | None, *, standardise: bool = False, lossless: bool = False) -> None:
         self._variables = tuple(v for v in space if v.name != label and v.gap_of is None)

@@ -1,6 +1,7 @@
 """A personal network that learns in every move of its player."""
 
 from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 from typing import Any, cast, final
 
 import numpy as np
@@ -15,7 +16,9 @@ from ..models.protocol import Source, State, WaitingFor, limited_threads, note_a
 from ..models.sampling import own_sources
 from ..streams import PURPOSES, keyed_stream
 from .building import personal_model_of
-from .rows import own_and_received, prepared
+from .image_check import nearest_classes
+from .rows import needs_private_rows, prepared, with_own_rows
+from .sources import weighted_sources
 
 
 @final
@@ -36,6 +39,7 @@ class ContinualTraining:
         self._key = *player.key, PURPOSES.index("personal")
         self._network = AveragedNetwork(self._untrained())
         self._has_seen_two_classes = False
+        self._kept_private_images = False
         self._failure: str | None = None
         self.examples = self._network.learner.examples
         self.timed_examples = self.examples if has_timed_training(player.spec) else 0
@@ -68,7 +72,9 @@ class ContinualTraining:
             raise ValueError(self._failure)
         if not self._network.steps:
             raise ValueError("it has no labelled rows to learn from")
-        return self._classifier_of(self._network)
+        classifier = self._classifier_of(self._network)
+        classifier.inputs.kept_private_images = self._kept_private_images
+        return classifier
 
     def trained_alone(self, player: Participant) -> TorchPredictor:
         """Returns the classifier that the player would have after as many moves without any message."""
@@ -82,20 +88,34 @@ class ContinualTraining:
 
     def state(self) -> State:
         """Returns everything that further training depends on."""
-        return {**self._network.state(), "two_classes": self._has_seen_two_classes, "failure": self._failure}
+        return {
+            **self._network.state(),
+            "two_classes": self._has_seen_two_classes,
+            "kept_private_images": self._kept_private_images,
+            "failure": self._failure,
+        }
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self._network.load(state)
         self._has_seen_two_classes = bool(state["two_classes"])
+        self._kept_private_images = bool(state.get("kept_private_images"))  # Released versions did not store it.
         self._failure = state["failure"]
 
     def _sources(self, player: Participant, rng: np.random.Generator) -> list[Source]:
         learner = self._network.learner
-        labelled = learner.inputs.labelled(own_and_received(player, learner, rng))
+        exact = weighted_sources(player, learner)
+        sources = with_own_rows(player, learner, exact, rng)
+        labelled = learner.inputs.labelled(sources)
         if not labelled:
             return []
-        return prepared(player, learner, labelled)
+        chosen = prepared(player, learner, labelled)
+        # The network may have learned the private images in earlier moves, so it cannot be the one that is checked.
+        classify = partial(nearest_classes, learner.inputs, chosen)
+        self._kept_private_images = sources is not exact and needs_private_rows(player, learner, exact, classify)
+        if self._kept_private_images:
+            return prepared(player, learner, learner.inputs.labelled(exact))
+        return chosen
 
     def _restart_at_second_class(self, sources: list[Source]) -> None:
         """Discards the training on a single class, which teaches a network to ignore its input and slows it later."""

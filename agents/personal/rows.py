@@ -1,29 +1,32 @@
 """The training rows of a personal model, as the settings `own_rows` and `class_weights` choose them."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import cast
 
 import numpy as np
+from numpy.typing import NDArray
 
-from ...games import Space
+from ...games import Batch, Space
 from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
 from ...games.space import with_groups
 from ...games.specs.classes import class_histogram
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
+from ..models.classifiers import Inputs
 from ..models.ensemble.model import Ensemble
 from ..models.protocol import Source
 from ..models.sampling import class_weights, has_label_skew, rows_over
 from .building import PersonalModel, inputs_of
-from .sources import weighted_sources
+from .image_check import misses_private_images
 
 
-def own_and_received(player: Participant, model: PersonalModel, rng: np.random.Generator) -> list[Source]:
-    """Returns the received rows, and the private rows or generated ones in their place; see `Personal.own_rows`."""
+def with_own_rows(
+    player: Participant, model: PersonalModel, sources: list[Source], rng: np.random.Generator
+) -> list[Source]:
+    """Replaces the private rows by generated ones, or returns `sources` itself; see `Personal.own_rows`."""
     own_rows = cast("Personal", player.spec.personal).own_rows
     _, label = personal_variables(player.spec)
-    sources = weighted_sources(player, model)
     if own_rows == "auto" and _classifies_images(model) and has_label_skew(sources, str(label)):
         own_rows = "generated"
     if own_rows == "generated" and player.ready:
@@ -31,10 +34,19 @@ def own_and_received(player: Participant, model: PersonalModel, rng: np.random.G
     return sources
 
 
+def needs_private_rows(
+    player: Participant, model: PersonalModel, sources: list[Source], classify: Callable[[Batch], NDArray[np.int64]]
+) -> bool:
+    """Returns whether `auto` takes back its replacement of the private `sources`, given what was learned from it."""
+    if cast("Personal", player.spec.personal).own_rows != "auto":
+        return False
+    return misses_private_images(classify, cast("Inputs", inputs_of(model)), _restricted(model, sources))
+
+
 def prepared(player: Participant, model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
     """Restricts the sources to the model's variables, applies the class weights, and scales the total weight to 1."""
     _, label = personal_variables(player.spec)
-    sources = [source._replace(batch=rows) for source in sources if (rows := rows_over(model.space, source.batch))]
+    sources = _restricted(model, sources)
     if equalises_classes(cast("Personal", player.spec.personal), model):
         sources = _with_equal_classes(sources, str(label))
     total = sum(source.weight for source in sources)
@@ -46,6 +58,10 @@ def prepared(player: Participant, model: PersonalModel, sources: Sequence[Source
 def equalises_classes(personal: Personal, model: PersonalModel) -> bool:
     """Returns whether all classes get the same total weight in the training of a model."""
     return personal.class_weights == "equal" or (personal.class_weights == "auto" and _classifies_images(model))
+
+
+def _restricted(model: PersonalModel, sources: Sequence[Source]) -> list[Source]:
+    return [source._replace(batch=rows) for source in sources if (rows := rows_over(model.space, source.batch))]
 
 
 def _classifies_images(model: PersonalModel) -> bool:

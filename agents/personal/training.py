@@ -6,11 +6,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
+from numpy.typing import NDArray
 
+from ...games import Batch
 from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
 from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
+from ..models.classifiers import Inputs
 from ..models.ensemble.model import Ensemble
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import (
@@ -21,14 +24,15 @@ from ..models.protocol import (
     lift_budget,
     limited_threads,
     note_activity,
+    predicted_classes,
 )
 from ..models.sampling import own_sources
 from ..models.seeding import seeded_call
 from ..player import Player
 from ..streams import PURPOSES, keyed_stream
 from .building import PersonalModel, inputs_of, personal_model_of
-from .rows import own_and_received, prepared
-from .sources import learns_weights, validated_sources
+from .rows import needs_private_rows, prepared, with_own_rows
+from .sources import learns_weights, validated_sources, weighted_sources
 
 if TYPE_CHECKING:
     from .continual import ContinualTraining  # It imports torch.
@@ -67,13 +71,23 @@ def train_personal(player: Player, *, alone: bool = False, played: object = None
     with threads, seeded_call(model, rng):
         if not (exchanger.sends_rows or exchanger.forwards or alone):
             return _fine_tuned(player, model, rng)
-        sources = own_sources(player.data, 1.0) if alone else own_and_received(player, model, rng)
+        exact = own_sources(player.data, 1.0) if alone else weighted_sources(player, model)
+        sources = exact if alone else with_own_rows(player, model, exact, rng)
         _fit(player, model, prepared(player, model, sources), new_model, rng)
+        if sources is not exact and needs_private_rows(player, model, exact, partial(_classes, model)):
+            sources = exact
+            model = new_model()
+            _fit(player, model, prepared(player, model, sources), new_model, rng)
+            cast("Inputs", inputs_of(model)).kept_private_images = True
         if isinstance(model, Ensemble):
             _keep_own_answer_exact(player, model, sources, rng)
             if alone and isinstance(played, Ensemble):
                 model._reuse_own(played)
     return model
+
+
+def _classes(model: Any, rows: Batch) -> NDArray[np.int64]:
+    return predicted_classes(model, rows, model.class_probabilities(rows))
 
 
 def _keep_own_answer_exact(player: Player, model: Ensemble, sources: list[Source], rng: np.random.Generator) -> None:

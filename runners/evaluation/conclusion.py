@@ -14,12 +14,14 @@ from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.phases import Change, Phases
 from ...games.specs.task import numeric_target
 from ...games.theory.equilibrium import root_mean_square
+from ...topology.graph import names_of
 from ..engines.measurements import Measurements
 from ..engines.observation import LazySequence, Observation
 from .consensus_summary import consensus_figures
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.nash_condition import player_verdicts, with_nash_condition
 from .diagnosis.outcomes import Diagnosis
+from .diagnosis.signatures import Signature
 from .diagnosis.small_players import small_player_signatures
 from .diagnosis.uneven_moves import uneven_move_signatures
 from .diagnosis.verdict import diagnose_run
@@ -88,6 +90,7 @@ def conclude(
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
     diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *small_player_signatures(game, last._views)))
+    diagnosis = replace(diagnosis, signatures=(*diagnosis.signatures, *_kept_image_signatures(last)))
     prediction, rate = _fitted_rates(prediction, diagnosis, approach)
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)
@@ -127,6 +130,19 @@ def conclude(
         consensus=consensus_figures(monitor),
         mmd=mmd_figures(monitor, approach),
     )
+
+
+def _kept_image_signatures(last: Observation) -> list[Signature]:
+    """Returns a warning that names the players whose personal models fell back on their private images, if any did."""
+    players = tuple(player for player, found in last._findings.items() if found.kept_private_images)
+    if not players:
+        return []
+    sentence = (
+        f"{names_of(players)} trained the personal model on the private images, because a classifier that had learned "
+        "only from generated images misclassified too many of them"
+    )
+    remedy = "train the generators or the personal models longer, or choose other ones"
+    return [Signature("private images kept", sentence, remedy, players)]
 
 
 def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple["nx.DiGraph[Any] | None", Monitor]:

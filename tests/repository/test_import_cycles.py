@@ -81,6 +81,7 @@ ORDER = {
         "exchange",
         "weighting/building",
         "personal/sources",
+        "personal/image_check",
         "personal/rows",
         "personal/continual",
         "releases",

@@ -168,8 +168,8 @@ def training_rows(personal, **more):
 
 
 def test_defaults_adapt_to_label_skew_on_images():
-    shares, private = training_rows(DummyClassifier)
-    assert (shares, private) == (pytest.approx([1 / 3] * 3), False)
+    assert training_rows(DummyClassifier)[0] == pytest.approx([1 / 3] * 3)
+    assert not training_rows(LogisticRegression)[1]  # A constant answer would fail the check on the private images.
     shares, private = training_rows(Personal(DummyClassifier, class_weights="unchanged", own_rows="private"))
     assert shares[0] > 0.5
     assert private

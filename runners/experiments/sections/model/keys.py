@@ -75,7 +75,8 @@ class PersonalSection(Section):
     own_rows: OwnRows = key(
         "auto",
         "Whether the model trains on the `private` rows, or on `generated` rows of the player's generator in their "
-        "place. `auto` replaces them for a classifier of images under label skew.",
+        "place. `auto` replaces them for a classifier of images under label skew, unless it then misclassifies "
+        "too many of them.",
         _NEEDS_PERSONAL,
         label="own rows",
     )

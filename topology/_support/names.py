@@ -38,11 +38,18 @@ class UntrustedModuleError(UnknownNameError):
     """
 
     def __init__(self, kind: str, name: str, module: str) -> None:
-        ValueError.__init__(
-            self,
-            f"{kind} {name!r} is code in the module {module!r}, which is not imported unless you trust it; if you do, "
-            f"give the command --trust {module}; in Python, call topology.trust({module!r}) first",
-        )
+        if module == "__main__":
+            problem = (
+                "is defined in a script or a notebook, which a command cannot import; call topology.trust('__main__') "
+                "there and continue in Python, or move the code to a file my_module.py, replace __main__ by my_module "
+                "in the experiment, and give the command --trust my_module"
+            )
+        else:
+            problem = (
+                f"is code in the module {module!r}, which is not imported unless you trust it; if you do, give the "
+                f"command --trust {module}; in Python, call topology.trust({module!r}) first"
+            )
+        ValueError.__init__(self, f"{kind} {name!r} {problem}")
 
 
 def did_you_mean(name: str, known: Iterable[str], cutoff: float = 0.6) -> str:

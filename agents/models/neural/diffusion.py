@@ -33,6 +33,9 @@ _SMALL: Mapping[str, Any] = {
 _MEMORY = 0.05
 """The weight of a minibatch in the moving average of class frequencies. The average spans about 20 minibatches."""
 
+_PROBED_STEPS = 10
+"""The number of steps at which a scheduler's direction is read. Schedulers of a higher order need several."""
+
 
 class DiffusionModel(TorchModel["_Denoiser"]):
     """A denoising diffusion model p(c) p(x | c) of images. Conditioning on a class is optional.
@@ -244,8 +247,11 @@ def schedulers_of(model: Any, wanted: str | Mapping[str, Any] | None) -> tuple[A
     """Returns the scheduler for sampling, and the scheduler that adds noise during training.
 
     The sampling scheduler has the requested name or settings, and otherwise the settings of the pipeline. The training
-    scheduler is a `DDPMScheduler` with the same settings, because other schedulers may expect images to be scaled
+    scheduler is a `DDPMScheduler` with the same noise levels, because other schedulers may expect images to be scaled
     before the network sees them.
+
+    Raises:
+        PretrainedError: the scheduler is unknown, or does not reverse the noise process of `DDPMScheduler`.
     """
     with loading("scheduler", wanted or model or {}, _EXTRA):
         import diffusers
@@ -261,4 +267,28 @@ def schedulers_of(model: Any, wanted: str | Mapping[str, Any] | None) -> tuple[A
                 "DDPMScheduler"
             )
         drawing = kind.from_config({name: value for name, value in settings.items() if name[0] != "_"})
-        return drawing, diffusers.DDPMScheduler.from_config(drawing.config)
+        if not _reverses_ddpm(drawing):
+            raise PretrainedError(
+                f"with these settings, {kind.__name__} does not sample with the discrete noise levels on which the "
+                "network is trained; use a scheduler such as DDIMScheduler, EulerDiscreteScheduler or "
+                "DPMSolverMultistepScheduler, or write a module with your own `loss` and `sample`"
+            )
+        noising = diffusers.DDPMScheduler(len(drawing.alphas_cumprod), prediction_type=drawing.config.prediction_type)
+        noising.alphas_cumprod = drawing.alphas_cumprod.float()  # Equal settings need not give equal levels.
+        return drawing, noising
+
+
+def _reverses_ddpm(scheduler: Any) -> bool:
+    """Returns whether a scheduler descends through the levels `alphas_cumprod`, and needs only one prediction."""
+    config = scheduler.config
+    has_other_times = config.get("use_flow_sigmas") or config.get("timestep_type") == "continuous"
+    has_known_goal = config.get("prediction_type") in ("epsilon", "sample", "v_prediction")
+    if has_other_times or not has_known_goal or not hasattr(scheduler, "alphas_cumprod"):
+        return False
+    try:
+        inspect.signature(scheduler.step).bind("prediction", "time", "images")
+    except TypeError:
+        return False
+    probe = type(scheduler).from_config(config)
+    probe.set_timesteps(min(_PROBED_STEPS, len(scheduler.alphas_cumprod)))
+    return bool(probe.timesteps[0] >= probe.timesteps[-1])

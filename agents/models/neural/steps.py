@@ -192,7 +192,12 @@ class Trainer:
 
 
 def take_steps(
-    step: Callable[[int], Tensor | float | None], steps: int, taken: int, parameters: Iterable[Tensor]
+    step: Callable[[int], Tensor | float | None],
+    steps: int,
+    taken: int,
+    parameters: Iterable[Tensor],
+    *,
+    has_chunks: bool = True,
 ) -> dict[int, float]:
     """Calls `step(k)` for k = 0 … steps − 1, reports the progress, and checks the result.
 
@@ -200,6 +205,7 @@ def take_steps(
         step: takes one gradient step, and returns its loss, or None if that is unknown.
         taken: the number of earlier steps.
         parameters: the tensors that must stay finite.
+        has_chunks: whether the model has the option `chunk`, which an error may recommend.
 
     Returns:
         The known losses by the number of their step, which counts from 1 and includes the earlier steps.
@@ -216,10 +222,10 @@ def take_steps(
                 losses[taken + k + 1] = loss
     except Exception as error:
         if is_out_of_memory(error):
+            chunks = "the rows that are computed at a time (model chunk, for texts below 8), " if has_chunks else ""
             raise MemoryLimitError(
-                "memory ran out during a gradient step; reduce the rows that are computed at a time (model chunk, "
-                "for texts below 8), the minibatch (model batch), the widths of the networks, or the number of "
-                "players per machine"
+                f"memory ran out during a gradient step; reduce {chunks}the minibatch (model batch), the widths of the "
+                "networks, or the number of players per machine"
             ) from error
         _finite_losses(losses)  # Steps after a non-finite loss can raise arbitrary errors.
         raise

@@ -55,16 +55,29 @@ class Snapshot:
     Arguments:
         model: an object with the attribute `network`.
         ignored: the dotted paths that are left out, such as `network.layer.weight`.
+        saves_constants: whether `saved_changes` includes the tensors and arrays that have not changed.
     """
 
-    def __init__(self, model: Any, ignored: Container[str]) -> None:
+    def __init__(self, model: Any, ignored: Container[str], *, saves_constants: bool = False) -> None:
         self._ignored = ignored
-        self._objects = {path: slot.value for path, slot in self._slots(model).items()}
-        self._copies = {
-            path: _copied(value)
-            for path, value in self._objects.items()
-            if _is_value(value) or isinstance(value, _CONTAINERS)
-        }
+        self._saves_constants = saves_constants
+        self._objects: dict[Path, Any] = {}
+        self._copies: dict[Path, Any] = {}
+        self._adopted: set[Path] = set()
+        for path, slot in self._slots(model).items():
+            self._record(path, slot.value)
+
+    def adopt(self, model: Any) -> bool:
+        """Adds the parameters, layers and other objects that the model has created since, and returns whether it has.
+
+        Their values are always saved. A model that loads them must have created and adopted such objects too.
+        """
+        created = {path for path, slot in self._changed_slots(model).items() if self._is_created(path, slot.value)}
+        for path, slot in self._slots(model).items():
+            if path in created or _is_within(path, created):
+                self._record(path, slot.value)
+                self._adopted.add(path)
+        return bool(created)
 
     def changes(self, model: Any) -> list[Path]:
         """Returns the paths of the values and objects that are new or have changed since the snapshot."""
@@ -109,26 +122,45 @@ class Snapshot:
         for change in saved:
             path = tuple(change["path"])
             holder, key, old, _ = slots.get(path) or _new_slot(model, slots, path, change["place"])
-            value = decode(change["value"], partial(_tensor, old.device if isinstance(old, Tensor) else model.device))
-            if old is not None and (change["in_place"] or isinstance(old, nn.Parameter)):
+            value = decoded(change["value"], old.device if isinstance(old, Tensor) else model.device)
+            in_place = change["in_place"] and not (isinstance(old, np.ndarray) and old.shape != value.shape)
+            if (in_place or isinstance(holder, tuple)) and _equal(value, _copied(old)):  # A constant may be read-only.
+                continue
+            if old is not None and (in_place or isinstance(old, nn.Parameter)):
                 _fill(old, value)
             else:
                 holder[key] = old._make(value) if old is not None and _is_named_tuple(old) else value
+
+    def _record(self, path: Path, value: Any) -> None:
+        self._objects[path] = value
+        self._copies.pop(path, None)
+        if _is_value(value) or isinstance(value, _CONTAINERS):
+            self._copies[path] = _copied(value)
+
+    def _is_created(self, path: Path, value: Any) -> bool:
+        """Returns whether a changed value can be restored only by filling an object that the model's code creates."""
+        if value is self._objects.get(path) and not isinstance(value, _CONTAINERS):
+            return path not in self._copies  # A lazy layer has materialised it.
+        try:
+            encoded(value)
+        except TypeError:
+            return _is_followed(value)
+        return isinstance(value, nn.Parameter)
 
     def _encoded_changes(self, model: Any, may_store: Callable[[Path], bool]) -> tuple[list[State], list[Path]]:
         """Returns the changes that can be stored, and the paths of the others."""
         saved: list[State] = []
         lost: list[Path] = []
-        for path, (_, _, value, place) in self._changed_slots(model).items():
+        for path, (_, _, value, place) in self._outermost(model, self._is_saved).items():
             original: Any = self._objects.get(path)
             # A container is replaced, because other models may share it, as they may share a log.
-            in_place = value is original and not isinstance(value, _CONTAINERS)
+            in_place = value is original and not isinstance(value, _CONTAINERS + _SCALARS)
             if _has_state(value) and type(value) is type(original):
                 value, in_place = _state(value), True
             elif _is_named_tuple(value) and type(value) is type(original):
                 value = tuple(value)
             try:
-                change = {"path": list(path), "value": encode(value, _arrays), "in_place": in_place, "place": place}
+                change = {"path": list(path), "value": encoded(value), "in_place": in_place, "place": place}
             except TypeError:
                 change = None
             if change is None or not may_store(path):
@@ -139,12 +171,14 @@ class Snapshot:
 
     def _changed_slots(self, model: Any) -> dict[Path, _Slot]:
         """Returns the outermost slots that have changed."""
-        changed: dict[Path, _Slot] = {}
+        return self._outermost(model, self._has_changed)
+
+    def _outermost(self, model: Any, is_wanted: Callable[[Path, Any], bool]) -> dict[Path, _Slot]:
+        found: dict[Path, _Slot] = {}
         for path, slot in self._slots(model).items():
-            is_within_change = any(path[:length] in changed for length in range(1, len(path)))
-            if not is_within_change and self._has_changed(path, slot.value):
-                changed[path] = slot
-        return changed
+            if not _is_within(path, found) and is_wanted(path, slot.value):
+                found[path] = slot
+        return found
 
     def _slots(self, model: Any) -> dict[Path, _Slot]:
         # The network comes first, so that a tensor with several names is found under its name in the network.
@@ -152,11 +186,17 @@ class Snapshot:
         slots = {name: _Slot(vars(model), name, vars(model)[name]) for name in names}
         return dict(_walk(slots, (), self._ignored, set(), {id(model)}))
 
+    def _is_saved(self, path: Path, value: Any) -> bool:
+        is_always_saved = path in self._adopted or (self._saves_constants and isinstance(value, Tensor | np.ndarray))
+        return (is_always_saved and _is_value(value)) or self._has_changed(path, value)
+
     def _has_changed(self, path: Path, value: Any) -> bool:
         if _is_temporary(value):
             return False
         if path not in self._copies:
             original: Any = self._objects.get(path)
+            if isinstance(value, Tensor) and _is_value(value):
+                return True
             return value is not original and not (type(value) is type(original) and _holders(value))
         before = self._copies[path]
         if _is_value(value) or not isinstance(value, _CONTAINERS):
@@ -172,6 +212,26 @@ def layer_settings(network: nn.Module) -> Hashable:
     return tuple(
         (name, type(layer), _key(without(vars(layer), *_REGISTERS))) for name, layer in network.named_modules()
     )
+
+
+def move_tensors(network: nn.Module, device: torch.device) -> None:
+    """Moves a network to a device, with the tensors in its plain attributes, which `network.to` leaves behind."""
+    network.to(device)
+    for _, (holder, key, value, _) in list(_walk(_slots_of(network), (), (), set(), {id(network)})):
+        if isinstance(value, torch.optim.Optimizer) and value.state:
+            value.load_state_dict(value.state_dict())  # It moves the state to the devices of the parameters.
+        elif not isinstance(holder, tuple) and (moved := _moved(value, device)) is not value:
+            holder[key] = moved
+
+
+def encoded(value: Any) -> Any:
+    """Converts containers of numbers and tensors to plain values, or raises `TypeError` for any other object."""
+    return encode(value, _arrays)
+
+
+def decoded(tree: Any, device: torch.device) -> Any:
+    """Restores a result of `encoded`."""
+    return decode(tree, partial(_tensor, device))
 
 
 # --- the attributes of a model ----------------------------------------------------------------------------------------
@@ -212,11 +272,24 @@ def _holders(owner: Any) -> list[Any]:
     """Returns the dictionaries or the sequence in which an object keeps its values."""
     if isinstance(owner, dict | list | tuple | deque):
         return [owner]
+    if isinstance(owner, torch.jit.ScriptModule):  # It keeps its values outside Python.
+        return []
     if isinstance(owner, nn.Module):
         return [vars(owner), *(getattr(owner, name) for name in _REGISTERS)]
     attributes, module = getattr(owner, "__dict__", None), type(owner).__module__
     is_followed = module.startswith(_HOLDING_VALUES) or is_users(module)
     return [attributes] if isinstance(attributes, dict) and is_followed else []
+
+
+def _is_within(path: Path, outer: Container[Path]) -> bool:
+    return any(path[:length] in outer for length in range(1, len(path)))
+
+
+def _is_followed(value: Any) -> bool:
+    """Returns whether a snapshot sees the values of an object, or of all members of a container."""
+    if isinstance(value, _CONTAINERS):
+        return all(map(_is_followed, value.values() if isinstance(value, dict) else value))
+    return _is_value(value) or bool(_holders(value))
 
 
 def _new_slot(model: Any, slots: Mapping[Path, _Slot], path: Path, place: int) -> _Slot:
@@ -237,7 +310,8 @@ def _new_slot(model: Any, slots: Mapping[Path, _Slot], path: Path, place: int) -
 def _is_value(value: Any) -> bool:
     """Returns whether an object is compared as a whole."""
     if isinstance(value, Tensor):
-        return not _is_temporary(value) and value.layout == torch.strided and not value.is_quantized
+        has_values = not nn.parameter.is_lazy(value) and not _is_temporary(value)
+        return has_values and value.layout == torch.strided and not value.is_quantized
     if isinstance(value, np.ndarray):
         return value.dtype.kind in "biuf"
     if isinstance(value, _CONTAINERS):
@@ -273,9 +347,15 @@ def _copied(value: Any) -> Any:
     return copy.deepcopy(_state(value)) if _has_state(value) else copy.copy(value)
 
 
+def _moved(value: Any, device: torch.device) -> Any:
+    if type(value) is tuple and any(isinstance(member, Tensor) for member in value):
+        return tuple(_moved(member, device) for member in value)
+    return value.to(device) if isinstance(value, Tensor) and _is_value(value) else value
+
+
 def _fill(target: Any, values: Any) -> None:
     """Changes an object in place, so that other references to it see the values too."""
-    if isinstance(target, Tensor) and target.shape == values.shape:
+    if isinstance(target, Tensor) and target.shape == values.shape and 0 not in target.stride():
         target.detach().copy_(values)
     elif isinstance(target, Tensor):
         target.data = values.to(target.device, copy=True)
@@ -295,6 +375,17 @@ def _fill(target: Any, values: Any) -> None:
         target.set_state(values.cpu())
     else:
         target.load_state_dict(copy.deepcopy(values))
+        if isinstance(target, torch.optim.Optimizer):
+            _match_layouts(target)
+
+
+def _match_layouts(optimizer: torch.optim.Optimizer) -> None:
+    """Gives loaded moments the memory layout of their parameters. A fused optimiser pairs them by their addresses."""
+    for parameter, state in optimizer.state.items():
+        if isinstance(parameter, Tensor) and not parameter.is_contiguous():
+            for name, values in state.items():
+                if isinstance(values, Tensor) and values.shape == parameter.shape:
+                    state[name] = torch.empty_like(parameter, dtype=values.dtype).copy_(values)
 
 
 def _equal(value: Any, other: Any) -> bool:
@@ -320,11 +411,17 @@ def _key(value: Any) -> Any:
 
 
 def _arrays(value: Any) -> list[Any]:
-    """Returns a tensor as its values and the name of its type, or raises `TypeError` for any other object."""
+    """Returns a tensor or a shape as its values and the name of its type, or raises `TypeError` for other objects."""
+    if isinstance(value, torch.Size):
+        return [list(value), "Size"]
     if not isinstance(value, Tensor) or not _is_value(value):
         raise TypeError(f"a checkpoint cannot hold this {type(value).__name__}")
-    return [as_array(value), str(value.dtype).removeprefix("torch.")]
+    real = torch.view_as_real(value.resolve_conj()) if value.is_complex() else value
+    return [as_array(real), str(value.dtype).removeprefix("torch.")]
 
 
-def _tensor(device: torch.device, arrays: list[Any]) -> Tensor:
-    return torch.as_tensor(arrays[0]).to(device, getattr(torch, arrays[1]))
+def _tensor(device: torch.device, arrays: list[Any]) -> Tensor | torch.Size:
+    if arrays[1] == "Size":
+        return torch.Size(arrays[0])
+    values, dtype = torch.as_tensor(arrays[0]), getattr(torch, arrays[1])
+    return (torch.view_as_complex(values) if dtype.is_complex else values).to(device, dtype)

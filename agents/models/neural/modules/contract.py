@@ -2,8 +2,10 @@
 
 import inspect
 import math
+import sys
+import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from numbers import Real
 from typing import Any, final
 
@@ -13,6 +15,7 @@ from torch.overrides import TorchFunctionMode
 
 from .....topology._support.phrases import error_text
 from ...protocol import UnsuitableDataError
+from ..steps import is_out_of_memory
 
 _WATCHED_EVERY = 20
 """If `train_step` returns no loss, the loss is read from one in so many steps, because watching slows them down."""
@@ -73,7 +76,7 @@ def mean_loss(module: Any, x: Tensor, labels: Mapping[str, Tensor]) -> Tensor:
 
 
 def own_step(module: Any, x: Tensor, labels: Mapping[str, Tensor], k: int) -> Tensor | float | None:
-    """Calls `train_step` for step k of a move, and returns its loss, or None if that is unknown.
+    """Calls `train_step` for step k of the run, and returns its loss, or None if that is unknown.
 
     The loss is the number that the method returns, or else the sum of the tensors on which it calls `backward`.
     """
@@ -106,18 +109,47 @@ def samples(module: Any, n: int, labels: Mapping[str, Tensor], shape: tuple[int,
     return torch.as_tensor(drawn).reshape(n, *shape)
 
 
+def tried(attempts: Sequence[Callable[[], object]], call: str, hint: str) -> bool:
+    """Makes attempts at a trial call on invented values, and returns whether one succeeds.
+
+    A module that rejects these values may still accept real rows, so this is no error.
+
+    Raises:
+        ContractError: the last attempt has failed for another reason. The message describes the `call`.
+    """
+    for attempt in attempts:
+        try:
+            attempt()
+        except ContractError:
+            raise
+        except Exception as error:
+            if is_out_of_memory(error):  # A real step reports it with a remedy.
+                break
+            if attempt is attempts[-1] and not _may_concern_values(error):
+                raise ContractError(
+                    f"the trial call {call} failed ({error_text(error)}); the constructor can take `shape` and "
+                    f"`classes`, and {hint}; see docs/guides/models.md"
+                ) from error
+        else:
+            return True
+    return False
+
+
 @contextmanager
-def tried(call: str, hint: str) -> Iterator[None]:
-    """Turns any error of a trial in the block into a `ContractError` that describes the `call`."""
-    try:
-        yield
-    except ContractError:
-        raise
-    except Exception as error:
+def untouched(original: object) -> Iterator[None]:
+    """Raises `ContractError` if a gradient reaches a module object in the block, which trains a copy of it."""
+
+    def refuse(gradient: Tensor) -> None:
         raise ContractError(
-            f"the trial call {call} failed ({error_text(error)}); the constructor can take `shape` and `classes`, and "
-            f"{hint}; see docs/guides/models.md"
-        ) from error
+            f"a copy of this {type(original).__name__} still computes with the original's parameters, probably through "
+            "a global variable, so players cannot train it; use `self` there, or give its class"
+        )
+
+    with ExitStack() as hooks:
+        for parameter in original.parameters() if isinstance(original, nn.Module) else ():
+            if parameter.requires_grad and not nn.parameter.is_lazy(parameter):
+                hooks.enter_context(parameter.register_hook(refuse))  # type: ignore[no-untyped-call]
+        yield
 
 
 def require_same_parameters(module: nn.Module, before: Sequence[Tensor], *, by_identity: bool) -> None:
@@ -126,33 +158,34 @@ def require_same_parameters(module: nn.Module, before: Sequence[Tensor], *, by_i
     if len(now) != len(before) or (by_identity and set(now) != set(before)):
         raise ValueError(
             f"{type(module).__name__} has created parameters during training, which can be neither optimised nor "
-            "stored for it; create all layers, also averaged copies, in its constructor"
+            "stored for it; create all layers, also averaged copies, in its constructor or its first step"
         )
-
-
-def optimizers_of(module: nn.Module) -> list[torch.optim.Optimizer]:
-    """Returns the optimisers that a module or its parts hold, directly or in a container."""
-    found: list[Any] = []
-    for part in module.modules():
-        for value in vars(part).values():
-            members = value.values() if isinstance(value, dict) else value
-            found += members if isinstance(value, dict | list | tuple) else [value]
-    return [one for one in found if isinstance(one, torch.optim.Optimizer)]
 
 
 @final
 class _BackwardWatcher(TorchFunctionMode):
-    """Adds up the losses on which `backward` is called inside its block."""
+    """Adds up the losses on which `backward` is called inside its block, without the factor of a `GradScaler`."""
 
     total: Tensor | None = None
+    _scale: Tensor | float = 1.0
 
     def __torch_function__(
         self, function: Callable[..., Any], types: Any, args: Sequence[Any] = (), kwargs: dict[str, Any] | None = None
     ) -> Any:
         if function is Tensor.backward:
-            loss = args[0].detach().mean()
+            loss = args[0].detach().mean() / self._scale
             self.total = loss if self.total is None else self.total + loss
+            self._scale = 1.0
+        elif function is Tensor.mul and sys._getframe(1).f_globals.get("__name__") == torch.amp.GradScaler.__module__:
+            self._scale = args[1].clone()
         return function(*args, **(kwargs or {}))
+
+
+def _may_concern_values(error: Exception) -> bool:
+    """Returns whether an error may come from a check of values. Those of torch's layers check only shapes."""
+    *_, (frame, _) = traceback.walk_tb(error.__traceback__)
+    is_of_layer = frame.f_globals.get("__name__", "").startswith("torch.nn.")
+    return isinstance(error, ValueError | AssertionError | torch.linalg.LinAlgError) and not is_of_layer
 
 
 def _described(value: object) -> str:

@@ -1,6 +1,7 @@
 """A user's diffusers UNet as a plain module."""
 
 from collections.abc import Mapping
+from contextlib import nullcontext
 from functools import partial
 from typing import Any, final
 
@@ -44,7 +45,10 @@ class _Denoising(nn.Module):
 
     def _sample(self, n: int, y: Tensor | None) -> Tensor:
         noise = torch.randn(n, *self._shape)
-        x = denoised(self._scheduler, partial(self._predict, y=y), noise, self._inference_steps, _stream(noise.device))
+        stream = _stream(noise.device)
+        # Schedulers pass their tables to NumPy, so these must not be created on the player's device.
+        with nullcontext() if noise.is_cpu else torch.device("cpu"):
+            x = denoised(self._scheduler, partial(self._predict, y=y), noise, self._inference_steps, stream)
         return (x + 1) / 2
 
     def _predict(self, noisy: Tensor, times: Tensor, y: Tensor | None) -> Tensor:

@@ -1,17 +1,16 @@
 """The adapter that lets a plain torch module play."""
 
-import copy
 import inspect
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
+from functools import partial
 from typing import Any, final
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
-from torch.nn.modules.lazy import LazyModuleMixin
 
 from .....games import Batch, Space, SpaceError
 from .....games.model_traits import ModelTags
@@ -20,13 +19,14 @@ from ...protocol import Array, Source, State, not_learned, note_activity, requir
 from ...sampling import allocated_indices, row_weights
 from ...seeding import seeded_globals
 from ...wrapping.flat_rows import completed, hot_deck
-from ..adapting.attributes import Snapshot
+from ..adapting.attributes import Snapshot, decoded, encoded, move_tensors
 from ..adapting.copying import copy_network
 from ..adapting.switching import ModeSwitch
 from ..devices import choose_device
 from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract
+from .extra_state import extra_state, load_extra_state
 from .loss_history import LossHistory
 from .rows import RowArray
 from .schedule import Schedule
@@ -37,7 +37,7 @@ _CHUNK = 500
 _WITHOUT_SCORES = "a module is scored through a predictor, for which its methods need the labels as a parameter y"
 
 _TRIAL_ROWS = 5
-"""The rows of the trial step. The number is unlikely to equal the length of another axis."""
+"""The rows of the trial sample. The number is unlikely to equal the length of another axis."""
 
 
 @final
@@ -58,8 +58,9 @@ class ModuleModel:
     missing value or label is that of a near row. Samples are converted back, and may be flat.
 
     The module is in training mode during steps, and samples in evaluation mode without gradients. The global random
-    generators are seeded from `rng`, and new tensors are created on `device`. `state` holds all that training changes,
-    including optimisers, schedulers and counters. The constructor takes a trial step on noise, and undoes it.
+    generators are seeded from `rng`, and new tensors are created on `device`. `state` holds the module's tensors and
+    extra state, and all else that training changes, such as optimisers and counters. The constructor tries a second
+    module on noise, and discards it.
 
     Arguments:
         space: the variables.
@@ -134,15 +135,12 @@ class ModuleModel:
             self.class_shares = self._class_shares
             self.generate_classes = self._generate_classes
 
-        with seeded_globals(seed):
-            self.network = self._built(module, options or {}, seed).to(self.device)
-        self._mode = ModeSwitch(self.network)
+        self._module, self._options, self._seed = module, dict(options or {}), seed
         self._trains_itself = contract.training_method(module_class) == "train_step"
-        self._optimizer: torch.optim.Adam | None = None
-        self._rehearse(seed)
-        if not self._trains_itself:  # Only now has the module all its parameters.
-            self._optimizer = self._adam()
-        self._untrained = self._snapshot()
+        self._build()
+        with contract.untouched(module):
+            self._try_module()
+        self._start()
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes gradient steps on minibatches from the sources.
@@ -160,7 +158,8 @@ class ModuleModel:
         weights /= weights.sum()
         classes = np.zeros(len(rows), np.int64) if self.label is None else rows[self.label]
         self._shares = np.bincount(classes, weights, self._classes).astype(np.float64)
-        x, y = self._as_tensor(self._rows.fit(rows, weights)), self._as_tensor(classes)
+        x = self._as_tensor(self._rows.fit(rows, weights, [len(source.batch) for source in sources]))
+        y = self._as_tensor(classes)
 
         # Each row occurs as often as its weight asks for, up to rounding.
         steps = self._schedule.steps(len(rows), is_first=not self._history.steps)
@@ -171,10 +170,9 @@ class ModuleModel:
             note_activity()  # The user did not choose the length of a move, so only a step may count as a stall.
             return self._step(x.index_select(0, minibatches[k]), y.index_select(0, minibatches[k]), k, steps)
 
-        parameters = list(self.network.parameters())
         with self._running(int(rng.integers(2**63))), self._training():
-            losses = take_steps(step, steps, self._history.steps, parameters)
-        contract.require_same_parameters(self.network, parameters, by_identity=not self._trains_itself)
+            losses = take_steps(step, steps, self._history.steps, self._parameters, has_chunks=False)
+        contract.require_same_parameters(self.network, self._parameters, by_identity=not self._trains_itself)
         self._history.add(losses, steps)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
@@ -186,11 +184,13 @@ class ModuleModel:
         return completed(self, batch, rng)
 
     def state(self) -> State:
-        """Returns all that training has changed in the module and its optimisers, with the scale of the rows."""
+        """Returns the values of the module and its optimisers, with the scale of the rows."""
         return {
             "changes": self._untrained.saved_changes(self, lambda path: True),
-            "buffers": {name: as_array(values) for name, values in self._buffers().items()},
+            "extra": extra_state(self.network),
+            "creates": self._creates,
             "trainable": self._trainable(),
+            "gradients": self._gradients(),
             "rows": self._rows.state(),
             "shares": None if self._shares is None else self._shares.copy(),
             "losses": self._history.state(),
@@ -198,12 +198,17 @@ class ModuleModel:
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`. This model then continues exactly like the saved model."""
+        self._prepare_for(state.get("creates", True))
         self._untrained.load_changes(self, state["changes"], lambda path: True)
-        for name, values in self._buffers().items():
-            if not np.array_equal(as_array(values), state["buffers"][name]):  # A constant view may be read-only.
-                values.copy_(torch.as_tensor(np.array(state["buffers"][name])))
+        load_extra_state(self.network, state.get("extra", {}), self.device)
+        for name, saved in state.get("buffers", {}).items():  # Version 0.9.0 stored constant buffers apart.
+            if not np.array_equal(as_array(values := self.network.get_buffer(name)), saved):
+                values.detach().copy_(torch.as_tensor(np.array(saved)))
         for parameter, flag in zip(self.network.parameters(), state["trainable"], strict=True):
             parameter.requires_grad = bool(flag)
+        gradients = decoded(state.get("gradients", {}), self.device)
+        for name, parameter in self.network.named_parameters():
+            parameter.grad = torch.empty_like(parameter).copy_(gradients[name]) if name in gradients else None
         self._rows.load(state["rows"])
         self._shares = None if state["shares"] is None else np.array(state["shares"])
         self._history.load(state["losses"])
@@ -222,13 +227,26 @@ class ModuleModel:
     # --- training -----------------------------------------------------------------------------------------------------
 
     def _step(self, x: Tensor, y: Tensor, k: int, steps: int) -> Tensor | float | None:
-        if self._optimizer is None:
-            return contract.own_step(self.network, x, self._labels(y), k)
-        self._optimizer.param_groups[0]["lr"] = self._schedule.rate(k, steps, self._history.steps)
-        self._optimizer.zero_grad()
+        taken = self._history.steps
+        if self._optimizer is not None:
+            self._optimizer.zero_grad()
+        loss = self._call(x, y, taken + k)
+        if self._creates is None:
+            self._complete()
+        if self._optimizer is not None:
+            group = self._optimizer.param_groups[0]
+            group["lr"] = self._schedule.rate(k, steps, taken)
+            # Fused Adam takes each parameter as one block of memory. A module can change the layout in any step.
+            group["fused"] = group["fused"] and all(map(Tensor.is_contiguous, self._parameters))
+            self._optimizer.step()
+        return loss
+
+    def _call(self, x: Tensor, y: Tensor, number: int) -> Tensor | float | None:
+        """Lets the module take its own step, or computes its gradients, and returns the loss."""
+        if self._trains_itself:
+            return contract.own_step(self.network, x, self._labels(y), number)
         loss = contract.mean_loss(self.network, x, self._labels(y))
         loss.backward()  # type: ignore[no-untyped-call]
-        self._optimizer.step()
         return loss.detach()
 
     @contextmanager
@@ -237,7 +255,8 @@ class ModuleModel:
             with self._mode.training(), torch.enable_grad():
                 yield
         finally:
-            self.network.zero_grad()  # A checkpoint holds no gradients, so no later step may depend on them.
+            if not self._trains_itself:  # Otherwise the module may be accumulating gradients across moves.
+                self.network.zero_grad()
 
     # --- sampling -----------------------------------------------------------------------------------------------------
 
@@ -277,9 +296,10 @@ class ModuleModel:
         is_double = any(p.dtype == torch.float64 for p in self.network.parameters())
         return torch.from_numpy(values).to(self.device, torch.float64 if is_double else torch.float32)
 
-    def _buffers(self) -> dict[str, Tensor]:
-        """Returns the buffers. Constant ones are stored too, because a mask may come from an unseeded generator."""
-        return {name: one.detach() for name, one in self.network.named_buffers() if one.layout == torch.strided}
+    def _gradients(self) -> Any:
+        """Returns the dense gradients that the last step has left, as plain values."""
+        gradients = {name: p.grad for name, p in self.network.named_parameters() if p.grad is not None}
+        return encoded({name: values for name, values in gradients.items() if not values.is_sparse})
 
     def _trainable(self) -> list[bool]:
         """Returns which parameters need gradients. A GAN may leave one of its networks frozen between steps."""
@@ -287,57 +307,75 @@ class ModuleModel:
 
     # --- construction -------------------------------------------------------------------------------------------------
 
-    def _built(self, module: Callable[..., nn.Module], options: Mapping[str, Any], seed: int) -> nn.Module:
-        if isinstance(module, nn.Module):
-            return copy_network(module)
+    def _build(self) -> None:
+        """Creates the module on the CPU, so that its weights do not depend on the device, and then moves it."""
+        with seeded_globals(self._seed):
+            self.network = self._new_module()
+        move_tensors(self.network, self.device)
+        self._mode = ModeSwitch(self.network)
+
+    def _new_module(self) -> nn.Module:
+        if isinstance(self._module, nn.Module):
+            return copy_network(self._module)
         known = {
             "shape": self._rows.shape,
             "classes": self._classes,
             "space": self.space,
             "label": self.label,
-            "seed": seed,
+            "seed": self._seed,
             "device": self.device,
         }
-        named = inspect.signature(module).parameters
+        named = inspect.signature(self._module).parameters
         filled = {name: value for name, value in known.items() if name in named}
-        return module(**filled | copy.deepcopy(dict(options)))  # A constructor may change a list that all players get.
+        return self._module(**filled | copy_network(self._options))  # It may change a list that all players get.
 
-    def _adam(self) -> torch.optim.Adam:
-        parameters = list(self.network.parameters())
-        can_fuse = all(p.is_floating_point() for p in parameters)  # Fused Adam takes no complex parameters.
-        return torch.optim.Adam(parameters, betas=(0.9, 0.99), fused=can_fuse)
+    def _start(self) -> None:
+        """Replaces the module by one that has seen no rows."""
+        del self.network, self._mode  # Two modules may not fit in memory.
+        self._build()
+        self._optimizer: torch.optim.Adam | None = None
+        self._parameters: list[nn.Parameter] = []
+        self._creates: bool | None = None  # Whether the first step has created objects; None before that step.
+        ignored = {*vars(self), "_untrained"} - {"network", "_optimizer"}
+        self._untrained = Snapshot(self, ignored, saves_constants=True)
 
-    def _snapshot(self, *ignored: str) -> Snapshot:
-        """Returns a snapshot of the module and of our optimiser."""
-        return Snapshot(self, {*vars(self), "_untrained", *ignored} - {"network", "_optimizer"})
+    def _complete(self) -> None:
+        """Takes over the layers, optimisers and other objects that the module has created in its first step."""
+        self._creates = self._untrained.adopt(self)
+        self._parameters += self.network.parameters()  # In place, because the running move holds this list.
+        if not self._trains_itself:
+            can_fuse = all(p.is_floating_point() for p in self._parameters)  # Fused Adam takes no complex parameters.
+            self._optimizer = torch.optim.Adam(self._parameters, betas=(0.9, 0.99), fused=can_fuse)
+            self._untrained.adopt(self)
 
-    def _rehearse(self, seed: int) -> None:
-        """Checks the module by a trial, and undoes it.
+    def _prepare_for(self, creates: bool | None) -> None:
+        """Gives the module the objects of a saved one, whose attribute `_creates` is given."""
+        if creates is None and self._creates is not None:
+            self._start()
+        elif creates is not None and self._creates is None:
+            if creates:
+                self._try_step()
+            self._complete()
+            self._untrained.undo(self)  # The state does not replace what it could not store.
 
-        Layers and optimisers that the first step creates or initialises are kept, so that a state can be loaded.
-        """
-        lazy = [f"network.{name}" for name, part in self.network.named_modules() if isinstance(part, LazyModuleMixin)]
-        before, optimizers = self._snapshot(*lazy), contract.optimizers_of(self.network)
-        trainable = {parameter: parameter.requires_grad for parameter in self.network.parameters()}
-        self._trial(seed)
-        before.load_changes(self, [], lambda path: True)
-        for parameter, flag in trainable.items():
-            parameter.requires_grad = flag
-        for optimizer in contract.optimizers_of(self.network):
-            if optimizer not in optimizers:
-                optimizer.state.clear()
+    def _try_module(self) -> None:
+        """Raises `ContractError` if a step on noise or a sample shows that the module does not fit the data."""
+        if self._try_step():
+            call = f"{type(self.network).__name__}.sample(n{', y' if self._is_conditional else ''})"
+            draw = partial(self._draw, self._trial_classes(_TRIAL_ROWS))
+            with self._running(self._seed):
+                contract.tried([draw], call, "sample runs in evaluation mode without gradients")
 
-    def _trial(self, seed: int) -> None:
-        noise = np.random.default_rng(seed).random((_TRIAL_ROWS, *self._rows.shape))
-        x, y = self._as_tensor(noise), self._as_tensor(np.full(_TRIAL_ROWS, self._classes - 1))
+    def _try_step(self) -> bool:
+        """Takes a step on uniform noise, or else on random bits, and returns whether the module accepts either."""
+        noise = np.random.default_rng(self._seed).random((self._schedule.batch, *self._rows.shape))
+        y = self._trial_classes(len(noise))
+        attempts = [partial(self._call, self._as_tensor(x), y, 0) for x in (noise, noise.round())]
         name, labels = type(self.network).__name__, ", y" if self._is_conditional else ""
         call = f"{name}.{contract.training_method(type(self.network))}(x{labels})"
-        data = f"x of the shape {tuple(x.shape)}" + (f" and y below {self._classes}" if labels else "")
-        with self._running(seed):
-            with contract.tried(f"{call} with {data}", "the labels go only to a parameter named y"), self._training():
-                if self._trains_itself:
-                    contract.own_step(self.network, x, self._labels(y), 0)
-                else:
-                    contract.mean_loss(self.network, x, self._labels(y)).backward()  # type: ignore[no-untyped-call]
-            with contract.tried(f"{name}.sample(n{labels})", "sample runs in evaluation mode without gradients"):
-                self._draw(y)
+        data = f"x of the shape {noise.shape}" + (f" and y below {self._classes}" if labels else "")
+        with self._running(self._seed), self._training():
+            return contract.tried(attempts, f"{call} with {data}", "the labels go only to a parameter named y")
+
+    def _trial_classes(self, n: int) -> Tensor:
+        return self._as_tensor(np.resize(np.arange(self._classes)[::-1], n))

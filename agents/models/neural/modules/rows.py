@@ -1,5 +1,6 @@
 """Converts rows to the one array on which a plain torch module trains, and its samples back to rows."""
 
+from collections.abc import Sequence
 from typing import Any, final
 
 import numpy as np
@@ -8,16 +9,9 @@ from numpy.typing import NDArray
 from .....games import Batch, Space, Variable
 from .....games.variables.variable import with_integers
 from .....topology._support.ignored import warn_caller
-from ...encoding import (
-    Encoding,
-    by_range,
-    has_channels_last,
-    network_shape,
-    one_hot_columns,
-    one_hot_width,
-    standardising,
-)
+from ...encoding import Encoding, has_channels_last, network_shape, one_hot_columns, one_hot_width, standardising
 from ...protocol import Array, State, UnsuitableDataError
+from .ranges import ArrayRange, fitted_range
 
 _MOST_CLIPPED = 0.2
 """The share of pixels below −0.5 or above 1.5 from which samples seem to have another scale."""
@@ -27,15 +21,18 @@ _MOST_CLIPPED = 0.2
 class RowArray:
     """Encodes all variables but the label as one array.
 
-    A single array with several axes is an image. It gets the shape `[channels, height, width]`, and values between 0
-    and 1. If its first training rows fill that range, it is never rescaled, and a vector then counts as a flat image.
-    Other rows form a matrix, in which numbers are standardised, bits are 0 or 1, and categories are one-hot.
+    A single array with several axes, or a vector of pixels, gets values between 0 and 1; see `fitted_range`. An image
+    gets the shape `[channels, height, width]`. Other rows form a matrix, in which numbers are standardised, bits are 0
+    or 1, and categories are one-hot. Samples of an array stay in its range, also if it is a part of the matrix.
 
-    Any other scale follows the training rows of each move. That of the first rows would not do, because under label
-    skew a column can be almost constant at one player.
+    The scale follows the training rows of each move. That of the first rows would not do, because under label skew a
+    column can be almost constant at one player.
 
     Attributes:
         shape: the shape of one encoded row.
+        is_array: whether the rows are a single array.
+        ranges: the range of each array of numbers or bits.
+        fit_range: the function that updates a range.
 
     Raises:
         UnsuitableDataError: the space has only the label.
@@ -47,32 +44,33 @@ class RowArray:
         if not self._variables:
             raise UnsuitableDataError(f"a module needs a variable beside the label {label!r}; check data.label")
         first = self._variables[0]
-        self._is_array = len(self._variables) == 1 and bool(first.shape) and first.kind != "categorical"
-        self.shape = network_shape(first) if self._is_array else (sum(map(one_hot_width, self._variables)),)
-        self._channels_last = self._is_array and has_channels_last(first)
-        self._is_unscaled: bool | None = None
+        self.ranges = {v.name: ArrayRange() for v in self._variables if v.shape and v.kind != "categorical"}
+        self.fit_range = fitted_range
+        self.is_array = len(self._variables) == 1 and bool(self.ranges)
+        self.shape = network_shape(first) if self.is_array else (sum(map(one_hot_width, self._variables)),)
+        self._channels_last = self.is_array and has_channels_last(first)
         self._shift: Any = 0.0
         self._scale: Any = 1.0
 
-    def fit(self, rows: Batch, weights: Array) -> NDArray[np.float32]:
-        """Sets the scale from the training rows and their weights, `[n]`, and returns the encoded rows."""
-        if self._is_array:
+    def fit(self, rows: Batch, weights: Array, sizes: Sequence[int]) -> NDArray[np.float32]:
+        """Sets the scale from the training rows and their weights, `[n]`, and returns the encoded rows.
+
+        `sizes` holds the number of rows from each source.
+        """
+        self.ranges = {name: self.fit_range(before, rows[name], sizes) for name, before in self.ranges.items()}
+        if self.is_array:
             values = rows[self._variables[0].name].reshape(len(rows), -1)
         else:
             values = np.hstack([one_hot_columns(v, rows) for v in self._variables])
-        if self._is_unscaled is None:
-            fits = by_range(values) == (0.0, 1.0)
-            is_flat_image = self._is_array and values.min() >= 0 and values.max() <= 1
-            self._is_unscaled = bool(fits and (len(self.shape) > 1 or is_flat_image))
-        if self._is_unscaled:
-            self._shift, self._scale = 0.0, 1.0
-        elif self._is_image:
-            self._shift, self._scale = map(float, by_range(values))
+        if self._is_image:
+            (only,) = self.ranges.values()
+            self._shift, self._scale = only.low, only.width
         else:
             numbers = np.repeat([_is_number(v) for v in self._variables], list(map(one_hot_width, self._variables)))
             mean, deviation = standardising(values, weights)
             self._shift, self._scale = np.where(numbers, mean, 0.0), np.where(numbers, deviation, 1.0)
-        encoded = self._clipped(((values - self._shift) / self._scale).astype(np.float32))
+        divisor = np.where(self._scale, self._scale, 1.0)  # A constant channel has the scale 0.
+        encoded = self._clipped(((values - self._shift) / divisor).astype(np.float32))
         if self._channels_last:
             return np.ascontiguousarray(np.moveaxis(encoded.reshape(-1, *self._variables[0].shape), -1, 1))
         return encoded.reshape(-1, *self.shape)
@@ -96,23 +94,32 @@ class RowArray:
         arrays = dict(labels)
         for v, columns in zip(self._variables, np.split(values, ends[:-1], axis=1), strict=True):
             if v.categories is None:
-                arrays[v.name] = with_integers(v, columns.reshape(-1, *v.shape))
+                arrays[v.name] = with_integers(v, self._in_range(v, columns).reshape(-1, *v.shape))
             else:
                 arrays[v.name] = columns.reshape(-1, *v.shape, v.categories).argmax(axis=-1)
         return Encoding().decode(self._space, arrays)
 
     def state(self) -> State:
         """Returns the scale."""
-        return {"is_unscaled": self._is_unscaled, "shift": np.array(self._shift), "scale": np.array(self._scale)}
+        ranges = [list(one) for one in self.ranges.values()]
+        return {"ranges": ranges, "shift": np.array(self._shift), "scale": np.array(self._scale)}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
-        self._is_unscaled = state["is_unscaled"]
+        ranges = state["ranges"] if "ranges" in state else [[state["is_unscaled"]]] * len(self.ranges)
+        self.ranges = {name: ArrayRange(*one) for name, one in zip(self.ranges, ranges, strict=True)}
         self._shift, self._scale = np.array(state["shift"]), np.array(state["scale"])
 
     @property
     def _is_image(self) -> bool:
-        return len(self.shape) > 1 or bool(self._is_unscaled)
+        return len(self.shape) > 1 or (self.is_array and bool(self.ranges[self._variables[0].name].is_pixels))
+
+    def _in_range(self, variable: Variable, values: NDArray[Any]) -> NDArray[Any]:
+        """Clips the values of an array that is a part of the matrix, `[n, size]`."""
+        found = self.ranges.get(variable.name)
+        if self.is_array or found is None or found.low is None:
+            return values
+        return values.clip(found.low, found.low + found.width)
 
     def _clipped(self, values: NDArray[Any]) -> NDArray[Any]:
         return values.clip(0, 1) if self._is_image else values

@@ -1,6 +1,7 @@
 """Diffusion models as players: they learn images and class shares, and load what diffusers saves."""
 
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
@@ -9,6 +10,8 @@ import torch
 
 from nashgossip.agents import Source, check_model
 from nashgossip.agents.models.neural import DiffusionModel, MemoryLimitError, PretrainedError
+from nashgossip.agents.models.neural.diffusion import schedulers_of
+from nashgossip.agents.models.neural.modules.denoising import Diffusion
 from nashgossip.games import Privacy, Space, SpaceError, Variable
 from nashgossip.games.privacy import PrivacyError
 
@@ -79,6 +82,48 @@ def test_what_does_not_fit_is_refused(tmp_path: Path) -> None:
     model = DiffusionModel(Space((CLASS, IMAGE)), model=PLAIN)
     with pytest.raises(SpaceError, match="got rows without c, which this model cannot complete"):
         model.learn([Source(bars(3, 0, Space((IMAGE,))), 1.0)], np.random.default_rng(0))
+
+
+@pytest.mark.filterwarnings("ignore:__array:DeprecationWarning")
+@pytest.mark.parametrize("name", ["DDIM", "HeunDiscrete", "KDPM2Discrete", "LMSDiscrete", "UniPCMultistep"])
+def test_training_has_the_noise_levels_of_sampling(name: str) -> None:
+    sampling, training = schedulers_of(None, {"_class_name": f"{name}Scheduler", "prediction_type": "v_prediction"})
+    assert torch.equal(training.alphas_cumprod, sampling.alphas_cumprod)
+    assert training.config.prediction_type == "v_prediction"
+
+
+@pytest.mark.filterwarnings("ignore:__array:DeprecationWarning")
+@pytest.mark.parametrize(
+    "scheduler",
+    [
+        "EDMEulerScheduler",
+        "DPMSolverMultistepInverseScheduler",
+        "CogVideoXDPMScheduler",
+        {"_class_name": "UniPCMultistepScheduler", "use_flow_sigmas": True},
+    ],
+)
+def test_a_scheduler_of_another_noise_process_is_refused(scheduler: Any) -> None:
+    with pytest.raises(PretrainedError, match="discrete noise levels"):
+        schedulers_of(None, scheduler)
+
+
+@pytest.mark.filterwarnings("ignore:__array:DeprecationWarning")
+@pytest.mark.parametrize("name", ["EulerDiscrete", "HeunDiscrete", "DPMSolverMultistep", "UniPCMultistep"])
+def test_a_scheduler_keeps_its_tables_on_the_cpu(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The device `meta` stands for a GPU. It has no values, so only the start of sampling can run."""
+
+    def first_prediction(noisy: torch.Tensor, *_: Any, **__: Any) -> None:
+        raise StopIteration(noisy.device)
+
+    unet = SimpleNamespace(config=SimpleNamespace(in_channels=1, out_channels=1, num_class_embeds=None))
+    module = Diffusion(unet, (1, 4, 4), 1, scheduler=f"{name}Scheduler")
+    monkeypatch.setattr(module, "_predict", first_prediction)
+    monkeypatch.setattr("nashgossip.agents.models.neural.modules.denoising._stream", lambda device: None)
+    scheduler = type(module._scheduler)
+    set_timesteps = scheduler.set_timesteps
+    monkeypatch.setattr(scheduler, "set_timesteps", lambda self, *given, device=None: set_timesteps(self, *given))
+    with torch.device("meta"), pytest.raises(StopIteration, match="meta"):
+        module.sample(2)
 
 
 def test_memory_that_runs_out_names_what_to_reduce(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -185,9 +185,8 @@ class LateLayer(nn.Module):
 
 def test_a_layer_of_the_first_step_is_trained_and_a_later_one_is_refused():
     model = ModuleModel(IMAGES, LateLayer, steps=3)
-    weights = model.network.late.weight.clone()
     model.learn([Source(IMAGES.batch({"x": np.ones((4, 8, 8))}), 1.0)], rng())
-    assert not torch.equal(model.network.late.weight, weights)
+    assert model._optimizer.state[model.network.late.weight]["step"] == 3
     assert (model.network.count, model.network.centre) == (3, 1.0)
     with pytest.raises(ValueError, match="created parameters during training"):
         ModuleModel(IMAGES, LateLayer, options={"created_at": 2}, steps=3).learn(images(), rng())
@@ -252,9 +251,9 @@ def test_samples_on_the_scale_of_tanh_cause_a_warning():
         (variant(sample=None), "Variant has only loss"),
         (variant(loss=lambda self, x, y: None), r"write sample\(n, y\)"),
         (variant(loss=lambda self, x: (x.sum(), x.sum())), "loss returned a tuple"),
-        (variant(loss=lambda self, x: x.flatten(1)), r"loss returned the shape \(5, 64\)"),
+        (variant(loss=lambda self, x: x.flatten(1)), r"loss returned the shape \(128, 64\)"),
         (variant(sample=lambda self, n: torch.zeros(n, 8, 8, 1)), r"\(5, 8, 8, 1\), expected the shape \(5, 1, 8, 8\)"),
-        (variant(loss=lambda self, x: self.decoder(x).sum()), r"x of the shape \(5, 1, 8, 8\) failed"),
+        (variant(loss=lambda self, x: self.decoder(x).sum()), r"x of the shape \(128, 1, 8, 8\) failed"),
         (variant(sample=lambda self, n, device: None), r"Variant.sample\(n\) failed \(TypeError"),
     ],
 )

@@ -82,8 +82,18 @@ def test_an_experiment_of_a_released_version_keeps_its_schedule(left_out, rate):
     assert model._optimizer.param_groups[0]["lr"] == pytest.approx(rate)
 
 
+@pytest.mark.parametrize("left_out", [set(), {DataRule.MODULE_TRAINING}])
+def test_an_experiment_of_a_released_version_keeps_one_range_for_all_channels(left_out):
+    signals = np.random.default_rng(0).random((80, 12, 2)) * [1, 1000]
+    rules = sorted(map(str, ALL_DATA_RULES - left_out))
+    data = {"source": {"x": signals, "y": np.arange(80) % 2}, "label": "y", "reading_rules": rules}
+    spec = prepared({"kind": Spy, "options": {"steps": 1}}, data=data).game.specs[0]
+    spec.model().learn([Source(spec.parts[0], 1.0)], np.random.default_rng(0))
+    assert (SEEN[-1][0][..., 0].max() < 0.01) == bool(left_out)
+
+
 def test_a_module_for_other_data_is_refused_before_play(tmp_path):
-    with pytest.raises(ValueError, match=r"Autoencoder.loss\(x\) with x of the shape \(5, 5\)"):
+    with pytest.raises(ValueError, match=r"Autoencoder.loss\(x\) with x of the shape \(128, 5\)"):
         play({"model.kind": Autoencoder}, tmp_path, patients())
     assert not list(tmp_path.glob("run/records*"))
 

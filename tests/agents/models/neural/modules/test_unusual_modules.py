@@ -1,0 +1,152 @@
+"""A module learns as one player what it learns in a plain loop, also if the player is saved and restored."""
+
+import numpy as np
+import pytest
+import torch
+from torch import nn
+
+from nashgossip.agents import Source
+from nashgossip.agents.models.neural import ModuleModel
+from nashgossip.agents.models.neural.adapting.attributes import move_tensors
+from nashgossip.games import Space, Variable
+
+from .....stored_states import through_store
+from .unusual_modules import MODULES, SIZE, Linear, MixedPrecision, ParameterOfFirstBatch
+
+SPACE = Space((Variable("x", "real", (SIZE,)),))
+BITS = np.random.default_rng(0).integers(2, size=(64, SIZE))
+BITS[:, 1] = 1 - BITS[:, 0]
+SOURCES = [Source(SPACE.batch({"x": BITS}), 1.0, own=True)]
+STEPS, RATE = 4, 0.05
+BATCHES = []
+
+
+def player(module, **options):
+    return ModuleModel(SPACE, module, **{"steps": STEPS, "batch": 16, "rate": RATE, **options})
+
+
+def play(model, *moves):
+    for move in moves:
+        model.learn(SOURCES, np.random.default_rng(move))
+    return model
+
+
+class Recorder(Linear):
+    def loss(self, x):
+        BATCHES.append(x)
+        return super().loss(x)
+
+
+def seeded(module_class):
+    with torch.random.fork_rng():
+        torch.manual_seed(0)
+        return module_class()
+
+
+def plain_loop(module_class):
+    """Returns the module after the minibatches of two moves, in which the rate is still rising."""
+    recorder = player(Recorder)
+    BATCHES.clear()
+    play(recorder, 0, 1)
+    module, adam = seeded(module_class), None
+    for k, x in enumerate(BATCHES):
+        if hasattr(module, "train_step"):
+            module.train_step(x)
+            continue
+        module.zero_grad()
+        module.loss(x).mean().backward()
+        adam = adam or torch.optim.Adam(module.parameters(), betas=(0.9, 0.99))
+        adam.param_groups[0]["lr"] = RATE * (k + 1) / 10
+        adam.step()
+    return module
+
+
+def trained(module):
+    return {name: p for name, p in module.named_parameters() if p.requires_grad}
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("as_object", [False, True])
+@pytest.mark.parametrize("module_class", MODULES)
+def test_a_player_has_the_parameters_of_a_plain_loop(module_class, as_object, tmp_path):
+    model, restored = (player(seeded(module_class) if as_object else module_class) for _ in range(2))
+    restored.load(through_store(play(model, 0).state(), tmp_path))
+    expected = trained(plain_loop(module_class))
+    for one in (model, restored):
+        torch.testing.assert_close(trained(play(one, 1).network), expected)
+    assert np.array_equal(*(one.generate(9, np.random.default_rng(0))["x"] for one in (model, restored)))
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("moves", [(), (0,)])
+@pytest.mark.parametrize("module_class", MODULES)
+def test_a_player_returns_to_an_earlier_state(module_class, moves):
+    model = play(player(module_class, steps=1), *moves)
+    earlier = model.state()
+    expected = play(model, 1, 2).generate(9, np.random.default_rng(0))["x"]
+    model.load(earlier)
+    assert np.array_equal(play(model, 1, 2).generate(9, np.random.default_rng(0))["x"], expected)
+
+
+def test_a_restored_player_stores_what_its_first_step_created():
+    first, second, third = (player(ParameterOfFirstBatch) for _ in range(3))
+    second.load(play(first, 0).state())
+    third.load(second.state())
+    torch.testing.assert_close(trained(third.network), trained(first.network))
+
+
+class Opaque(Linear):
+    def __init__(self):
+        super().__init__()
+        self.centred = None
+
+    def code(self, x):
+        if self.centred is None:
+            mean = x.mean(0)
+            self.centred = lambda rows: rows - mean
+        return self.layer(self.centred(x))
+
+
+def test_an_object_that_cannot_be_stored_is_named_and_never_comes_from_noise():
+    restored = player(Opaque)
+    with pytest.warns(UserWarning, match="centred"):
+        restored.load(play(player(Opaque), 0).state())
+    assert restored.network.centred is None
+
+
+GLOBAL = Linear()
+GLOBAL.code = lambda x: GLOBAL.layer(x)
+
+
+def test_an_object_that_reaches_its_original_through_a_global_is_refused():
+    with pytest.raises(ValueError, match="give its class"):
+        player(GLOBAL)
+    GLOBAL.loss(torch.ones(2, SIZE)).backward()
+
+
+def test_the_loss_of_a_gradient_scaler_is_recorded_without_its_scale():
+    [(_, loss)] = play(player(MixedPrecision), 0)._recorded_loss_curve()
+    [(_, expected), *_] = play(player(Linear), 0)._recorded_loss_curve()
+    assert loss == pytest.approx(expected)
+
+
+def test_plain_tensors_move_to_the_device():
+    module = nn.Sequential(Linear())
+    part = module[0]
+    part.alpha_bar, part.pair, part.levels = torch.ones(3), (torch.ones(1), 2), {"low": [torch.ones(1)]}
+    part.prior = torch.distributions.Normal(0.0, 1.0)
+    move_tensors(module, torch.device("meta"))
+    tensors = [part.layer.weight, part.alpha_bar, part.pair[0], part.levels["low"][0], part.prior.scale]
+    assert all(tensor.is_meta for tensor in tensors)
+
+
+def test_memory_that_runs_out_names_only_options_of_a_module():
+    model = player(Linear)
+
+    def exhausted(x):
+        raise torch.OutOfMemoryError("out of memory")
+
+    model.network.code = exhausted
+    with pytest.raises(Exception, match="model batch") as caught:
+        play(model, 0)
+    assert "chunk" not in str(caught.value)

@@ -18,6 +18,7 @@ from types import FunctionType
 from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
+from ...topology._support.extras import is_instance
 from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
@@ -59,13 +60,20 @@ def cache_model(model: Any, title: str) -> str:
     pickler = _Pickler(body)
     try:
         pickler.dump(model)
+        imported = list(filter(_is_imported, pickler.definitions))
+        if is_instance(model, "torch.nn", "Module") and any("<" in one.__qualname__ for one in pickler.definitions):
+            from ...agents.models.neural.adapting.copying import copy_network
+
+            # A lambda or a local function may refer to the network, so it cannot be pickled apart from it.
+            body = io.BytesIO()
+            pickler = _Pickler(body, whole=copy_network(model))
+            pickler.dump(pickler.whole)
         definitions = cloudpickle.dumps(pickler.definitions)
     except Exception as error:  # The user's objects can raise anything.
         raise ValueError(
             f"this {type(model).__name__} cannot be saved ({error_text(error):.200}); give its class, or "
             "a function at the top level of a module that returns it"
         ) from error
-    imported = list(filter(_is_imported, pickler.definitions))
     trust(*(one.__module__ for one in imported), at_once=False)
 
     name = f"{title}@{identify(model).digest[:12]}"
@@ -134,14 +142,16 @@ def _load(path: Path) -> Any:
 
 @final
 class _Pickler(pickle.Pickler):
-    """Replaces the user's classes and functions by their positions in `definitions`."""
+    """Replaces the user's classes and functions by their positions in `definitions`, and also the object `whole`."""
 
-    def __init__(self, file: IO[bytes]) -> None:
+    def __init__(self, file: IO[bytes], whole: object = None) -> None:
         super().__init__(file)
+        self.whole = whole
         self.definitions: list[Any] = []
 
     def persistent_id(self, value: Any) -> int | None:
-        if not isinstance(value, type | FunctionType) or not is_users(str(value.__module__)):
+        is_definition = isinstance(value, type | FunctionType) and is_users(str(value.__module__))
+        if not is_definition and (value is None or value is not self.whole):
             return None
         if value not in self.definitions:
             self.definitions.append(value)

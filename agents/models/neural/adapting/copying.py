@@ -17,7 +17,7 @@ def copy_network(network: Copied) -> Copied:
     """Returns a deep copy of a network, or of a container that may hold networks.
 
     Unlike `copy.deepcopy`, it accepts the buffers of lazy layers, and attributes that were computed from parameters,
-    as by `weight_norm` or pruning. A closure that uses the network, such as a lambda or a hook, uses the copy.
+    as by `weight_norm` or pruning. A function in its attributes that uses it, such as a lambda, uses the copy.
     """
     parts = _reachable(network)
     copied: dict[int, Any] = {}
@@ -32,11 +32,15 @@ def copy_network(network: Copied) -> Copied:
     def uses_network(value: Any) -> bool:
         return not owned.isdisjoint(map(id, _reachable(value)))
 
+    def owned_globals(function: FunctionType) -> list[str]:
+        return [name for name in function.__code__.co_names if id(function.__globals__.get(name)) in owned]
+
     # `deepcopy` shares functions. Their copies are registered empty, because they and the network refer to each other.
-    functions = [part for part in parts if isinstance(part, FunctionType) and uses_network(part)]
+    functions = [f for f in parts if isinstance(f, FunctionType) and (uses_network(f) or owned_globals(f))]
     for function in functions:
         cells = tuple(copied.setdefault(id(cell), CellType()) for cell in function.__closure__ or ())
-        copied[id(function)] = FunctionType(function.__code__, function.__globals__, closure=cells)
+        names = dict(function.__globals__) if owned_globals(function) else function.__globals__
+        copied[id(function)] = FunctionType(function.__code__, names, closure=cells)
 
     def captured(value: Any) -> Any:
         return copy.deepcopy(value, copied) if id(value) in copied or uses_network(value) else value
@@ -45,6 +49,8 @@ def copy_network(network: Copied) -> Copied:
         result = copy.deepcopy(network, copied)
         for function in functions:
             _fill_function(copied[id(function)], function, captured)
+            for name in owned_globals(function):
+                copied[id(function)].__globals__[name] = captured(function.__globals__[name])
     for part in parts:
         if isinstance(part, torch.jit.ScriptModule) and id(part) in copied:
             for new, old in zip(copied[id(part)].parameters(), part.parameters(), strict=True):

@@ -4,8 +4,7 @@ import inspect
 import math
 import sys
 import traceback
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from numbers import Real
 from typing import Any, final
 
@@ -135,21 +134,13 @@ def tried(attempts: Sequence[Callable[[], object]], call: str, hint: str) -> boo
     return False
 
 
-@contextmanager
-def untouched(original: object) -> Iterator[None]:
-    """Raises `ContractError` if a gradient reaches a module object in the block, which trains a copy of it."""
-
-    def refuse(gradient: Tensor) -> None:
+def require_gradients(module: nn.Module) -> None:
+    """Raises `ContractError` if the backward pass of a module's loss has reached none of its parameters."""
+    if all(parameter.grad is None for parameter in module.parameters()):
         raise ContractError(
-            f"a copy of this {type(original).__name__} still computes with the original's parameters, probably through "
-            "a global variable, so players cannot train it; use `self` there, or give its class"
+            f"{type(module).__name__}.loss depends on none of the module's parameters, so it cannot learn; use its "
+            "layers through `self`, and not through a global variable, because each player has its own module"
         )
-
-    with ExitStack() as hooks:
-        for parameter in original.parameters() if isinstance(original, nn.Module) else ():
-            if parameter.requires_grad and not nn.parameter.is_lazy(parameter):
-                hooks.enter_context(parameter.register_hook(refuse))  # type: ignore[no-untyped-call]
-        yield
 
 
 def require_same_parameters(module: nn.Module, before: Sequence[Tensor], *, by_identity: bool) -> None:
@@ -185,7 +176,8 @@ def _may_concern_values(error: Exception) -> bool:
     """Returns whether an error may come from a check of values. Those of torch's layers check only shapes."""
     *_, (frame, _) = traceback.walk_tb(error.__traceback__)
     is_of_layer = frame.f_globals.get("__name__", "").startswith("torch.nn.")
-    return isinstance(error, ValueError | AssertionError | torch.linalg.LinAlgError) and not is_of_layer
+    is_singular = isinstance(error, torch.linalg.LinAlgError)  # type: ignore[attr-defined]
+    return is_singular or (isinstance(error, ValueError | AssertionError) and not is_of_layer)
 
 
 def _described(value: object) -> str:

@@ -138,8 +138,7 @@ class ModuleModel:
         self._module, self._options, self._seed = module, dict(options or {}), seed
         self._trains_itself = contract.training_method(module_class) == "train_step"
         self._build()
-        with contract.untouched(module):
-            self._try_module()
+        self._try_module()
         self._start()
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
@@ -375,7 +374,10 @@ class ModuleModel:
         call = f"{name}.{contract.training_method(type(self.network))}(x{labels})"
         data = f"x of the shape {noise.shape}" + (f" and y below {self._classes}" if labels else "")
         with self._running(self._seed), self._training():
-            return contract.tried(attempts, f"{call} with {data}", "the labels go only to a parameter named y")
+            is_accepted = contract.tried(attempts, f"{call} with {data}", "the labels go only to a parameter named y")
+            if is_accepted and not self._trains_itself:
+                contract.require_gradients(self.network)
+        return is_accepted
 
     def _trial_classes(self, n: int) -> Tensor:
         return self._as_tensor(np.resize(np.arange(self._classes)[::-1], n))

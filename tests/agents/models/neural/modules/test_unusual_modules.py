@@ -9,9 +9,10 @@ from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
 from nashgossip.agents.models.neural.adapting.attributes import move_tensors
 from nashgossip.games import Space, Variable
+from nashgossip.runners.storage import model_cache
 
 from .....stored_states import through_store
-from .unusual_modules import MODULES, SIZE, Linear, MixedPrecision, ParameterOfFirstBatch
+from .unusual_modules import MODULES, SIZE, Closures, Linear, MixedPrecision, ParameterOfFirstBatch
 
 SPACE = Space((Variable("x", "real", (SIZE,)),))
 BITS = np.random.default_rng(0).integers(2, size=(64, SIZE))
@@ -118,10 +119,30 @@ GLOBAL = Linear()
 GLOBAL.code = lambda x: GLOBAL.layer(x)
 
 
-def test_an_object_that_reaches_its_original_through_a_global_is_refused():
-    with pytest.raises(ValueError, match="give its class"):
-        player(GLOBAL)
-    GLOBAL.loss(torch.ones(2, SIZE)).backward()
+class ThroughGlobal(Linear):
+    def code(self, x):
+        return GLOBAL.layer(x)
+
+
+def test_a_lambda_may_use_its_module_through_a_global_but_a_method_may_not():
+    weight = GLOBAL.layer.weight.clone()
+    assert not torch.equal(play(player(GLOBAL), 0).network.layer.weight, weight)
+    assert GLOBAL.layer.weight.grad is None
+    with pytest.raises(ValueError, match="none of the module's parameters"):
+        player(ThroughGlobal)
+
+
+@pytest.mark.parametrize("in_this_process", [True, False])
+def test_a_cached_object_keeps_its_closures_and_its_present_weights(in_this_process, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    module = seeded(Closures)
+    name = model_cache.cache_model(module, "Closures")
+    nn.init.zeros_(module.layer.weight)
+    if not in_this_process:
+        del model_cache._OWN_DEFINITIONS[model_cache._path(name)]
+    model_cache._load.cache_clear()
+    model = play(player(model_cache.cached_model(name)), 0, 1)
+    torch.testing.assert_close(trained(model.network), trained(plain_loop(Closures)))
 
 
 def test_the_loss_of_a_gradient_scaler_is_recorded_without_its_scale():

@@ -92,6 +92,12 @@ def test_an_experiment_of_a_released_version_keeps_one_range_for_all_channels(le
     assert (SEEN[-1][0][..., 0].max() < 0.01) == bool(left_out)
 
 
+def test_a_class_of_a_script_gets_no_advice_to_trust_main_on_the_command_line():
+    with pytest.raises(ValueError, match="--trust my_module") as caught:
+        prepared({"kind": "__main__:Network"})
+    assert "--trust __main__" not in str(caught.value)
+
+
 def test_a_module_for_other_data_is_refused_before_play(tmp_path):
     with pytest.raises(ValueError, match=r"Autoencoder.loss\(x\) with x of the shape \(128, 5\)"):
         play({"model.kind": Autoencoder}, tmp_path, patients())

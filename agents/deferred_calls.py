@@ -22,6 +22,7 @@ from typing import Any, TypeVar, final
 from ..games import Batch
 from ..games.space import Promise
 from .models.protocol import ModelError, Request, WaitingFor, kind_of
+from .models.seeding import restoring_once
 
 Result = TypeVar("Result")
 
@@ -158,9 +159,10 @@ class DeferredCalls:
         with self._lock:
             stages = self._take()
             try:
-                while stages:
-                    self._run(stages[0])
-                    del stages[0]
+                with restoring_once():
+                    while stages:
+                        self._run(stages[0])
+                        del stages[0]
             finally:
                 self._cancel(stages)
         if self._raises and self._failed:

@@ -4,7 +4,7 @@ import os
 import secrets
 import sys
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import lru_cache
 from threading import get_ident
 from time import perf_counter
@@ -330,7 +330,8 @@ class Request(NamedTuple):
                     call = self.model._generate_message
                 elif self.for_message and self.method == "complete" and implements(type(self.model), CompletesMessages):
                     call = self.model._complete_message
-                answer = (call if limit is None else limited_threads(limit)(call))(self.what, self.rng)
+                with nullcontext() if limit is None else limited_threads(limit):
+                    answer = call(self.what, self.rng)
         except Exception as error:
             raise ModelError.of(self.player, self.move, self.method, error) from error
         return self.checked(answer)

@@ -5,6 +5,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
+from dataclasses import dataclass
 from typing import Any, TypeVar
 
 import numpy as np
@@ -17,10 +18,19 @@ _LOCK_OF_GAMES, _LOCK_OF_OTHERS = threading.RLock(), threading.RLock()
 """Threads that a user's model starts have a lock of their own, because that model's call holds the first one."""
 
 
+@dataclass
+class _SharedRestoration:
+    """A block of `restoring_once`. `had_torch` is whether the saved states include torch's, or None before any."""
+
+    at_end: ExitStack
+    had_torch: bool | None = None
+
+
 class _Thread(threading.local):
-    """Records whether a game is calling a model in this thread."""
+    """Records whether a game is calling a model in this thread, and the enclosing block of `restoring_once`."""
 
     is_in_game = False
+    shared: _SharedRestoration | None = None
 
 
 _THREAD = _Thread()
@@ -38,22 +48,38 @@ def seeded_globals(seed: int) -> Iterator[None]:
     ...     random.random() == first
     True
     """
-    with _LOCK_OF_GAMES if _THREAD.is_in_game else _LOCK_OF_OTHERS, ExitStack() as at_end:
-        at_end.callback(random.setstate, random.getstate())
-        random.seed(seed)
-        at_end.callback(np.random.set_state, np.random.get_state())  # noqa: NPY002
-        np.random.seed(seed % 2**32)  # noqa: NPY002
-        if (torch := sys.modules.get("torch")) is not None:
-            at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
-            torch.default_generator.manual_seed(seed)
-            if (accelerator := torch.accelerator.current_accelerator()) is not None:
-                devices = torch.get_device_module(accelerator)
-                # Reading a state would initialise CUDA, whereas seeding is postponed until something else does.
-                if getattr(devices, "is_initialized", devices.is_available)():
-                    for index in range(devices.device_count()):
-                        at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
-                torch.manual_seed(seed)
-        yield
+    shared, _THREAD.shared = _THREAD.shared, None  # A block inside this one must restore the states itself.
+    try:
+        with ExitStack() as at_end:
+            if shared is None:
+                _save_states(at_end)
+            elif shared.had_torch != ("torch" in sys.modules):
+                _save_states(shared.at_end)
+                shared.had_torch = "torch" in sys.modules
+            random.seed(seed)
+            np.random.seed(seed % 2**32)  # noqa: NPY002
+            if (torch := sys.modules.get("torch")) is not None:
+                torch.default_generator.manual_seed(seed)
+                if torch.accelerator.current_accelerator() is not None:
+                    torch.manual_seed(seed)
+            yield
+    finally:
+        _THREAD.shared = shared
+
+
+@contextmanager
+def restoring_once() -> Iterator[None]:
+    """Lets the blocks of `seeded_globals` in this one restore the global generators together, at its end.
+
+    Saving their states costs ten times as much as seeding them. The code between the blocks must not draw from them.
+    """
+    outer = _THREAD.shared
+    try:
+        with ExitStack() as at_end:
+            _THREAD.shared = _SharedRestoration(at_end)
+            yield
+    finally:
+        _THREAD.shared = outer
 
 
 def mark_game_thread() -> None:
@@ -116,6 +142,30 @@ def global_states() -> tuple[Any, ...]:
     if (torch := sys.modules.get("torch")) is not None:
         states.append(torch.random.get_rng_state().numpy().tobytes())
     return tuple(states)
+
+
+def _save_states(at_end: ExitStack) -> None:
+    """Reserves the global generators for this thread, and lets `at_end` restore and release them."""
+    at_end.enter_context(_LOCK_OF_GAMES if _THREAD.is_in_game else _LOCK_OF_OTHERS)
+    at_end.callback(random.setstate, random.getstate())
+    at_end.callback(np.random.set_state, _numpy_state())
+    if (torch := sys.modules.get("torch")) is None:
+        return
+    at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
+    if (accelerator := torch.accelerator.current_accelerator()) is not None:
+        devices = torch.get_device_module(accelerator)
+        # Reading a state would initialise CUDA, whereas seeding is postponed until something else does.
+        if getattr(devices, "is_initialized", devices.is_available)():
+            for index in range(devices.device_count()):
+                at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
+
+
+def _numpy_state() -> dict[str, Any]:
+    """Returns the state of NumPy's global generator, in a form that NumPy restores quickly."""
+    state = np.random.get_state(legacy=False)  # noqa: NPY002
+    if state["bit_generator"] == "MT19937":  # Its 624 words are read one by one, which is slow for an array.
+        state["state"]["key"] = state["state"]["key"].tolist()
+    return state
 
 
 def _next_number(rng: np.random.Generator) -> int:

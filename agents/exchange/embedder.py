@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import cached_property, partial
-from typing import Any, TypeAlias, final
+from typing import Any, NamedTuple, TypeAlias, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,17 +16,28 @@ from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
 from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
+from ..models.sampling import MessageNoise
 
 Generated: TypeAlias = tuple[Batch, ClassWeights | None]
 """The rows of a message, and their weights if they are balanced."""
+
+
+class _Sample(NamedTuple):
+    """The rows that a model generated after a move, with what the model declared about their noise at that time."""
+
+    move: int
+    messages: Sequence[Generated]
+    message_noise: MessageNoise | None
+    fit_noise: float
+    is_gradual: bool
 
 
 @final
 class Embedder:
     """Keeps the `Embedding` of a player's model. It reads generated rows alone, and draws from no stream of play.
 
-    Attributes:
-        newest: the packed embedding, or None until the model has generated rows. Another thread may read it.
+    While moves outnumber records, it only keeps the rows of the last move, and computes their features when they are
+    read. The model is called in the move in either case, so the records have no effect on the play.
     """
 
     def __init__(self, features: FeatureMap, model: GenerativeModel, spec: PlayerSpec) -> None:
@@ -34,11 +45,20 @@ class Embedder:
         self._model: Any = model
         self._draws = 1 if _has_known_noise(model, spec) else 2  # A repetition shows the variance of any sampling.
         self._first: NDArray[np.float32] | None = None
-        self.newest: NDArray[np.float32] | None = None
+        self._newest: NDArray[np.float32] | _Sample | None = None
+        self._was_read = False
+        self._read_in_a_row = 0  # The number of successive moves whose embeddings were read.
+
+    @property
+    def newest(self) -> NDArray[np.float32] | None:
+        """The packed embedding, or None until the model has generated rows. Another thread may read it."""
+        self._was_read = True
+        newest = self._newest
+        return self._embedding(newest).packed() if isinstance(newest, _Sample) else newest
 
     def update(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
-        """Embeds the rows that a move has `sent`, once they exist. `generate(k)` supplies a missing k-th draw."""
-        when_done(self._model, partial(self._embed, move, sent[: self._draws], generate))
+        """Takes the rows that a move has `sent`, once they exist. `generate(k)` supplies a missing k-th draw."""
+        when_done(self._model, partial(self._take, move, sent[: self._draws], generate))
 
     def state(self) -> State:
         """Returns the embeddings, for a checkpoint."""
@@ -47,32 +67,51 @@ class Embedder:
     def load(self, state: State) -> None:
         """Restores a result of `state()`, or an empty dictionary."""
         self._first = state.get("first")
-        self.newest = state.get("newest")
+        self._newest = state.get("newest")
 
-    @limited_threads(1)  # The rounding must not depend on the engine.
-    def _embed(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
+    def _take(self, move: int, sent: Sequence[Generated], generate: Callable[[int], Generated]) -> None:
         if any(rows.promise is not None for rows, _ in sent):  # The model failed, which the engine reports.
             return
+        messages = list(sent)
         try:
-            messages = [*sent, *map(generate, range(len(sent), self._draws))]
+            while len(messages) < self._draws:
+                with limited_threads(1):
+                    messages.append(generate(len(messages)))
         except ModelError:  # Play does not need these rows. The run reports that it has no distance.
-            self.newest = Embedding(np.full(FEATURES, np.nan), 0.0, 1.0, move, False).packed()
+            self._newest = Embedding(np.full(FEATURES, np.nan), 0.0, 1.0, move, False).packed()
             return
-        rows, weights = messages[0]
+        message_noise = None
+        if len(messages) == 1 and implements(type(self._model), DrawsMessages):
+            message_noise = self._model._message_noise(len(messages[0][0]))
+        fit_noise = self._model._fit_noise if implements(self._model, FitsSubsample) else 0.0
+        sample = _Sample(move, messages, message_noise, fit_noise, self._is_gradual)
+
+        # If each move is recorded, the work is done here, so that it does not block the event loop of an actor.
+        self._read_in_a_row = self._read_in_a_row + 1 if self._was_read else 0
+        self._was_read = False
+        if move > 0 and self._read_in_a_row < 2:
+            self._newest = sample
+            return
+        embedding = self._embedding(sample)
+        if move == 0:
+            self._first = embedding.mean.astype(np.float32)
+        self._newest = embedding.packed()
+
+    @limited_threads(1)  # The rounding must not depend on the engine.
+    def _embedding(self, sample: _Sample) -> Embedding:
+        rows, weights = sample.messages[0]
         mean, variance = self._features.of_message(rows, weights)
-        if len(messages) > 1:
-            repeated, _ = self._features.of_message(*messages[1])
+        if len(sample.messages) > 1:
+            repeated, _ = self._features.of_message(*sample.messages[1])
             variance = ((mean - repeated) ** 2).mean() / 2
-        elif implements(type(self._model), DrawsMessages):
-            factor, own = self._model._message_noise(len(rows))
+        elif sample.message_noise is not None:
+            factor, own = sample.message_noise
             if self._first is not None and own < 1:  # A fixed share removes the variance between own and other rows.
                 variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
             variance = factor * max(variance, 0.0)
-        if implements(self._model, FitsSubsample):  # This noise is new in each move, so it is no error of the model.
-            variance += self._model._fit_noise * max(1 - (mean**2).mean(), 0.0)
-        if move == 0:
-            self._first = mean.astype(np.float32)
-        self.newest = Embedding(mean, variance, self._features.freedom(rows), move, self._is_gradual).packed()
+        # This noise is new in each move, so it is no error of the model.
+        variance += sample.fit_noise * max(1 - (mean**2).mean(), 0.0)
+        return Embedding(mean, variance, self._features.freedom(rows), sample.move, sample.is_gradual)
 
     @cached_property
     def _is_gradual(self) -> bool:

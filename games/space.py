@@ -323,6 +323,14 @@ class Batch:
         return with_groups(joined, groups_of(batches))
 
 
+def gathered(batches: Sequence[Batch], picks: Sequence[NDArray[Any]]) -> Batch:
+    """Concatenates the rows at the given indices of each batch, without their groups. The batches have one space."""
+    parts = [(batch.arrays, rows) for batch, rows in zip(batches, picks, strict=True)]
+    space = batches[0].space
+    joined = {name: np.concatenate([arrays[name][rows] for arrays, rows in parts]) for name in space.names}
+    return batches[0]._derive(space, joined)
+
+
 def with_groups(batch: Batch, groups: Groups | None) -> Batch:
     """Returns the rows with these groups, or without any. `games.folds` keeps the rows of a group together.
 

@@ -197,7 +197,7 @@ def one_hot_width(variable: Variable) -> int:
 
 def _valid(variable: Variable, values: NDArray[Any], rng: np.random.Generator | None) -> NDArray[Any]:
     """Clips and rounds floats; see `Encoding.decode`."""
-    if values.dtype.kind != "f":
+    if values.dtype.kind != "f" or variable.bounds == (-math.inf, math.inf):
         return values
     # Double precision is needed, because float32 may round a bound outwards.
     clipped = values.astype(np.float64).clip(*variable.bounds)

@@ -1,6 +1,8 @@
 """Weighted sources of rows, and minibatches from them."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import accumulate
 from typing import NamedTuple, final
 
 import numpy as np
@@ -60,6 +62,25 @@ def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDAr
 def allocated_indices(weights: Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
     """Returns n sorted indices of rows or classes, in which k occurs as often as `allocate` decides for its weight."""
     return np.repeat(np.arange(len(weights)), allocate(weights.tolist(), n, rng))
+
+
+def stratified_picks(sources: Sequence[Source], n: int, rng: np.random.Generator) -> list[NDArray[np.int64]]:
+    """Samples n rows by their weights, and returns their indices in each source. Large sources take no longer.
+
+    The rows are laid along a line, on which each takes the length of its weight. One row is drawn from each of n equal
+    parts of that line.
+
+    >>> from nashgossip.games import Space, Variable
+    >>> batch = Space((Variable("x", "real"),)).batch({"x": [0.0, 1.0]})
+    >>> stratified_picks([Source(batch, 0.25), Source(batch, 0.5)], 6, np.random.default_rng(0))
+    [array([0, 1]), array([0, 0, 1, 1])]
+    """
+    weights = [0.0, *accumulate(source.weight for source in sources)]
+    starts = [0, *accumulate(len(source.batch) for source in sources)]
+    points = (np.arange(n) + rng.random(n)) * (weights[-1] / n)
+    rows = np.minimum(np.interp(points, weights, starts).astype(np.int64), starts[-1] - 1)
+    cuts = rows.searchsorted(starts).tolist()
+    return [rows[cuts[k] : cuts[k + 1]] - starts[k] for k in range(len(sources))]
 
 
 def minibatches(
@@ -189,6 +210,13 @@ def class_weights(sources: Sequence[Source], label: str | None) -> Array:
     if label is None:
         return np.array([sum(source.weight for source in sources)])
     return np.asarray(sum(s.weight * class_histogram(s.batch, label) for s in sources if label in s.batch.space))
+
+
+def mixture_shares(sources: Sequence[Source], label: str) -> Array:
+    """Returns the class shares of sources that all have the label. Private rows are counted only once."""
+    count = partial(class_histogram, label=label)
+    total = sum(s.weight * (s.batch.known(label, count) if s.own else count(s.batch)) for s in sources)
+    return np.asarray(total / sum(source.weight for source in sources))
 
 
 def has_label_skew(sources: Sequence[Source], label: str) -> bool:

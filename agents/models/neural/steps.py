@@ -1,5 +1,6 @@
 """Gradient steps that are rolled back if they fail, and differentially private gradient steps (DP-SGD)."""
 
+import cmath
 import copy
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -231,9 +232,14 @@ def take_steps(
         raise
     values = _finite_losses(losses)
     # A non-finite gradient in the last step corrupts the weights although that step's loss was finite.
-    if not all(bool(p.isfinite().all()) for p in parameters):
+    if not all(map(_is_finite, parameters)):
         raise _loss_error(f"a parameter became infinite or NaN by step {taken + steps}")
     return values
+
+
+def _is_finite(values: Tensor) -> bool:
+    # The sum is several times faster, but it can overflow.
+    return cmath.isfinite(values.detach().sum().item()) or bool(values.isfinite().all())
 
 
 def _finite_losses(losses: Mapping[int, Tensor | float]) -> dict[int, float]:

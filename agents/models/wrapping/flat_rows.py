@@ -1,17 +1,20 @@
 """Rows as flat tables without missing values, for generators that cannot impute."""
 
+import math
 from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....games import Batch, Space
+from ....games.space import gathered
 from ....games.variables.row_matrix import split_matrix
 from ..encoding import Arrays, Encoding
 from ..protocol import GenerativeModel
 
 _DONORS = 1000
-"""The number of generated rows from which `completed` takes missing values."""
+"""The number of rows from which `completed` and `picked_rows` take missing values."""
 
 
 def flat_frame(space: Space, arrays: Arrays) -> Any:
@@ -38,6 +41,16 @@ def hot_deck(parts: Sequence[Batch], space: Space, rng: np.random.Generator) -> 
     tie_breaker = rng.random(len(table))  # Otherwise equal rows would all have the same donor.
     filled = KNNImputer(n_neighbors=1, keep_empty_features=True).fit_transform(np.c_[table, tie_breaker])
     return Encoding().decode(space, split_matrix(space, filled[:, :-1]))
+
+
+def picked_rows(parts: Sequence[Batch], picks: Sequence[NDArray[Any]], space: Space, rng: np.random.Generator) -> Batch:
+    """Concatenates the rows at the given indices of each part. Missing values come from a sample of all parts."""
+    if all(part.space == space for part in parts):
+        return gathered(parts, picks)
+    picked = [part.select(rows) for part, rows in zip(parts, picks, strict=True) if len(rows)]
+    share = math.ceil(_DONORS / len(parts))
+    donors = [part.select(rng.choice(len(part), min(len(part), share), replace=False)) for part in parts]
+    return hot_deck([*picked, *donors], space, rng).select(slice(sum(map(len, picks))))
 
 
 def completed(model: GenerativeModel, batch: Batch, rng: np.random.Generator) -> Batch:

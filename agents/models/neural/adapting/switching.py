@@ -38,7 +38,7 @@ class ModeSwitch:
     def training(self) -> Iterator[None]:
         """Puts the network in training mode within the block."""
         _switch(self.network, True)
-        for name, part in self.network.named_modules():
+        for name, part in self.network.named_modules() if self._fixed else ():
             if name in self._fixed:
                 _switch(part, False)
         try:
@@ -59,7 +59,12 @@ def _fixed_parts(parent: nn.Module) -> Iterator[nn.Module]:
 
 
 def _switch(module: nn.Module, training: bool) -> None:
-    if all(map(_train_takes_mode, module.modules())):
+    parts = list(module.modules())
+    if all(map(_has_plain_mode, parts)):  # The result is that of `train`, which is slow beside one small step.
+        for part in parts:
+            vars(part)["training"] = training
+        return
+    if all(map(_train_takes_mode, parts)):
         try:
             module.train(training)
         except (AttributeError, LookupError, TypeError, ValueError) as error:
@@ -73,6 +78,13 @@ def _switch(module: nn.Module, training: bool) -> None:
     module.training = training
     for part in module.children():
         _switch(part, training)
+
+
+def _has_plain_mode(module: nn.Module) -> bool:
+    """Returns whether a module's mode is an ordinary attribute, and `train` is torch's own method."""
+    kind, attributes = type(module), vars(module)
+    has_own_methods = kind.train is not nn.Module.train or kind.__setattr__ is not nn.Module.__setattr__
+    return "training" in attributes and "train" not in attributes and not has_own_methods
 
 
 def _train_takes_mode(module: nn.Module) -> bool:

@@ -29,10 +29,13 @@ class LossHistory:
     def add(self, losses: Mapping[int, float], steps: int) -> None:
         """Records the steps of a move, and their known losses by the number of the step."""
         self.steps += steps
+        width = self._width
         while self.steps > _MOST_POINTS * self._width:
             self._width *= 2
-        entries = [*self._sums.items(), *((number, (loss, 1)) for number, loss in losses.items())]
-        self._sums = {}
+        entries = [(number, (loss, 1)) for number, loss in losses.items()]
+        if self._width > width:
+            entries = [*self._sums.items(), *entries]
+            self._sums = {}
         for number, (total, count) in entries:
             end = number + -number % self._width
             earlier_total, earlier_count = self._sums.get(end, (0.0, 0))

@@ -2,10 +2,10 @@
 
 import inspect
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import partial
-from typing import Any, final
+from typing import Any, TypeAlias, final
 
 import numpy as np
 import torch
@@ -16,9 +16,9 @@ from .....games import Batch, Space, SpaceError
 from .....games.model_traits import ModelTags
 from ...describing.description import Description
 from ...protocol import Array, Source, State, not_learned, note_activity, require_at_least
-from ...sampling import allocated_indices, row_weights
+from ...sampling import allocated_indices, mixture_shares, row_weights, stratified_picks
 from ...seeding import seeded_globals
-from ...wrapping.flat_rows import completed, hot_deck
+from ...wrapping.flat_rows import completed, hot_deck, picked_rows
 from ..adapting.attributes import Snapshot, decoded, encoded, move_tensors
 from ..adapting.copying import copy_network
 from ..adapting.switching import ModeSwitch
@@ -28,6 +28,7 @@ from ..tensors import as_array
 from . import contract
 from .extra_state import extra_state, load_extra_state
 from .loss_history import LossHistory
+from .quick_adam import adam_step
 from .rows import RowArray
 from .schedule import Schedule
 
@@ -38,6 +39,9 @@ _WITHOUT_SCORES = "a module is scored through a predictor, for which its methods
 
 _TRIAL_ROWS = 5
 """The rows of the trial sample. The number is unlikely to equal the length of another axis."""
+
+_TrainingRows: TypeAlias = tuple[NDArray[Any], NDArray[Any], NDArray[np.int64]]
+"""Encoded rows, their classes, and the indices of the rows in the order in which the minibatches take them."""
 
 
 @final
@@ -127,6 +131,9 @@ class ModuleModel:
         self.device, self._requested_device = choose_device(device), str(device)
         self._threads = threads
         self._schedule = Schedule(batch, steps, warmup, rate)
+        self._steps_per_move = steps
+        self._parameters: list[nn.Parameter] = []  # It is filled after the first step.
+        self._optimizer: torch.optim.Adam | None = None
         self._rows = RowArray(space, label)
         self._classes = 1 if label is None else space[label].categories or 1
         self._shares: Array | None = None
@@ -152,22 +159,15 @@ class ModuleModel:
         sources = [source for source in sources if source.weight > 0 and len(source.batch)]
         if not sources:
             return
-        rows = hot_deck([source.batch for source in sources], self.space, rng)
-        weights = row_weights(sources)
-        weights /= weights.sum()
-        classes = np.zeros(len(rows), np.int64) if self.label is None else rows[self.label]
-        self._shares = np.bincount(classes, weights, self._classes).astype(np.float64)
-        x = self._as_tensor(self._rows.fit(rows, weights, [len(source.batch) for source in sources]))
-        y = self._as_tensor(classes)
-
-        # Each row occurs as often as its weight asks for, up to rounding.
-        steps = self._schedule.steps(len(rows), is_first=not self._history.steps)
-        picks = rng.permutation(allocated_indices(weights, steps * self._schedule.batch, rng))
-        minibatches = self._as_tensor(picks).view(steps, -1)
+        steps = self._schedule.steps(sum(len(source.batch) for source in sources), is_first=not self._history.steps)
+        prepare = self._for_short_move if steps < self._schedule.long_move else self._for_long_move
+        x, y, picks = map(self._as_tensor, prepare(sources, steps, rng))
+        minibatches = picks.view(steps, -1)
 
         def step(k: int) -> Tensor | float | None:
             note_activity()  # The user did not choose the length of a move, so only a step may count as a stall.
-            return self._step(x.index_select(0, minibatches[k]), y.index_select(0, minibatches[k]), k, steps)
+            rows = minibatches[k]
+            return self._step(x.index_select(0, rows), y.index_select(0, rows), k, steps)
 
         with self._running(int(rng.integers(2**63))), self._training():
             losses = take_steps(step, steps, self._history.steps, self._parameters, has_chunks=False)
@@ -176,7 +176,8 @@ class ModuleModel:
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n new rows."""
-        return self._sampled(rng.choice(self._classes, n, p=self._class_shares()), rng)
+        ends = self._class_shares().cumsum()
+        return self._sampled((ends / ends[-1]).searchsorted(rng.random(n), "right"), rng)  # `rng.choice` is slower.
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
@@ -225,10 +226,40 @@ class ModuleModel:
 
     # --- training -----------------------------------------------------------------------------------------------------
 
+    def _for_long_move(self, sources: Sequence[Source], steps: int, rng: np.random.Generator) -> _TrainingRows:
+        """Encodes all rows. Each occurs in the minibatches as often as its weight asks for, up to rounding."""
+        x, y, weights = self._fit(sources, rng)
+        return x, y, rng.permutation(allocated_indices(weights, steps * self._schedule.batch, rng))
+
+    def _for_short_move(self, sources: Sequence[Source], steps: int, rng: np.random.Generator) -> _TrainingRows:
+        """Encodes only the rows of the minibatches, and keeps the scale while they fit it and no new one is due."""
+        n = steps * self._schedule.batch
+        rows = picked_rows([source.batch for source in sources], stratified_picks(sources, n, rng), self.space, rng)
+        is_due = self._schedule.fits_scale(sum(len(source.batch) for source in sources), steps, self._history.steps)
+        x = None if is_due else self._rows.encode_if_near(rows)
+        if x is None:
+            self._fit(sources, rng)
+            x = self._rows.encode(rows)
+        elif self.label is not None and all(self.label in source.batch.space for source in sources):
+            self._shares = mixture_shares(sources, self.label)
+        return x, self._classes_of(rows), rng.permutation(n)
+
+    def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> tuple[NDArray[Any], NDArray[Any], Array]:
+        """Sets the scale and the class shares from all rows, and returns them encoded, with classes and weights."""
+        rows = hot_deck([source.batch for source in sources], self.space, rng)
+        weights = row_weights(sources)
+        weights /= weights.sum()
+        classes = self._classes_of(rows)
+        self._shares = np.bincount(classes, weights, self._classes).astype(np.float64)
+        return self._rows.fit(rows, weights, [len(source.batch) for source in sources]), classes, weights
+
+    def _classes_of(self, rows: Batch) -> NDArray[Any]:
+        return np.zeros(len(rows), np.int64) if self.label is None else rows[self.label]
+
     def _step(self, x: Tensor, y: Tensor, k: int, steps: int) -> Tensor | float | None:
         taken = self._history.steps
         if self._optimizer is not None:
-            self._optimizer.zero_grad()
+            _drop_gradients(self._parameters)
         loss = self._call(x, y, taken + k)
         if self._creates is None:
             self._complete()
@@ -237,7 +268,7 @@ class ModuleModel:
             group["lr"] = self._schedule.rate(k, steps, taken)
             # Fused Adam takes each parameter as one block of memory. A module can change the layout in any step.
             group["fused"] = group["fused"] and all(map(Tensor.is_contiguous, self._parameters))
-            self._optimizer.step()
+            adam_step(self._optimizer)
         return loss
 
     def _call(self, x: Tensor, y: Tensor, number: int) -> Tensor | float | None:
@@ -255,7 +286,7 @@ class ModuleModel:
                 yield
         finally:
             if not self._trains_itself:  # Otherwise the module may be accumulating gradients across moves.
-                self.network.zero_grad()
+                _drop_gradients(self._parameters or self.network.parameters())
 
     # --- sampling -----------------------------------------------------------------------------------------------------
 
@@ -263,9 +294,10 @@ class ModuleModel:
         if not len(classes):
             return self.space.empty()
         # A single row is repeated, because modules often fail on it, as with `squeeze()`.
-        y = self._as_tensor(np.resize(classes, max(len(classes), 2)))
+        y = self._as_tensor(classes if len(classes) > 1 else classes.repeat(2))
+        chunks = [y] if len(y) <= _CHUNK else y.tensor_split(math.ceil(len(y) / _CHUNK))
         with self._running(int(rng.integers(2**63))):
-            drawn = np.concatenate([self._draw(part) for part in y.tensor_split(math.ceil(len(y) / _CHUNK))])
+            drawn = np.concatenate([self._draw(chunk) for chunk in chunks])
         if not np.isfinite(drawn).all():
             raise LossError(f"the samples are not finite after step {self._history.steps}; reduce the learning rate")
         labels = {} if self.label is None else {self.label: classes}
@@ -291,8 +323,8 @@ class ModuleModel:
     def _as_tensor(self, values: NDArray[Any]) -> Tensor:
         """Returns integers as int64, and floats in the precision of the module."""
         if values.dtype.kind != "f":
-            return torch.tensor(values, dtype=torch.int64, device=self.device)
-        is_double = any(p.dtype == torch.float64 for p in self.network.parameters())
+            return torch.from_numpy(values.astype(np.int64)).to(self.device)
+        is_double = any(p.dtype == torch.float64 for p in self._parameters or self.network.parameters())
         return torch.from_numpy(values).to(self.device, torch.float64 if is_double else torch.float32)
 
     def _gradients(self) -> Any:
@@ -332,8 +364,8 @@ class ModuleModel:
         """Replaces the module by one that has seen no rows."""
         del self.network, self._mode  # Two modules may not fit in memory.
         self._build()
-        self._optimizer: torch.optim.Adam | None = None
-        self._parameters: list[nn.Parameter] = []
+        self._optimizer = None
+        self._parameters = []
         self._creates: bool | None = None  # Whether the first step has created objects; None before that step.
         ignored = {*vars(self), "_untrained"} - {"network", "_optimizer"}
         self._untrained = Snapshot(self, ignored, saves_constants=True)
@@ -381,3 +413,9 @@ class ModuleModel:
 
     def _trial_classes(self, n: int) -> Tensor:
         return self._as_tensor(np.resize(np.arange(self._classes)[::-1], n))
+
+
+def _drop_gradients(parameters: Iterable[Tensor]) -> None:
+    """Does what `zero_grad` does, without its overhead."""
+    for parameter in parameters:
+        parameter.grad = None

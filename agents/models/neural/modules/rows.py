@@ -1,6 +1,7 @@
 """Converts rows to the one array on which a plain torch module trains, and its samples back to rows."""
 
 from collections.abc import Sequence
+from itertools import accumulate, pairwise
 from typing import Any, final
 
 import numpy as np
@@ -16,6 +17,9 @@ from .ranges import ArrayRange, fitted_range
 _MOST_CLIPPED = 0.2
 """The share of pixels below −0.5 or above 1.5 from which samples seem to have another scale."""
 
+_MARGIN = 0.25
+"""How far further rows may leave the span of the encoded rows before they need a new scale, relative to that span."""
+
 
 @final
 class RowArray:
@@ -25,8 +29,8 @@ class RowArray:
     gets the shape `[channels, height, width]`. Other rows form a matrix, in which numbers are standardised, bits are 0
     or 1, and categories are one-hot. Samples of an array stay in its range, also if it is a part of the matrix.
 
-    The scale follows the training rows of each move. That of the first rows would not do, because under label skew a
-    column can be almost constant at one player.
+    The scale follows the training rows. That of the first rows would not do, because under label skew a column can be
+    almost constant at one player.
 
     Attributes:
         shape: the shape of one encoded row.
@@ -51,6 +55,9 @@ class RowArray:
         self._channels_last = self.is_array and has_channels_last(first)
         self._shift: Any = 0.0
         self._scale: Any = 1.0
+        self._span = [0.0, 0.0]  # The least and the largest encoded value of the rows that set the scale.
+        ends = accumulate(map(one_hot_width, self._variables), initial=0)
+        self._columns = [slice(*pair) for pair in pairwise(ends)]
 
     def fit(self, rows: Batch, weights: Array, sizes: Sequence[int]) -> NDArray[np.float32]:
         """Sets the scale from the training rows and their weights, `[n]`, and returns the encoded rows.
@@ -58,10 +65,7 @@ class RowArray:
         `sizes` holds the number of rows from each source.
         """
         self.ranges = {name: self.fit_range(before, rows[name], sizes) for name, before in self.ranges.items()}
-        if self.is_array:
-            values = rows[self._variables[0].name].reshape(len(rows), -1)
-        else:
-            values = np.hstack([one_hot_columns(v, rows) for v in self._variables])
+        values = self._matrix(rows)
         if self._is_image:
             (only,) = self.ranges.values()
             self._shift, self._scale = only.low, only.width
@@ -69,11 +73,20 @@ class RowArray:
             numbers = np.repeat([_is_number(v) for v in self._variables], list(map(one_hot_width, self._variables)))
             mean, deviation = standardising(values, weights)
             self._shift, self._scale = np.where(numbers, mean, 0.0), np.where(numbers, deviation, 1.0)
-        divisor = np.where(self._scale, self._scale, 1.0)  # A constant channel has the scale 0.
-        encoded = self._clipped(((values - self._shift) / divisor).astype(np.float32))
-        if self._channels_last:
-            return np.ascontiguousarray(np.moveaxis(encoded.reshape(-1, *self._variables[0].shape), -1, 1))
-        return encoded.reshape(-1, *self.shape)
+        scaled = self._scaled(values)
+        self._span = [float(scaled.min()), float(scaled.max())]
+        return self._shaped(scaled)
+
+    def encode(self, rows: Batch) -> NDArray[np.float32]:
+        """Returns the rows on the present scale."""
+        return self._shaped(self._scaled(self._matrix(rows)))
+
+    def encode_if_near(self, rows: Batch) -> NDArray[np.float32] | None:
+        """Returns the rows on the present scale, or None if they lie far outside those that have set it."""
+        scaled = self._scaled(self._matrix(rows))
+        low, high = self._span
+        margin = _MARGIN * (high - low)
+        return self._shaped(scaled) if low - margin <= scaled.min() and scaled.max() <= high + margin else None
 
     def decode(self, samples: NDArray[Any], labels: dict[str, Any]) -> Batch:
         """Returns valid rows, given samples `[n, *shape]` and, by its name, their label if the space has one.
@@ -81,7 +94,7 @@ class RowArray:
         A category is the largest of its columns. Bits are rounded, because drawing them would add noise that each
         later move learns again.
         """
-        if self._is_image and np.mean(np.abs(samples - 0.5) > 1) > _MOST_CLIPPED:
+        if self._is_image and np.count_nonzero(np.abs(samples - 0.5) > 1) > _MOST_CLIPPED * samples.size:
             warn_caller(
                 "many samples of a module are far outside the range 0 to 1 of its training images, and are clipped; "
                 "end `sample` with a sigmoid, or with (x + 1) / 2 after tanh, or train for more steps",
@@ -89,10 +102,12 @@ class RowArray:
             )
         if self._channels_last:
             samples = np.moveaxis(samples, 1, -1)
-        values = self._clipped(samples.reshape(len(samples), -1).astype(np.float64)) * self._scale + self._shift
-        ends = np.cumsum([one_hot_width(v) for v in self._variables])
+        values = self._clipped(samples.reshape(len(samples), -1)).astype(np.float64)
+        values *= self._scale
+        values += self._shift
         arrays = dict(labels)
-        for v, columns in zip(self._variables, np.split(values, ends[:-1], axis=1), strict=True):
+        for v, place in zip(self._variables, self._columns, strict=True):
+            columns = values[:, place]
             if v.categories is None:
                 arrays[v.name] = with_integers(v, self._in_range(v, columns).reshape(-1, *v.shape))
             else:
@@ -102,17 +117,33 @@ class RowArray:
     def state(self) -> State:
         """Returns the scale."""
         ranges = [list(one) for one in self.ranges.values()]
-        return {"ranges": ranges, "shift": np.array(self._shift), "scale": np.array(self._scale)}
+        return {"ranges": ranges, "shift": np.array(self._shift), "scale": np.array(self._scale), "span": self._span}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         ranges = state["ranges"] if "ranges" in state else [[state["is_unscaled"]]] * len(self.ranges)
         self.ranges = {name: ArrayRange(*one) for name, one in zip(self.ranges, ranges, strict=True)}
         self._shift, self._scale = np.array(state["shift"]), np.array(state["scale"])
+        self._span = list(state.get("span", (0.0, 0.0)))
 
     @property
     def _is_image(self) -> bool:
         return len(self.shape) > 1 or (self.is_array and bool(self.ranges[self._variables[0].name].is_pixels))
+
+    def _matrix(self, rows: Batch) -> NDArray[Any]:
+        if self.is_array:
+            return rows[self._variables[0].name].reshape(len(rows), -1)
+        return np.hstack([one_hot_columns(v, rows) for v in self._variables])
+
+    def _scaled(self, values: NDArray[Any]) -> NDArray[np.float32]:
+        divisor = np.where(self._scale, self._scale, 1.0)  # A constant channel has the scale 0.
+        return np.asarray((values - self._shift) / divisor, np.float32)
+
+    def _shaped(self, scaled: NDArray[np.float32]) -> NDArray[np.float32]:
+        encoded = self._clipped(scaled)
+        if self._channels_last:
+            return np.ascontiguousarray(np.moveaxis(encoded.reshape(-1, *self._variables[0].shape), -1, 1))
+        return encoded.reshape(-1, *self.shape)
 
     def _in_range(self, variable: Variable, values: NDArray[Any]) -> NDArray[Any]:
         """Clips the values of an array that is a part of the matrix, `[n, size]`."""

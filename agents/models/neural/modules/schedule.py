@@ -15,6 +15,9 @@ _RISING_STEPS = 10
 _LONG_MOVE = 40
 """The fewest steps of a move that has its own cycle. In shorter ones, the rise would take much of the move."""
 
+_EARLY_STEPS = 32
+"""The steps after the warm-up in which short moves fit their scale often, because neighbours are still new."""
+
 
 @final
 class Schedule:
@@ -42,6 +45,19 @@ class Schedule:
         """Returns the number of steps of a move on this many private and received rows."""
         given = self._warmup if is_first else self._steps
         return given or min(max(math.ceil(_EPOCHS * rows / self.batch), _FEWEST_STEPS), _MOST_STEPS)
+
+    def fits_scale(self, rows: int, steps: int, taken: int) -> bool:
+        """Returns whether a short move, which follows `taken` steps, fits the scale to all its training rows.
+
+        At first, the intervals between fits double. Later they are as long as a default move, which grows with the
+        rows, so that the cost per step does not.
+        """
+        before = taken - (self._warmup or 0)
+        after = before + steps
+        if before < _EARLY_STEPS:
+            return before <= 0 or before.bit_length() < after.bit_length()
+        interval = max(_EPOCHS * rows // self.batch, _FEWEST_STEPS)
+        return before // interval < after // interval
 
     def rate(self, k: int, steps: int, taken: int) -> float:
         """Returns the learning rate of step k in a move of `steps` steps, which follows `taken` earlier steps."""

@@ -152,6 +152,12 @@ class RequestsDevice(Protocol):
     _requested_device: str
 
 
+class CountsSteps(Protocol):
+    """A model that trains by gradient steps. `_steps_per_move` is None if their number depends on the rows."""
+
+    _steps_per_move: int | None
+
+
 @cache
 def _members(protocol: type) -> list[str]:
     """Returns the names of the attributes and methods that a protocol declares."""

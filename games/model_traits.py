@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from ..topology._support.extras import is_instance
 from .errors import GameError
-from .model_hooks import RequestsDevice, implements
+from .model_hooks import CountsSteps, RequestsDevice, implements
 from .privacy import Privacy
 from .space import Space
 from .step_size import StepSize
@@ -194,6 +194,7 @@ class ModelTraits:
         model_class: the class of the model.
         parameter_bytes: the size of the parameters of the model's torch modules; 0 if unknown.
         classifies: whether the model has `class_probabilities`.
+        steps_per_move: the number of gradient steps in a move, if the model is a torch module that is given it.
     """
 
     name: str
@@ -210,6 +211,7 @@ class ModelTraits:
     model_class: type = object
     parameter_bytes: int = 0
     classifies: bool = False
+    steps_per_move: int | None = None
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -230,6 +232,7 @@ class ModelTraits:
             model_class=type(model),
             parameter_bytes=_parameter_bytes(model),
             classifies=hasattr(model, "class_probabilities"),
+            steps_per_move=model._steps_per_move if implements(model, CountsSteps) else None,
         )
 
     @staticmethod

@@ -23,6 +23,7 @@ _KEYS = (
     "play.moves",
     "play.samples",
     "play.measure",
+    "play.every",
     "gossip.balanced",
     "gossip.encoding",
     "model.kind",

@@ -28,6 +28,7 @@ from .notice import WITHHELD_NOTE, disclosure_notes
 from .predictor import Predictor, derived_predictor, ensemble_options, network_options
 from .reach import Reach
 from .recommendations import implied_options, recommendation
+from .records import record_interval
 
 _ENGINES = ("rounds", "virtual", "ray")
 """The engines that play black-box models with a known timing."""
@@ -199,6 +200,8 @@ def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
         of_personal = ensemble_options(experiment, specs, recommended.options, of_default)
     chosen = replace(chosen, personal_options=of_personal, predictor=predictor)
+    if has_known_engine and (every := record_interval(experiment, players)):
+        chosen = replace(chosen, play={**chosen.play, "every": every})
 
     player_options = implied_options(specs)
     if player_options and not experiment.model.players:  # All players have the same.

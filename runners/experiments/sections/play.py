@@ -89,8 +89,9 @@ class PlaySection(Section):
     )
     every: float | None = key(
         None,
-        "The `time` between records (1). On asynchronous `ray` in real time, the unit is seconds (0.0005 times the "
-        "number of players, but at least 0.1).",
+        "The `time` between records (1, or [derived](commands.md#derived-settings) for short moves of torch modules). "
+        "On asynchronous `ray` in real time, the unit is seconds (0.0005 times the number of players, but at least "
+        "0.1).",
         label="interval between observations",
         gt=0,
         allow_inf_nan=False,

@@ -87,7 +87,7 @@ def _respects_budgets(experiment: Experiment) -> bool:
 
 
 def _can_be_fitted(ready: Prepared) -> bool:
-    if not ready.derived.play or not _respects_budgets(ready.experiment):
+    if ready.derived.play.keys().isdisjoint(("moves", "samples")) or not _respects_budgets(ready.experiment):
         return False
     # Flooding sends each generator once, so its bytes depend on the models, and a small message cannot hold one.
     exchange = Exchange.of(ready.experiment.play.exchange)

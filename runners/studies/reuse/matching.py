@@ -200,10 +200,8 @@ def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, 
             content["play"]["moves"] = AUTO
         if not has_own_kinds(experiment.model):
             content = without_default(content)
-        content["play"] = {
-            "mode": experiment.play.mode,
-            **content["play"],
-        }  # It makes no difference if this one is left out.
+        # It makes no difference to the play if these two are left out.
+        content["play"] = {"mode": experiment.play.mode, "every": experiment.play.every, **content["play"]}
         effective = without_credentials(without(content, *_LABELS, "seed"))
         hashes[point] = hashlib.sha256(json.dumps(_with_sorted_options(effective)).encode()).hexdigest()
     return hashes

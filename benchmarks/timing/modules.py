@@ -1,6 +1,7 @@
 """Times games of plain torch modules against a hand-written training loop with the same steps and samples.
 
     python -m benchmarks.timing.modules one-core|two-actors [--seeds 3] [--steps 375] [--moves 2]
+    python -m benchmarks.timing.modules one-step [--seeds 3] [--moves 1500] [--engines rounds virtual ray] [--data …]
 
 Two players own 1,000 MNIST images each. Both sides use fused Adam, or the module's own optimisers. `one-core`
 compares the CPU time of `play` on `rounds` with that of the loops of both players. `two-actors` compares the wall-clock
@@ -9,6 +10,8 @@ idle cores.
 
 The default number of steps is that of a game. The speed of a shared machine can vary by more than the game costs. With
 `--steps 10 --moves 20`, the difference of the two times shows that cost more precisely.
+
+`one-step` times an exchange at every gradient step; see `one_step.py`.
 """
 
 import argparse
@@ -25,6 +28,7 @@ from nashgossip.runners import Deployment, Measurements, cluster, play
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ..studies.convergence.networks import GAN
+from . import one_step
 
 BATCH, SAMPLES, ROWS = 128, 2000, 1000
 NO_MEASUREMENTS = Measurements(rows=0, baseline=False)
@@ -88,12 +92,17 @@ def on_two_actors(module: type, rows: list[Batch], seed: int, steps: int, moves:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     measures = {"one-core": on_one_core, "two-actors": on_two_actors}
-    parser.add_argument("processes", choices=measures)
+    parser.add_argument("processes", choices=[*measures, "one-step"])
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--steps", type=int, default=375)
-    parser.add_argument("--moves", type=int, default=2)
+    parser.add_argument("--moves", type=int)
+    parser.add_argument("--engines", nargs="+", choices=one_step.ENGINES, default=one_step.ENGINES)
+    parser.add_argument("--data", nargs="+", choices=one_step.DATA, default=one_step.DATA)
     arguments = parser.parse_args()
-    measure = partial(measures[arguments.processes], steps=arguments.steps, moves=arguments.moves)
+    if arguments.processes == "one-step":
+        one_step.print_times(arguments.engines, arguments.data, arguments.seeds, arguments.moves or 1500)
+        return
+    measure = partial(measures[arguments.processes], steps=arguments.steps, moves=arguments.moves or 2)
     warm_up = game_of(FlowMatching, private_rows(0), steps=10)  # It imports all that a game needs.
     play(warm_up, "rounds", moves=1, measurements=NO_MEASUREMENTS)
     print("module,seed,game_seconds,loop_seconds,ratio")

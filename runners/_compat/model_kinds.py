@@ -32,7 +32,8 @@ def find_former_module_kind(find: KindFinder, name: str, options: Collection[str
         return kind
     from ...agents._compat.module_training import former_module_model
 
-    return replace(kind, defaults={**kind.defaults, "_adapter": former_module_model})
+    former = {"clusters": 1} if name == "flow-matching" else {}
+    return replace(kind, defaults={**kind.defaults, **former, "_adapter": former_module_model})
 
 
 def device_of(kind: str, options: Mapping[str, Any]) -> str | None:

@@ -72,7 +72,8 @@ class Description:
         is_family: whether it is an exponential family, which is fitted in closed form.
         cost: its CPU time, or None if that is unknown.
         recommend: returns what it recommends for a game in which it is the common generator.
-        implied_options: returns the options that follow from one player's model class and given options.
+        implied_options: returns the options that follow from one player, from its given options, and from the number
+            of private rows in the game that no privacy budget protects.
         disclosures: for each Boolean option that makes messages reveal more, the note for a run that derives it.
         passes_rows_on: whether its option `resample` sends received rows on, even without a privacy budget.
         keeps_rules: whether its rows keep the rules that the schema of a table declares.
@@ -90,7 +91,7 @@ class Description:
     is_family: bool = False
     cost: Cost | None = None
     recommend: Callable[[GameSummary], Recommendation] = lambda game: Recommendation()
-    implied_options: Callable[[Any, Mapping[str, Any]], Options] = lambda model, options: {}
+    implied_options: Callable[[PlayerSpec, Mapping[str, Any], int], Options] = lambda spec, options, rows: {}
     disclosures: Mapping[str, str] = field(default_factory=dict)
     passes_rows_on: bool = False
     keeps_rules: bool = False

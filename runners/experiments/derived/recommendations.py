@@ -43,10 +43,11 @@ def recommendation(
 def implied_options(specs: Mapping[Hashable, PlayerSpec]) -> dict[str, Options]:
     """Returns the options that follow from each player's own generator and its given options, by player name."""
     found = {}
+    rows = sum(spec.rows for spec in specs.values() if spec.private is None)
     for player, spec in specs.items():
         assert isinstance(spec.model, ModelFactory)  # Only black-box models have derived settings.
-        source = spec.model.source
-        if options := describe(source).implied_options(source, getattr(spec.model.make, "keywords", {})):
+        given = getattr(spec.model.make, "keywords", {})
+        if options := describe(spec.model.source).implied_options(spec, given, rows):
             found[str(player)] = options
     return found
 

@@ -16,10 +16,10 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
 
-from .....games import Batch, Space, SpaceError
+from .....games import Batch, PlayerSpec, Space, SpaceError
 from .....games.data.readers.texts import load_python_texts
 from .....games.metadata.texts import decode_texts, encode_texts, text_variable
-from .....games.model_traits import BUILDING_ON_CPU, ModelTags
+from .....games.model_traits import BUILDING_ON_CPU, ModelFactory, ModelTags
 from .....games.variables.variable import is_text
 from .....topology import require_name
 from .....topology._support.file_locks import has_file_locks
@@ -49,9 +49,10 @@ _CHANGED = 0.02
 """The largest fraction of private texts that may change in a round trip through the tokenizer."""
 
 
-def _fine_tuning_options(model_class: Any, options: Mapping[str, Any]) -> Options:
+def _fine_tuning_options(spec: PlayerSpec, options: Mapping[str, Any], rows: int) -> Options:
     """Returns the learning rate for training all weights of a pretrained model. Adapters keep the general one."""
-    below = takewhile(lambda base: base is not LanguageModel, model_class.__mro__)
+    assert isinstance(spec.model, ModelFactory)
+    below = takewhile(lambda base: base is not LanguageModel, spec.model.source.__mro__)
     may_set_rate = any(vars(base).keys() & {"__init__", "from_options"} for base in below)
     model = options.get("model")
     is_pretrained = isinstance(model, str) and _tiny_name(model) is None

@@ -1,12 +1,13 @@
 """Finds the class that an experiment names as a model kind, and reads how it is called."""
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from inspect import Parameter, isfunction, signature
 from typing import Any, TypeAlias, get_args
 
 from ..... import agents
+from .....agents.models.describing.clusters import cluster_options
 from .....games import StepSize
 from .....games.model_traits import ModelTags, declared_tags, members_below, tags_of
 from .....topology import named
@@ -150,6 +151,12 @@ def neural(name: str) -> Any:
         raise ExperimentError(missing_extra("this", "neural", error.name)) from None
 
 
+def _flow_matching() -> Any:
+    factory = module_factory(neural("FlowMatching"), rate=3e-3)
+    factory._model_description = replace(factory._model_description, implied_options=cluster_options)
+    return factory
+
+
 def _density(name: str) -> Any:
     from .....agents.models import densities
 
@@ -163,7 +170,7 @@ _KINDS: dict[str, Callable[[], Any]] = {
     "diffusion": lambda: neural("DiffusionModel"),
     "empirical": lambda: agents.EmpiricalModel,
     "flow": lambda: neural("FlowModel"),
-    "flow-matching": lambda: module_factory(neural("FlowMatching"), rate=3e-3),
+    "flow-matching": _flow_matching,
     "gaussian-mixture": lambda: _density("GaussianMixture"),
     "hvae": lambda: neural("HVAE"),
     "kernel-density": lambda: _density("KernelDensity"),

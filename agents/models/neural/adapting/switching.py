@@ -59,12 +59,13 @@ def _fixed_parts(parent: nn.Module) -> Iterator[nn.Module]:
 
 
 def _switch(module: nn.Module, training: bool) -> None:
-    parts = list(module.modules())
-    if all(map(_has_plain_mode, parts)):  # The result is that of `train`, which is slow beside one small step.
-        for part in parts:
-            vars(part)["training"] = training
+    if _has_plain_mode(module):  # This is what `train` does, which is slow beside one step of a small network.
+        vars(module)["training"] = training
+        for child in module._modules.values():
+            if child is not None:
+                _switch(child, training)
         return
-    if all(map(_train_takes_mode, parts)):
+    if all(map(_train_takes_mode, module.modules())):
         try:
             module.train(training)
         except (AttributeError, LookupError, TypeError, ValueError) as error:

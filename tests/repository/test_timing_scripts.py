@@ -188,6 +188,17 @@ def test_modules():
 
 
 @pytest.mark.exhaustive
+def test_modules_with_one_step():
+    pytest.importorskip("torch")
+    options = ["--seeds=1", "--moves=5", "--engines=virtual", "--data", "digits", "table"]
+    command = [sys.executable, "-m", "benchmarks.timing.modules", "one-step", *options]
+    done = subprocess.run(command, cwd=SCRIPTS.parents[1], capture_output=True, text=True, timeout=900, check=True)
+    rows = list(csv.DictReader(done.stdout.splitlines()))
+    assert [row["data"] for row in rows] == ["digits", "table"]
+    assert all(float(row["loop_ms"]) > 0 for row in rows)
+
+
+@pytest.mark.exhaustive
 def test_privacy(output_here):
     pytest.importorskip("opacus")
     assert count("| # | # | # |", output_here("privacy", "--steps=1", "--repeats=1")) == 4

@@ -74,6 +74,7 @@ timings:
   python -m benchmarks.timing.modules one-core: 0.99 0.82 1.04 1.12 0.97
   python -m benchmarks.timing.modules two-actors: 1.05 1.28 1.33 1.23 1.54 1.47
   python -m benchmarks.timing.modules two-actors --steps 10 --moves 20 --seeds 1: 0.2 0.7
+  python -m benchmarks.timing.modules one-step --seeds 1 --engines rounds virtual: 1.68 1.76 1.50 1.56 1.84 1.89 0.4
   python benchmarks/timing/own_data.py --layouts heart: 13
   python benchmarks/cluster/sleeping_players.py: 0.5 88 77 90 83 86
   python benchmarks/timing/simulated_time.py: 1.72 1.99 263 2.7

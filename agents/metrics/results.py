@@ -92,14 +92,15 @@ class Difference(NamedTuple):
     Arguments:
         variable: the name of the variable.
         measure: `distribution` for the share of rows whose values differ; `coverage` for the share by which some
-            private values are generated less often than the self-weight requires; or `utility` for the share of the
-            explained variance that is lost if the variable is predicted by a model of the generated rows.
+            private values are generated less often than the self-weight requires; `variance` for the share of its
+            variance that is lost; or `utility` for the share of the explained variance that is lost if the variable
+            is predicted by a model of the generated rows.
         value: the share. A loss of utility is above 1 if the predictions are worse than a constant.
         limit: the largest share that passes. It allows for sampling noise, and for the errors of a good model.
     """
 
     variable: str
-    measure: Literal["distribution", "coverage", "utility"]
+    measure: Literal["distribution", "coverage", "variance", "utility"]
     value: float
     limit: float
 

@@ -27,6 +27,9 @@ _MOST_BATCHES = 16
 _SUSPECT = 4
 """The factor by which that decision may exceed the usual budget of generated rows."""
 
+_CONFIRMATIONS = 2
+"""The further samples in which a loss of utility must recur. Its standard error omits the noise of the learners."""
+
 _LOOSEST = 0.5
 """A comparison with a larger limit would let gross faults pass, so passing it counts for nothing."""
 
@@ -75,18 +78,27 @@ def compare(
     """Returns `NashCheck.differences` for generated rows and the sources of a mixture.
 
     A variable with wrong values also spoils the predictions of others, so distributions come first. `further`
-    generated rows are drawn only if a rare value seems to be missing.
+    generated rows are drawn only to confirm a suspicion.
     """
     rows = compared_rows(sources, generated, rng)
     if rows is None:
         return ()
-    found = [*distribution_differences(rows, rng), *utility_differences(rows, label, rng)]
+    further = iter(further)
+    found = list(distribution_differences(rows, rng))
+    losses = list(utility_differences(rows, label, rng))
+    for _ in range(_CONFIRMATIONS):
+        if not any(one.value > one.limit for one in losses):
+            break
+        other_rows = compared_rows(sources, next(further, generated), rng) or rows
+        repeated = {one.variable for one in utility_differences(other_rows, label, rng) if one.value > one.limit}
+        losses = [one for one in losses if one.value <= one.limit or one.variable in repeated]
+    found += losses
     found += coverage_differences(sources, chain([generated], further), rng)
     failed = sorted((one for one in found if one.value > one.limit), key=lambda one: -one.value)
     if not failed:
         decisive = [one for one in found if one.limit <= _LOOSEST]
         return (max(decisive, key=lambda one: one.value / one.limit),) if decisive else ()
-    worst: dict[str, dict[str, Difference]] = {"coverage": {}, "distribution": {}, "utility": {}}
+    worst: dict[str, dict[str, Difference]] = {"coverage": {}, "distribution": {}, "variance": {}, "utility": {}}
     for one in failed:
         worst[one.measure].setdefault(one.variable, one)
     return tuple(one for by_name in worst.values() for one in list(by_name.values())[:_MOST_REPORTED])

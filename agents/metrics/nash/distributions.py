@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
+from ....games import Variable
 from ...models.protocol import Array
 from ...models.sampling import allocated_indices
 from ..results import Difference
@@ -21,13 +22,19 @@ _TOLERANCE = 0.15
 _SLACK = 0.1
 """Numbers count as equal if they differ by this many standard deviations, so that rounding makes no difference."""
 
+_VARIANCE_TOLERANCE, _STANDARD_ERRORS = 0.5, 4.0
+"""The share of the variance that may be lost with any number of rows, and the noise that is allowed with few."""
+
+_LEAST_VARIANCE = 0.5
+"""A loss is measured against at least this standardised variance, so that almost constant pixels count little."""
+
 _QUANTILES = 32
 
 _SIGNIFICANCE = 1e-3
 
 
 def distribution_differences(rows: ComparedRows, rng: np.random.Generator) -> Iterator[Difference]:
-    """Yields the shortfall of each variable. That of a vector is the largest of its values."""
+    """Yields the shortfall of each variable, and the lost variance of numbers. The worst value stands for a vector."""
     mixture = rows.mixture[allocated_indices(rows.weights, ROWS, rng)]
     shares = 1 - np.isnan(mixture).mean(axis=0)
     of_numbers = _shortfalls(mixture, rows.generated, shares)
@@ -48,6 +55,24 @@ def distribution_differences(rows: ComparedRows, rng: np.random.Generator) -> It
         else:
             value = of_numbers[columns[worst_column(variable, of_numbers[columns])]]
         yield Difference(variable.name, "distribution", float(value), max(_TOLERANCE, float(noise)))
+        if variable.kind in ("real", "count") and len(generated):
+            known = mixture[~np.isnan(mixture[:, first])][:, columns]
+            yield _lost_variance(variable, known, generated, shares[first], min(size, len(generated)))
+
+
+def _lost_variance(variable: Variable, mixture: Matrix, generated: Matrix, share: float, size: float) -> Difference:
+    """Returns the share by which the generated variance falls short, given the rows that have the variable.
+
+    A model that shrinks a column in each move compounds the error, although each move changes few rows by much.
+    `size` is the effective number of rows of the smaller sample.
+    """
+    squares = (mixture - mixture.mean(axis=0)) ** 2
+    variances = squares.mean(axis=0).clip(min=_LEAST_VARIANCE)
+    losses = (share * squares.mean(axis=0) - generated.var(axis=0)) / variances
+    errors = squares.std(axis=0) / variances * np.sqrt(2 / size)  # These are of the logarithm of the ratio.
+    limits = np.maximum(_VARIANCE_TOLERANCE, 1 - np.exp(-_STANDARD_ERRORS * errors))
+    worst = worst_column(variable, losses / limits)
+    return Difference(variable.name, "variance", float(losses[worst]), float(limits[worst]))
 
 
 def _shortfalls(mixture: Matrix, generated: Matrix, shares: Array) -> Array:

@@ -40,6 +40,9 @@ _FEWEST_INFORMATIVE = 12
 With fewer, the learners fit noise, which the standard error over the test rows does not show.
 """
 
+_FEWEST_DISTINCT = 100
+"""With fewer distinct rows, equal ones are taken for the usual repetitions of categories, and not for copies."""
+
 _MOST_VIEWS, _MOST_COLUMNS = 4, 160
 
 
@@ -98,12 +101,22 @@ def _cross_validated(
     blocks: Sequence[Block], label: str | None, mixture: Matrix, weights: Array, count: int, rng: np.random.Generator
 ) -> Matrix:
     """Returns the `residuals` of each half of the mixture, after training on `count` rows drawn from the other half."""
-    halves = np.array_split(rng.permutation(len(mixture)), 2)
+    halves = _halves(mixture, rng)
     found = []
     for held_out, others in permutations(halves):
         training = others[allocated_indices(weights[others] / weights[others].sum(), count, rng)]
         found.append(residuals(blocks, label, mixture[training], mixture[held_out]))
     return np.concatenate(found, axis=1)[:, np.argsort(np.concatenate(halves))]
+
+
+def _halves(mixture: Matrix, rng: np.random.Generator) -> list[NDArray[np.intp]]:
+    """Divides the rows at random. Copies stay together, or the learners would be tested on rows that they know."""
+    keys = (mixture * rng.random(mixture.shape[1])).sum(axis=1)
+    distinct, groups = np.unique(keys, return_inverse=True)
+    if len(distinct) < _FEWEST_DISTINCT:
+        return np.array_split(rng.permutation(len(mixture)), 2)
+    is_first = rng.permutation(len(distinct))[groups] % 2 == 0
+    return [np.flatnonzero(is_first), np.flatnonzero(~is_first)]
 
 
 def _mean_losses(losses: Array, weights: Array) -> tuple[Array, Array]:

@@ -69,7 +69,8 @@ def _verdict(check: NashCheck, lag: float) -> Verdict:
         fields = dict.fromkeys(Difference._fields)
         return {"result": "not covered", **fields, "detail": None, "omission": check.omission}
     # Coverage concerns the private rows alone, and a squared error grows with the square of a difference.
-    allowed = {"coverage": 0.0, "distribution": lag, "utility": 2 * lag**2}
+    # New rows at two standard deviations from the mean add four times their share to the variance.
+    allowed = {"coverage": 0.0, "distribution": lag, "variance": 4 * lag, "utility": 2 * lag**2}
     failed = [one for one in check.differences if one.value > one.limit + allowed[one.measure]]
     shown = (failed or check.differences)[0]
     result = "passed"
@@ -86,7 +87,11 @@ def _detail(difference: Difference) -> str:
     share = f"{100 * max(value, 0):.2g} %" if value < _ALMOST_ALL else "all"
     allowed = f"where up to {100 * limit:.2g} % passes" if limit < _ALMOST_ALL else "which chance does not explain"
     if measure == "coverage":
-        return f"for some values of {name!r}, {share} of the rows that the private data requires are missing, {allowed}"
+        if value >= _ALMOST_ALL:
+            return f"it never generates some values of {name!r} that its private rows have"
+        return f"it generates some values of {name!r} {share} less often than its private rows require, {allowed}"
+    if measure == "variance":
+        return f"it loses {share} of the variance of {name!r}, {allowed}"
     if measure == "distribution":
         return f"the distribution of {name!r} differs in {share} of the rows, {allowed}"
     return f"a model of the generated rows loses {share} of its utility for predicting {name!r}, {allowed}"

@@ -94,3 +94,19 @@ def test_the_compared_pixels_do_not_line_up_with_a_colour_channel(rng):
 
 def test_too_few_rows_give_no_verdict(rng):
     assert compare([Source(rows(table(rng, n=5)), 1.0, own=True)], rows(table(rng)), "y", rng) == ()
+
+
+def test_a_column_that_shrinks_in_each_move_loses_variance_although_few_rows_differ(rng):
+    own, received = table(rng), table(rng)
+    received["c2"] *= 0.23  # With the self-weight 0.1, this is the fixed point of shrinking by 0.6.
+    generated = {name: np.where(np.arange(600) < 60, own[name], received[name]) for name in own}
+    assert failures(own, received, generated, weight=0.1) == []
+    assert ("c2", "variance") in failures(own, received, generated | {"c2": 0.6 * generated["c2"]}, weight=0.1)
+
+
+def test_copies_within_a_message_do_not_set_the_standard_for_a_label(rng):
+    def message():
+        noise = table(rng, n=100) | {"y": rng.integers(2, size=100)}
+        return {name: values.repeat(6, axis=0) for name, values in noise.items()}
+
+    assert failures(message(), message(), message()) == []

@@ -162,7 +162,7 @@ def test_a_run_in_which_all_players_lose_a_rare_class_does_not_converge():
     assert ("failed", "kind") in checks(run).values()
 
 
-@pytest.mark.parametrize("measure", ["distribution", "coverage", "utility"])
+@pytest.mark.parametrize("measure", ["distribution", "coverage", "variance", "utility"])
 @pytest.mark.parametrize(("value", "limit"), [(2.4, 1.3), (1.0, 0.999), (0.025, 0.018)])
 def test_a_failure_never_quotes_a_limit_that_lets_everything_or_its_value_pass(measure, value, limit):
     verdict = _verdict(NashCheck((Difference("x", measure, value, limit),)), 0.0)

@@ -158,6 +158,15 @@ class CountsSteps(Protocol):
     _steps_per_move: int | None
 
 
+LONG_MOVE = 40
+"""The fewest gradient steps of a move that has its own cycle of learning rates, and is taken for a best response."""
+
+
+def is_short_move(steps: int | None) -> bool:
+    """Returns whether a given number of gradient steps only approaches a best response."""
+    return steps is not None and steps < LONG_MOVE
+
+
 @cache
 def _members(protocol: type) -> list[str]:
     """Returns the names of the attributes and methods that a protocol declares."""

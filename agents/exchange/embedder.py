@@ -11,7 +11,15 @@ from ...games import Batch, PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
 from ...games.messages.balanced import ClassWeights
-from ...games.model_hooks import DrawsMessages, FitsSubsample, MayHaveDependentRows, MayStartAnew, implements
+from ...games.model_hooks import (
+    CountsSteps,
+    DrawsMessages,
+    FitsSubsample,
+    MayHaveDependentRows,
+    MayStartAnew,
+    implements,
+    is_short_move,
+)
 from ...games.model_traits import tags_of
 from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
@@ -44,6 +52,7 @@ class Embedder:
         self._features = features
         self._model: Any = model
         self._draws = 1 if _has_known_noise(model, spec) else 2  # A repetition shows the variance of any sampling.
+        self._has_short_moves = implements(model, CountsSteps) and is_short_move(model._steps_per_move)
         self._first: NDArray[np.float32] | None = None
         self._newest: NDArray[np.float32] | _Sample | None = None
         self._was_read = False
@@ -84,7 +93,8 @@ class Embedder:
         if len(messages) == 1 and implements(type(self._model), DrawsMessages):
             message_noise = self._model._message_noise(len(messages[0][0]))
         fit_noise = self._model._fit_noise if implements(self._model, FitsSubsample) else 0.0
-        sample = _Sample(move, messages, message_noise, fit_noise, self._is_gradual)
+        is_gradual = self._is_gradual or (move > 0 and self._has_short_moves)  # The first fit has its own length.
+        sample = _Sample(move, messages, message_noise, fit_noise, is_gradual)
 
         # If each move is recorded, the work is done here, so that it does not block the event loop of an actor.
         self._read_in_a_row = self._read_in_a_row + 1 if self._was_read else 0

@@ -18,7 +18,7 @@ from ...games.embedding.before_play import (
 from ...games.embedding.choice import has_readable_rows, needs_embedding, uncompared_variables
 from ...games.embedding.features import FeatureMap
 from ...games.families.base import Array
-from ...games.model_hooks import MayStartAnew, implements
+from ...games.model_hooks import MayStartAnew, implements, is_short_move
 from ...games.model_traits import ModelFactory
 from ...topology.graph import first_names
 from ..engines.base import BaseEngine
@@ -87,7 +87,8 @@ def assumptions(experiment: Experiment, game: Game) -> list[str]:
     if needs_embedding(game):
         sentences.append("The forecast assumes fully expressive models.")
         sentences.append("Real ones settle above the noise floor, and far above it if a site has very few rows.")
-        if any(map(_may_train_gradually, game.specs.values())):
+        steps = [spec.traits.steps_per_move for spec in game.specs.values() if spec.traits is not None]
+        if any(map(_may_train_gradually, game.specs.values())) or any(map(is_short_move, steps)):
             sentences.append("Models that train gradually need more moves.")
         if has_private(game):
             sentences.append("The forecast reads the private rows without their noise, so ε does not cover it.")

@@ -3,6 +3,7 @@
 import math
 from typing import final
 
+from .....games.model_hooks import LONG_MOVE
 from ...protocol import require_at_least
 
 _EPOCHS = 8
@@ -11,9 +12,6 @@ _EPOCHS = 8
 _FEWEST_STEPS, _MOST_STEPS = 375, 2000
 
 _RISING_STEPS = 10
-
-_LONG_MOVE = 40
-"""The fewest steps of a move that has its own cycle. In shorter ones, the rise would take much of the move."""
 
 _EARLY_STEPS = 32
 """The steps after the warm-up in which short moves fit their scale often, because neighbours are still new."""
@@ -36,7 +34,7 @@ class Schedule:
         if not 0 < rate < math.inf:
             raise ValueError(f"rate is {rate}, expected a finite learning rate above 0")
         self.batch = batch
-        self.long_move = _LONG_MOVE
+        self.long_move = LONG_MOVE
         self._steps = steps
         self._warmup = warmup or steps
         self._rate = rate

@@ -169,3 +169,25 @@ def test_a_failure_never_quotes_a_limit_that_lets_everything_or_its_value_pass(m
     percentages = [float(number) for number in re.findall(r"([\d.]+) %", verdict["detail"])]
     assert verdict["result"] == "failed"
     assert percentages == ([2.5, 1.8] if limit < 0.5 else [])
+
+
+class Mean(torch.nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.mean = torch.nn.Parameter(torch.zeros(2))
+
+    def loss(self, x):
+        return (x - self.mean).square().sum(1)
+
+    def sample(self, n):
+        return self.mean + torch.randn(n, 2)
+
+
+@pytest.mark.parametrize(("steps", "has_rate"), [(1, False), (40, True)])
+def test_only_long_moves_of_a_module_get_the_rate_of_best_responses(steps, has_rate):
+    site = np.arange(300) % 3
+    data = {"source": {"x": np.random.default_rng(0).normal(3 * site[:, None], size=(300, 2)), "site": site}}
+    data["player"] = "site"
+    model = {"kind": Mean, "options": {"steps": steps}}
+    plan = {"topology": nx.complete_graph(3), "data": data, "model": model, "play": QUICK | {"moves": 3}}
+    assert (ng.run_experiment(plan, progress=False).summary["predicted"]["rate"] is not None) == has_rate

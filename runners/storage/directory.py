@@ -25,7 +25,7 @@ from .paths import RunPath, StorageError, listing, reaching, real_path
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 9
+FORMAT = 10
 """The storage format that this version writes. `upgrade_run` converts runs of earlier formats.
 
 Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
@@ -46,6 +46,7 @@ Runs record hashes of the user's code in `code.json`, and the trials of a study 
 `after_play`, the state of a synthesizer says whether it standardises, and columns keep the data type of their source.
 Preprocessors hold the column names of frames that stand for arrays, and the summary has `privacy.not_covered_in_rows`.
 Checkpoints may hold plain torch modules, and the results of players have `training_loss` and `nash_check`.
+In format 10, the state of a torch module has all its tensors, its gradients and a range for each channel.
 """
 
 REQUESTS = "requests"

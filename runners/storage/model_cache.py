@@ -19,6 +19,7 @@ from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
 from ...topology._support.extras import is_instance
+from ...topology._support.ignored import warn_caller
 from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
@@ -56,6 +57,8 @@ def cache_model(model: Any, title: str) -> str:
     import cloudpickle
 
     allow_pickling_torch_code()
+    if is_instance(model, "torch.nn", "Module"):
+        _warn_of_views(model)
     body = io.BytesIO()
     pickler = _Pickler(body)
     try:
@@ -83,6 +86,17 @@ def cache_model(model: Any, title: str) -> str:
         file.write(body.getvalue())
     _OWN_DEFINITIONS[_path(name)] = pickler.definitions
     return name
+
+
+def _warn_of_views(network: Any) -> None:
+    from ...agents.models.neural.adapting.copying import views_of_parameters
+
+    if names := views_of_parameters(network):
+        warn_caller(
+            f"another tensor of this {type(network).__name__} shares the memory of its parameter {names[0]}, but will "
+            "not follow it in the players' copies; give the class of the module instead of an object",
+            UserWarning,
+        )
 
 
 def is_cached_name(name: str) -> bool:

@@ -3,6 +3,7 @@
 import copy
 from collections import deque
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from types import FunctionType
 from typing import Any, NamedTuple, TypeAlias, final
@@ -197,7 +198,7 @@ class Snapshot:
             original: Any = self._objects.get(path)
             if isinstance(value, Tensor) and _is_value(value):
                 return True
-            return value is not original and not (type(value) is type(original) and _holders(value))
+            return value is not original and not (type(value) is type(original) and _is_transparent(value))
         before = self._copies[path]
         if _is_value(value) or not isinstance(value, _CONTAINERS):
             return not _equal(_state(value) if _has_state(value) else value, before)
@@ -276,9 +277,28 @@ def _holders(owner: Any) -> list[Any]:
         return []
     if isinstance(owner, nn.Module):
         return [vars(owner), *(getattr(owner, name) for name in _REGISTERS)]
+    if isinstance(owner, FunctionType):
+        captured = _Captured(owner) if is_users(str(owner.__module__)) else {}
+        return [captured] if captured else []
     attributes, module = getattr(owner, "__dict__", None), type(owner).__module__
     is_followed = module.startswith(_HOLDING_VALUES) or is_users(module)
     return [attributes] if isinstance(attributes, dict) and is_followed else []
+
+
+@final
+class _Captured(dict[str, Any]):
+    """The tensors, arrays, modules and optimisers in a function's closure, by name. An assignment reaches its cell."""
+
+    def __init__(self, function: FunctionType) -> None:
+        self._cells = dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
+        for name, cell in self._cells.items():
+            with suppress(ValueError):  # The variable of a cell may be unassigned.
+                if isinstance(cell.cell_contents, Tensor | np.ndarray | nn.Module | torch.optim.Optimizer):
+                    super().__setitem__(name, cell.cell_contents)
+
+    def __setitem__(self, name: str, value: Any) -> None:
+        self._cells[name].cell_contents = value
+        super().__setitem__(name, value)
 
 
 def _is_within(path: Path, outer: Container[Path]) -> bool:
@@ -289,7 +309,12 @@ def _is_followed(value: Any) -> bool:
     """Returns whether a snapshot sees the values of an object, or of all members of a container."""
     if isinstance(value, _CONTAINERS):
         return all(map(_is_followed, value.values() if isinstance(value, dict) else value))
-    return _is_value(value) or bool(_holders(value))
+    return _is_value(value) or _is_transparent(value)
+
+
+def _is_transparent(owner: Any) -> bool:
+    """Returns whether the `_holders` of an object have all of its values. Those of a function lack its numbers."""
+    return bool(_holders(owner)) and not isinstance(owner, FunctionType)
 
 
 def _new_slot(model: Any, slots: Mapping[Path, _Slot], path: Path, place: int) -> _Slot:

@@ -2,11 +2,13 @@
 
 import copy
 import gc
+from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from types import CellType, FunctionType, ModuleType
 from typing import Any, TypeVar
 
+import numpy as np
 import torch
 from torch import Tensor, nn
 
@@ -17,7 +19,8 @@ def copy_network(network: Copied) -> Copied:
     """Returns a deep copy of a network, or of a container that may hold networks.
 
     Unlike `copy.deepcopy`, it accepts the buffers of lazy layers, and attributes that were computed from parameters,
-    as by `weight_norm` or pruning. A function in its attributes that uses it, such as a lambda, uses the copy.
+    as by `weight_norm` or pruning. A function in its attributes, such as a lambda, gets copies of the tensors,
+    arrays and modules that it has captured.
     """
     parts = _reachable(network)
     copied: dict[int, Any] = {}
@@ -27,7 +30,7 @@ def copy_network(network: Copied) -> Copied:
         elif isinstance(part, Tensor) and not part.is_leaf:
             copied[id(part)] = part.detach().clone()
 
-    owned = {id(part) for part in _reachable(network, in_closures=False) if isinstance(part, nn.Module | Tensor)}
+    owned = {id(part) for part in parts if isinstance(part, nn.Module | Tensor | np.ndarray)}
 
     def uses_network(value: Any) -> bool:
         return not owned.isdisjoint(map(id, _reachable(value)))
@@ -58,6 +61,15 @@ def copy_network(network: Copied) -> Copied:
     return result
 
 
+def views_of_parameters(network: nn.Module) -> list[str]:
+    """Returns the names of the parameters whose memory another tensor shares. A copy of that tensor would not."""
+    tensors = [part for part in _reachable(network) if type(part) in (Tensor, nn.Parameter)]
+    dense = [one for one in tensors if one.is_leaf and one.layout == torch.strided and one.is_cpu and one.numel()]
+    memory = {id(one): one.untyped_storage().data_ptr() for one in dense}
+    users = Counter(memory.values())
+    return [name for name, parameter in network.named_parameters() if users[memory.get(id(parameter), 0)] > 1]
+
+
 def _fill_function(new: FunctionType, old: FunctionType, captured: Callable[[Any], Any]) -> None:
     vars(new).update(vars(old))
     new.__defaults__ = captured(old.__defaults__)
@@ -67,7 +79,7 @@ def _fill_function(new: FunctionType, old: FunctionType, captured: Callable[[Any
             new_cell.cell_contents = captured(old_cell.cell_contents)
 
 
-def _reachable(start: Any, *, in_closures: bool = True) -> list[Any]:
+def _reachable(start: Any) -> list[Any]:
     """Returns an object and all that it holds, apart from the contents of classes, Python modules and globals."""
     found: dict[int, Any] = {}
     pending = [start]
@@ -77,7 +89,7 @@ def _reachable(start: Any, *, in_closures: bool = True) -> list[Any]:
             continue
         found[id(value)] = value
         if isinstance(value, FunctionType):
-            pending += [value.__closure__, value.__defaults__, value.__kwdefaults__] if in_closures else []
+            pending += [value.__closure__, value.__defaults__, value.__kwdefaults__]
         elif not isinstance(value, Tensor):
             pending += gc.get_referents(value)
     return list(found.values())

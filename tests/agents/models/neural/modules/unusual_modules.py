@@ -220,8 +220,20 @@ class Scripted(Linear):
             self.layer = torch.jit.script(self.layer)
 
 
+class CapturedState(Linear):
+    """Only a closure holds the running mean on which its loss depends."""
+
+    def __init__(self):
+        super().__init__()
+        mean = torch.zeros(SIZE)
+        self.centred = lambda x: x - mean.lerp_(x.mean(0), 0.3)
+
+    def loss(self, x):
+        return super().loss(self.centred(x))
+
+
 MODULES = [
-    *(Accumulating, Scripted),
+    *(Accumulating, CapturedState, Scripted),
     *(Sliced, ByColumns, Retracted, OwnFusedAdam, Complex, Closures, Tied, Unseeded, ExtraState),
     *(FittedToFirstBatch, ParameterOfFirstBatch, LazyWithScheduler, Bits, ChecksItsRows, FixedBatch, MixedPrecision),
 ]

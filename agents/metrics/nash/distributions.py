@@ -57,7 +57,7 @@ def distribution_differences(rows: ComparedRows, rng: np.random.Generator) -> It
         yield Difference(variable.name, "distribution", float(value), max(_TOLERANCE, float(noise)))
         if variable.kind in ("real", "count") and len(generated):
             known = mixture[~np.isnan(mixture[:, first])][:, columns]
-            yield _lost_variance(variable, known, generated, shares[first], min(size, len(generated)))
+            yield _lost_variance(variable, known, generated, shares[first], min(float(size), len(generated)))
 
 
 def _lost_variance(variable: Variable, mixture: Matrix, generated: Matrix, share: float, size: float) -> Difference:

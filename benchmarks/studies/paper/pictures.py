@@ -24,11 +24,12 @@ PANELS = {
     "figure-1": ["distances", "distances-flow-matching", "distances-mixture"],
     "figure-2": ["player-0", "player-1", "player-2", "player-3"],
 }
+UNLABELLED = ["method=flow-matching", "model.options.variables=[x]"]
 GAMES = {
     "small HVAE, α = 0.5": ["method=hvae"],
     "mixture, α = 0.5": ["method=mixture"],
-    "flow matching, α = 0.5": ["method=flow-matching", "seed=2069373513"],
-    "flow matching, α = 0.2": ["method=flow-matching", "alpha.self_weight=0.2", "play.moves=14", "seed=760220672"],
+    "flow matching, α = 0.5": [*UNLABELLED, "seed=2069373513"],
+    "flow matching, α = 0.2": [*UNLABELLED, "alpha.self_weight=0.2", "play.moves=14", "seed=760220672"],
 }
 """The settings of the games whose samples are shown. Flow matching has the third seeds of its record."""
 
@@ -66,7 +67,7 @@ def samples() -> Figure:
         for player, digits in enumerate(("0–4", "5–9")):
             generated = outcome.after[player]
             assert generated is not None
-            row[player].imshow(_sheet(generated, by_class=experiment.model.kind != "hvae"), cmap="gray_r")
+            row[player].imshow(_sheet(generated, by_class="label" in generated.space), cmap="gray_r")
             row[player].set(title=f"{title}, owner of {digits}", xticks=[], yticks=[])
     return figure
 

@@ -124,7 +124,9 @@ def test_labels_alone_do_not_confirm_a_player_that_generates_noise():
 
 
 def test_messages_that_a_player_has_not_trained_on_are_not_held_against_it():
-    run = played(patients(), {"kind": Bootstrap}, play=QUICK | {"moves": 1}, alpha={"self_weight": 0.01})
+    # Player a is so slow that it has trained on its private rows alone.
+    play = QUICK | {"runner": "virtual", "moves": 2}
+    run = played(patients(), {"kind": Bootstrap}, play=play, network={"speed": {"a": 0.1}})
     assert {result for result, _ in checks(run).values()} - {"passed"} == {"too early"}
 
 

@@ -7,6 +7,20 @@ tables:
       | mixture | {mean_frechet_all("mixture", "0.5"):.0±} | {mean_predicted_frechet_all("mixture", "0.5"):.0} | {mean_classes("mixture", "0.5"):.1} | {mean_frechet_all("mixture", "0.2"):.0±} | {mean_predicted_frechet_all("mixture", "0.2"):.0} | {mean_classes("mixture", "0.2"):.1} |
       | flow matching | {figure-1-flow-matching: mean_frechet_all("0.5"):.0±} | {figure-1-flow-matching: mean_predicted_frechet_all("0.5"):.0} | {figure-1-flow-matching: mean_classes("0.5"):.1} | {figure-1-flow-matching: mean_frechet_all("0.2"):.0±} | {figure-1-flow-matching: mean_predicted_frechet_all("0.2"):.0} | {figure-1-flow-matching: mean_classes("0.2"):.1} |
       | HVAE | {mean_frechet_all("hvae", "0.5"):.0±} | {mean_predicted_frechet_all("hvae", "0.5"):.0} | {mean_classes("hvae", "0.5"):.1} | {mean_frechet_all("hvae", "0.2"):.0±} | {mean_predicted_frechet_all("hvae", "0.2"):.0} | {mean_classes("hvae", "0.2"):.1} |
+  steps-per-move:
+    record: steps-per-move
+    text: |
+      | steps per move | timing | distance (MMD) | Fréchet distance to all digits | utility in % | MB delivered |
+      |---|---|---|---|---|---|
+      | 1 | rounds | {equilibrium_error_rms("1", "rounds"):.3±} | {mean_frechet_all("1", "rounds"):.0±} | {100 * mean_utility("1", "rounds"):.1±} | {bytes("1", "rounds") / 1e6:.0} |
+      | 1 | latency 10 | {equilibrium_error_rms("1", "latency 10"):.3±} | {mean_frechet_all("1", "latency 10"):.0±} | {100 * mean_utility("1", "latency 10"):.1±} | {bytes("1", "latency 10") / 1e6:.0} |
+      | 1 | latency 200 | {equilibrium_error_rms("1", "latency 200"):.3±} | {mean_frechet_all("1", "latency 200"):.0±} | {100 * mean_utility("1", "latency 200"):.1±} | {bytes("1", "latency 200") / 1e6:.0} |
+      | 10 | rounds | {equilibrium_error_rms("10", "rounds"):.3±} | {mean_frechet_all("10", "rounds"):.0±} | {100 * mean_utility("10", "rounds"):.1±} | {bytes("10", "rounds") / 1e6:.0} |
+      | 10 | latency 10 | {equilibrium_error_rms("10", "latency 10"):.3±} | {mean_frechet_all("10", "latency 10"):.0±} | {100 * mean_utility("10", "latency 10"):.1±} | {bytes("10", "latency 10") / 1e6:.0} |
+      | 10 | latency 200 | {equilibrium_error_rms("10", "latency 200"):.3±} | {mean_frechet_all("10", "latency 200"):.0±} | {100 * mean_utility("10", "latency 200"):.1±} | {bytes("10", "latency 200") / 1e6:.0} |
+      | 375 | rounds | {equilibrium_error_rms("375", "rounds"):.3±} | {mean_frechet_all("375", "rounds"):.0±} | {100 * mean_utility("375", "rounds"):.1±} | {bytes("375", "rounds") / 1e6:.0} |
+      | 375 | latency 10 | {equilibrium_error_rms("375", "latency 10"):.3±} | {mean_frechet_all("375", "latency 10"):.0±} | {100 * mean_utility("375", "latency 10"):.1±} | {bytes("375", "latency 10") / 1e6:.0} |
+      | 375 | latency 200 | {equilibrium_error_rms("375", "latency 200"):.3±} | {mean_frechet_all("375", "latency 200"):.0±} | {100 * mean_utility("375", "latency 200"):.1±} | {bytes("375", "latency 200") / 1e6:.0} |
   figure-2:
     record: figure-2-small
     text: |

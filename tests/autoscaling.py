@@ -19,8 +19,9 @@ from ray._private import node as ray_node
 from ray._private.parameter import RayParams
 from ray.autoscaler._private.fake_multi_node.node_provider import FAKE_HEAD_NODE_ID, FAKE_HEAD_NODE_TYPE
 
-from nashgossip.runners.engines.cluster.ray_internals import provide_token
 from nashgossip.runners.engines.cluster.session import loopback, start_with_retries
+
+from .raylets import provide_required_token
 
 _STORE = 100 * 2**20
 
@@ -72,7 +73,7 @@ def autoscaling_cluster(
         )
         return ray_node.Node(settings, head=True, shutdown_at_exit=False, spawn_reaper=True)
 
-    provide_token()  # Since Ray 2.61, no node starts without one.
+    provide_required_token()
     with contextlib.ExitStack() as stack:
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
         stack.enter_context(loopback())

@@ -56,7 +56,7 @@ class Raylets:
         labels: Sequence[dict[str, str]] = (),
     ) -> None:
         os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")
-        provide_token()  # Since Ray 2.61, no node starts without one.
+        provide_required_token()
         self._cpus, self._memory = cpus, memory
         self._folder = tempfile.mkdtemp(prefix="raylets-", dir="/tmp")  # sockets allow for 107 characters
         self._nodes: dict[str, Any] = {}
@@ -190,3 +190,12 @@ def raylets() -> Iterator[Callable[..., Raylets]]:
     yield start
     for cluster in started:
         cluster.close()
+
+
+def provide_required_token() -> None:
+    """Provides a token since Ray 2.61, which starts no node without one.
+
+    With Ray 2.60, a token without RAY_AUTH_MODE lets the first actors of a cluster die before they run.
+    """
+    if tuple(map(int, ray.__version__.split(".")[:2])) >= (2, 61):
+        provide_token()

@@ -58,9 +58,6 @@ class Privacy:
             the smallest σ.
         seed: the seed of the noise that a family adds to its statistics. The seed must differ between players.
         exclusions: sentences that state what ε does not cover, such as categories inferred from the private rows.
-        noise_version: 1 and 2 repeat the noise of runs that earlier versions stored, so that they resume without a
-            second release. Do not use them otherwise. From 2, the noise is seeded with the whole query; see
-            `noise_generator`. From 3, the noise of DP-SGD is calibrated with privacy loss distributions.
         secret: whether the noise comes from the operating system instead of `seed`. It cannot be drawn again, so a
             `PlayerSpec` keeps its one release, and every game that is played with it uses that release. Neural networks
             refuse this setting.
@@ -76,16 +73,12 @@ class Privacy:
     noise: float | None = None
     seed: int = 0
     exclusions: tuple[str, ...] = field(default=(), repr=False, compare=False)
-    noise_version: int = field(default=3, repr=False, kw_only=True)
     secret: bool = field(default=False, kw_only=True)
     adaptive: bool = field(default=False, repr=False, kw_only=True, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
-        if self.secret and (self.seed or self.noise_version == 1):
-            given = f"seed {self.seed}" if self.seed else "noise_version 1"
-            raise PrivacyError(f"secret noise has no seed, but got {given}; leave one of them out")
-        if self.noise_version not in (1, 2, 3):
-            raise PrivacyError(f"noise_version is {self.noise_version}, expected 1, 2 or 3")
+        if self.secret and self.seed:
+            raise PrivacyError(f"secret noise has no seed, but got seed {self.seed}; leave one of them out")
         if self.seed < 0:
             raise PrivacyError(f"seed of the noise is {self.seed}, expected at least 0")
         if not self.epsilon > 0:
@@ -140,12 +133,10 @@ def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np
     """
     if privacy.secret:
         return SecretGenerator()
-    entropy = [privacy.seed, *words]
-    if privacy.noise_version > 1:
-        digest = blake2b(digest_size=32)
-        for part in _serialised(query):
-            digest.update(len(part).to_bytes(8, "little") + part)
-        entropy += np.frombuffer(digest.digest(), "<u8").tolist()
+    digest = blake2b(digest_size=32)
+    for part in _serialised(query):
+        digest.update(len(part).to_bytes(8, "little") + part)
+    entropy = [privacy.seed, *words, *np.frombuffer(digest.digest(), "<u8").tolist()]
     return np.random.default_rng(np.random.SeedSequence(entropy))
 
 

@@ -123,9 +123,8 @@ class GradientAccountant:
     order, which is chosen so that the planned steps use the smallest fraction of the budget. Because the order is
     fixed, the guarantee also holds if q is chosen adaptively.
 
-    It needs more noise than `ScheduleAccountant`. It applies if σ is given, if δ is below 10⁻⁹, and with a
-    `noise_version` of 1 or 2. At δ = 10⁻⁵ it needs an ε of at least 0.0036. If σ is so small that one step exceeds the
-    budget, the network learns nothing.
+    It needs more noise than `ScheduleAccountant`. It applies if σ is given, or if δ is below 10⁻⁹. At δ = 10⁻⁵ it
+    needs an ε of at least 0.0036. If σ is so small that one step exceeds the budget, the network learns nothing.
 
     Arguments:
         budget: ε, δ and optionally the noise multiplier σ.

@@ -137,7 +137,7 @@ StepAccountant: TypeAlias = GradientAccountant | ScheduleAccountant
 def dp_sgd_accountant(budget: Privacy, schedule: Sequence[tuple[float, int]] | None) -> StepAccountant:
     """Returns the accountant of a neural network. It uses PLDs if the noise is to be calibrated to a schedule."""
     is_calibrated = budget.noise is None
-    if schedule and is_calibrated and budget.noise_version >= 3 and budget.delta >= _LEAST_DELTA:
+    if schedule and is_calibrated and budget.delta >= _LEAST_DELTA:
         return ScheduleAccountant(budget, schedule)
     return GradientAccountant(budget, schedule)
 

@@ -23,6 +23,7 @@ from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
 from ..experiments.sections.model.devices import on_present_devices
+from ..runs.continuing import require_same_rows, require_same_rules
 from ..runs.leaks.first_messages import measures_leak
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
@@ -123,7 +124,7 @@ def audit_run(
             description. The count restarts for each kind of attack.
 
     Raises:
-        RunDirectoryError: `run` is not a run directory.
+        RunDirectoryError: `run` is not a run directory, or its players would now get other rows.
         NoBatchesError: the run stored no published batches.
         ValueError: `shadows` is negative or between 1 and 7, or the game cannot be built.
     """
@@ -136,8 +137,11 @@ def audit_run(
         raise NoBatchesError(
             f"{directory.path} has kept no published batches (audit.batches is 0); play it again with audit.batches=20"
         )
+    require_same_rules(directory)
     experiment, notes = on_present_devices(load_stored(directory.folder))
     game = game_with_rows(directory.folder, experiment)
+    if experiment.data.where == "driver":  # Otherwise the run's hash covers no rows.
+        require_same_rows(directory, game)
     assert isinstance(game, Game)  # only the fleet engine plays a `FleetGame`
     kept = read_published(directory.folder, game)
     if shadows is None:
@@ -265,9 +269,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
         elif spec.summary is not None:
             reasons[player] = "the game holds only a summary of the rows; use audit_run"
         elif not others:
-            reasons[player] = (
-                "no held-out rows; set data.holdout above 0 and, for incomplete rows, data.holdout_gaps=true"
-            )
+            reasons[player] = "no held-out rows; set data.holdout above 0"
         elif min(members if unit is None else len(unit.members), others) < FEWEST_ROWS:
             rows = "complete training rows" if members < spec.rows else "training rows"
             reasons[player] = f"fewer than {FEWEST_ROWS} {rows} or held-out rows, too few for a separate test"
@@ -278,7 +280,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
         elif unit is None:
             reasons[player] = "the messages have no variable in common with the private rows"
         elif members < spec.rows:
-            reasons[player] = "incomplete rows were not attacked, as none was held out; set data.holdout_gaps=true"
+            reasons[player] = "incomplete rows were not attacked, as none was held out; raise data.holdout"
     return reasons
 
 

@@ -13,6 +13,8 @@ from ..experiments.drafting.file_kinds import data_files, names_data
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.loading import experiment_names, load_experiment, load_stored
 from ..experiments.files.overrides import with_settings
+from ..runs.continuing import require_same_rules
+from ..runs.run import Run
 from ..storage.paths import RunPath, run_path
 
 
@@ -69,7 +71,8 @@ def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> D
 
 
 def _view_run(directory: RunPath, settings: Sequence[str]) -> DataView:
-    """Describes a run with its own reasons for leaving columns out, since `load_stored` selects the others by name."""
+    """Describes the data of a run, with the reasons that it has stored for leaving columns out."""
+    require_same_rules(Run.existing(directory))
     view = view_data(load_stored(directory, settings, needs=("data.", "topology.")))
     file = directory / "columns.json"
     if not file.is_file():

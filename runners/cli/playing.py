@@ -27,6 +27,7 @@ from ..experiments.files.loading import load_stored
 from ..experiments.prepare import Prepared
 from ..running import play_experiment, prepare_run
 from ..runs.checkpointing import Interrupted
+from ..runs.continuing import require_same_rules
 from ..runs.driver_scores import require_pooling
 from ..runs.leaks.first_messages import measures_leak
 from ..runs.progress import ProgressDisplay
@@ -76,7 +77,6 @@ def play_run(
         if resumed:
             with term.request():
                 session.restore(changed=changed)
-            details |= Request.DETAILS in requests_in(directory.about)  # The upgrade of an earlier format may add it.
         with _exiting_on_failure(directory, term):
             fulfilled = play_experiment(session, without_budget, [Request.PLOTS])
     _print_ending(fulfilled, ready, directory, term, details=details, without_budget=without_budget)
@@ -97,6 +97,7 @@ def conclude_run(
     """
 
     with term.request():
+        require_same_rules(directory)
         changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
         ready = prepare_run(stack, load_stored(directory.folder, changes, to_play=True))
         if pooled:

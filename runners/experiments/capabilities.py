@@ -221,8 +221,6 @@ def _settings(section: Any, prefix: str) -> Iterator[tuple[str, Any]]:
 
 def _feature_of(experiment: Experiment, key: str, value: Any) -> str | None:
     """Returns the name of the feature that a setting turns on, or None."""
-    if key == "privacy.noise_version":  # Stored runs have an earlier value even if they have no budget.
-        return None
     section = key.partition(".")[0]
     if section in ("conduct", "defence", "verifier", "privacy") and _has_array_graph(experiment):
         return _FEATURE_OF[section]  # These sections are never built for arrays, so nothing else checks their keys.

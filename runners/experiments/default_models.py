@@ -3,8 +3,6 @@
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from .._compat.rule_versions import without_versions
-
 
 class Default(NamedTuple):
     """A default generator.
@@ -60,8 +58,8 @@ def default_kind(content: dict[str, Any]) -> str | None:
 def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> dict[str, Any]:
     """Gives players with only a table, or only texts, their own default if the common default is that of arrays.
 
-    Released versions played a table of numbers with the common default, and options may select these numbers. Such a
-    player changes only with `numeric_too`. So does one under a privacy budget, whose cells must not choose its model.
+    The common default can model a table of numbers, and its options may select these. Such a player therefore changes
+    only with `numeric_too`. So does one under a privacy budget, whose cells must not choose its model.
     """
     model = content.get("model", {})
     entries = model.get("players", {}) if isinstance(model, dict) else None
@@ -75,13 +73,13 @@ def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> 
 
     default = DEFAULTS["table"]
     entries = {str(name): entry for name, entry in entries.items()}
-    for name in players_with_tables(without_versions(content)["data"], numeric_too=numeric_too):
+    for name in players_with_tables(content["data"], numeric_too=numeric_too):
         entry = entries.get(name, {})
         if not isinstance(entry, dict) or "kind" in entry or ("options" in entry and not numeric_too):
             continue
         options = {} if content.get("privacy") else dict(default.beside_others)
         entries[name] = {**entry, "kind": default.name, "options": options | entry.get("options", {})}
-    for site, is_text in tables_of_texts(without_versions(content)["data"]).items():
+    for site, is_text in tables_of_texts(content["data"]).items():
         if is_text and site is not None:
             entries[site] = {"kind": DEFAULTS["texts"].name, **entries.get(site, {})}
     return {**content, "model": {**model, "players": entries}} if entries else content
@@ -115,7 +113,7 @@ def _form_of(content: dict[str, Any]) -> str | None:
     if any(_data_values(content, "encoders")):
         from .sections.data.media_tables import tables_of_texts
 
-        are_texts = tables_of_texts(without_versions(content)["data"]).values()
+        are_texts = tables_of_texts(content["data"]).values()
         return "texts" if are_texts and all(are_texts) else "arrays"
     if "table" not in sources:
         return "texts" if "text" in sources else None
@@ -123,7 +121,7 @@ def _form_of(content: dict[str, Any]) -> str | None:
         return "table"
     from .sections.data.media_tables import lists_only_media  # Other experiments load without the table readers.
 
-    return "arrays" if lists_only_media(without_versions(content)["data"]) else "table"
+    return "arrays" if lists_only_media(content["data"]) else "table"
 
 
 def _data_values(content: dict[str, Any], key: str) -> list[Any]:

@@ -1,16 +1,13 @@
 """The schema of an experiment file."""
 
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from typing import Any, Literal, Self
 
 from pydantic import PrivateAttr, model_validator
 
 from ...agents.metrics.gains import CaresAbout
 from ...games import Gossip
-from ...games.data.reading_rules import DataRule
 from ...games.data.spec import Preprocessing
-from .._compat.rule_versions import without_versions
 from ..storage.paths import RunPath
 from .default_models import default_kind, exchange_of, with_table_models
 from .files.inputs import Inputs
@@ -92,16 +89,6 @@ class Experiment(Section):
     _sites: Mapping[str, str | None] | None = PrivateAttr(default=None)
     _left_out: LeftOut = PrivateAttr(default_factory=LeftOut)
 
-    def __setstate__(self, state: dict[Any, Any]) -> None:
-        private = state.get("__pydantic_private__") or {"_inputs": Inputs()}  # Pickles of released versions have none.
-        defaults = {"_releases": None, "_preprocessing": None, "_sites": None, "_left_out": LeftOut()}
-        super().__setstate__({**state, "__pydantic_private__": {**defaults, **private}})
-
-    @model_validator(mode="before")
-    @classmethod
-    def _names_for_versions(cls, value: Any) -> Any:
-        return without_versions(value) if isinstance(value, dict) else value
-
     @model_validator(mode="before")
     @classmethod
     def _numbers_for_quantities(cls, value: Any) -> Any:
@@ -154,10 +141,8 @@ class Experiment(Section):
     def _record_left_out(cls, value: Any, validate: Callable[[Any], Self]) -> Self:
         """Records which keys the mapping lacks. As the last validator, it sees the mapping before all others."""
         experiment = validate(value)
-        if isinstance(value, dict) and DataRule.DERIVED_SETTINGS in experiment.data.rules:
+        if isinstance(value, dict):
             experiment._left_out = LeftOut.of(value, experiment)
-        if isinstance(value, dict) and says_auto(value):
-            experiment._left_out = replace(experiment._left_out, auto_moves=True)
         return experiment
 
 
@@ -175,11 +160,6 @@ def left_out(experiment: Experiment) -> frozenset[str]:
 def has_auto_moves(experiment: Experiment) -> bool:
     """Returns whether `play.moves` is `auto`, and has not been replaced in a copy of the experiment."""
     return experiment._left_out.auto_moves and experiment.play.moves == PlaySection().moves
-
-
-def has_default_generator(experiment: Experiment) -> bool:
-    """Returns whether the common generator is a default that gets all the settings that it recommends as such."""
-    return experiment._left_out.recommended and "model.kind" in left_out(experiment)
 
 
 def derives_per_player(experiment: Experiment) -> bool:

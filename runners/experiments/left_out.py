@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 from operator import attrgetter
 from typing import Any
 
-from ...games.data.reading_rules import DataRule
 from ...topology._support.values.mappings import without
 from .default_models import AVERAGED_TABLE
 
@@ -28,9 +27,9 @@ _KEYS = (
     "gossip.encoding",
     "model.kind",
     "model.personal.kind",
+    "play.measurements",
+    "model.personal.curve",
 )
-
-_CURVE_KEYS = ("play.measurements", "model.personal.curve")
 
 
 @dataclass(frozen=True)
@@ -40,33 +39,25 @@ class LeftOut:
     Arguments:
         defaults: the default value of each dotted key that was left out, and that matters to derived settings.
         model: the default model if the experiment names none, even if nothing is derived for it.
-        per_player: whether `model.kind` is `DEFAULT`, and the experiment is not that of an earlier version's study.
-        recommended: whether the default model gets what it recommends as the default.
+        per_player: whether `model.kind` is `DEFAULT`.
         auto_moves: whether `play.moves` is `AUTO`.
     """
 
     defaults: Mapping[str, Any] = field(default_factory=dict, compare=False)
     model: str | None = field(default=None, compare=False)
     per_player: bool = field(default=False, compare=False)
-    recommended: bool = field(default=True, compare=False)
     auto_moves: bool = field(default=False, compare=False)
 
     @staticmethod
     def of(content: Mapping[str, Any], experiment: Any) -> "LeftOut":
         """Returns the record for an experiment that was validated from `content`."""
-        keys = list(_KEYS)
-        rules = experiment.data.rules
-        per_player = says_default(content) and DataRule.DERIVED_PER_PLAYER in rules
+        per_player = says_default(content)
         content = without_default(content)
-        if DataRule.DERIVED_CURVES in rules:  # Earlier studies have written these keys out.
-            keys += _CURVE_KEYS
-        defaults = {key: attrgetter(key)(experiment) for key in keys if _lacks(content, key)}
+        defaults = {key: attrgetter(key)(experiment) for key in _KEYS if _lacks(content, key)}
         model = defaults.get("model.kind") if experiment.model.family is None else None
         if model in (None, AVERAGED_TABLE):  # Neither a family nor that default has derived options.
             defaults.pop("model.kind", None)
-        # Earlier studies of tables had this default, whichever the table of defaults names now.
-        is_released_table = model == "trees" and DataRule.DERIVED_TABLE_MODELS not in rules
-        return LeftOut(defaults, model, per_player, recommended=not is_released_table)
+        return LeftOut(defaults, model, per_player, auto_moves=says_auto(content))
 
     def unchanged_in(self, experiment: object) -> frozenset[str]:
         """Returns the keys that still have their defaults. A copy of the experiment may have replaced some."""

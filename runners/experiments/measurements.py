@@ -48,7 +48,7 @@ def _tests_and_label(
     if len(labels) > 1:
         raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
     tests = {player: rows[id(own)] for player, own in zip(players, datasets, strict=True) if own is not None}
-    if experiment.data.pool and not experiment.model.all_variables:  # The pool has variables that a player lacks.
+    if experiment.data.pool:  # The pool has variables that a player lacks.
         observed = entries_of("data.observed", experiment.data.observed, names_in(experiment, players))
         for player, (_, names) in zip(players, observed, strict=True):
             if names is not None and player in tests:

@@ -27,7 +27,6 @@ from ...games.data.partition.private_rows import (
 )
 from ...games.data.pipeline import PreparedData
 from ...games.data.readers.parsed_files import parsing_once
-from ...games.data.reading_rules import DataRule
 from ...games.data.streams import Purpose, spawned_rng
 from ...games.model_traits import ModelFactory, uses_dp_sgd
 from ...games.personal import SAME
@@ -43,10 +42,9 @@ from .sections.data.loading import as_experiment_errors, prepared_data
 from .sections.data.players import model_entries, names_in
 from .sections.defence import defences_of
 from .sections.model.black_boxes import black_box
-from .sections.model.bounds import public_bounds, unconverted_bounds
 from .sections.model.devices import on_present_devices
 from .sections.model.entries import ENTRY_KEYS, generator_of, with_loaded_functions, with_own_messages
-from .sections.model.lookup import kind_finder
+from .sections.model.kinds import find_kind
 from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
 from .sections.privacy.budgets import budgets_of, private_learning
@@ -112,10 +110,9 @@ def model_factories(
         for key in entry:
             require_name(f"key of model.players.{player},", key, ENTRY_KEYS)
     factories = []
-    find: Any = cache(kind_finder(experiment))  # Reading the signatures of a kind takes longer than all the rest.
+    find: Any = cache(find_kind)  # Reading the signatures of a kind takes longer than all the rest.
     exchange = Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain and not exchange.forwards
-    bounds_of = public_bounds if DataRule.BOUNDS_IN_FILE_UNITS in experiment.data.rules else unconverted_bounds
     for k, dataset in datasets.items():
         name = written.get(players[k])
         own = {} if name is None else model.players[name]
@@ -128,7 +125,7 @@ def model_factories(
         where = f"model.players.{name}.options" if own.keys() & {"kind", "options"} else "model.options"
         budget = (private or {}).get(k)
         try:
-            factory = black_box(kind, options, dataset, seed, private=budget, key=where, bounds_of=bounds_of, find=find)
+            factory = black_box(kind, options, dataset, seed, private=budget, key=where, find=find)
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
         factories.append(factory)
@@ -328,7 +325,7 @@ def _teacher(experiment: Experiment, players: Sequence[Hashable], k: int, datase
     section = personal_sections(experiment, players).get(players[k])
     rng = spawned_rng(experiment.seed, Purpose.TEACHING, k)
     teacher: PersonalModel
-    if kind_finder(experiment)(kind, ("learns",)).takes("learns"):
+    if find_kind(kind, ("learns",)).takes("learns"):
         (factory,) = model_factories(experiment, players, {k: dataset}, learns="classifier", generator=None)
         teacher = factory()
         calls = experiment.play.moves

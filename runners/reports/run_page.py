@@ -40,6 +40,7 @@ from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
+from ..runs.provenance import ROWS_HASH
 from ..runs.record_tables.record_schemas import BAND
 from ..runs.record_tables.records import evenly_spaced
 from ..runs.run import Run
@@ -127,7 +128,7 @@ def page_of(
         name=_title(view),
         outcome=outcome_label(view.outcome or "not ended"),
         ended=view.ended,
-        about=view.about and without(view.about, "consent"),
+        about=view.about and without(view.about, "consent", ROWS_HASH),
         notes=view.notes,
         answer=answer,
         main_scores=score_columns(answer.comparisons),

@@ -19,6 +19,9 @@ IGNORED = "ignored_settings"
 LEFT_OUT = "left_out"
 """An optional key of `about.json`. It lists the keys of the model and its messages that the user did not give."""
 
+ROWS_HASH = "rows_hash"
+"""A key in the `about.json` of a run. It holds a hash of the private and the held-out rows of its players."""
+
 _PACKAGES = ("nashgossip", "numpy", "scipy", "networkx", "ray", "torch", "scikit-learn", "pyarrow")
 
 

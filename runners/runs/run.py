@@ -17,7 +17,6 @@ from numpy.typing import NDArray
 
 from ...games.data.spec import OWN_FILES
 from ...topology import read_graph
-from .._compat.stored_sentences import old_status
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..answers.content import Answer
@@ -36,6 +35,7 @@ from ..scoring.player_scores import PlayerScore, with_population_columns
 from ..scoring.resemblance import Resemblance
 from ..scoring.table_quality import TableQuality
 from ..storage.file_names import readable
+from ..storage.formats import status_in, with_caveats
 from ..storage.growing_table import RecordsError, read_table
 from ..storage.journal import read_journal
 from ..storage.paths import RunPath, listing, new_folder, run_path
@@ -52,10 +52,6 @@ from .trained.names import stored_models
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""
-
-_INFERRED_COLUMNS = (
-    "ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."
-)
 
 _LARGEST_LOADED = 32_000_000
 """The size on disk, in bytes, up to which `read_run` loads the player records immediately."""
@@ -127,12 +123,11 @@ class Run:
         """Returns the answer from the stored results, or None before the run has ended."""
         if self.summary is None:
             return None
-        privacy = self.summary["privacy"] | {"not_covered": self._caveats(self.summary["privacy"])}
         players = self.players or ()
         data = self.experiment.data
         return final_answer(
-            {**self.summary, "privacy": privacy, "undelivered": self._undelivered},
-            {"status": old_status(self.headline), **(self.diagnosis or {})},
+            {**self.summary, "privacy": self._privacy(self.summary), "undelivered": self._undelivered},
+            {"status": status_in(self.headline), **(self.diagnosis or {})},
             players,
             counted_scores(players, self.measurements, self._driver_scores),
             self.clock,
@@ -141,15 +136,9 @@ class Run:
             black_boxes=self.experiment.model.family is None,
         )
 
-    def _caveats(self, privacy: dict[str, Any]) -> list[str]:
-        """Returns sentences on what the privacy budgets do not cover, given the section `privacy` of the summary.
-
-        Early releases stored no such sentences and had no schemas, so they inferred the columns of the user's files.
-        """
-        has_own_files = not self.experiment.data.sources.isdisjoint(OWN_FILES)
-        if "not_covered" not in privacy and privacy["epsilon_max"] is not None and has_own_files:
-            return [_INFERRED_COLUMNS]
-        return list(privacy.get("not_covered") or ())
+    def _privacy(self, summary: dict[str, Any]) -> dict[str, Any]:
+        """Returns the section `privacy` of the summary, with the sentences on what the budgets do not cover."""
+        return with_caveats(summary["privacy"], has_own_files=not self.experiment.data.sources.isdisjoint(OWN_FILES))
 
     @cached_property
     def _undelivered(self) -> int | None:
@@ -362,7 +351,7 @@ class Run:
         summary: dict[str, Any] | None = self._directory.read_json("summary.json")
         if summary is None:
             return None
-        for column in RUN_COLUMNS:  # metrics that an earlier version did not write are None
+        for column in RUN_COLUMNS:  # A metric that was not stored is None.
             if not column.name.startswith(OPTIONAL_COLUMNS):
                 section, _, key = column.name.rpartition(".")
                 (summary.setdefault(section, {}) if section else summary).setdefault(key, None)
@@ -393,7 +382,7 @@ class Run:
     def table_quality(self) -> TableQuality | None:
         """The quality report of the generated table.
 
-        It is None if the data are not a table, if the run has not ended, or if an older version wrote the run.
+        It is None if the data are not a table, or if the run has stored no such report.
         """
         stored = self._directory.read_json(QUALITY)
         return None if stored is None else TableQuality.from_json(stored)

@@ -11,7 +11,6 @@ from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
-from .._compat.upgrade import upgrade_run
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
@@ -36,10 +35,11 @@ from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
-from ..storage.directory import write_consent
+from ..storage.directory import write_consent, write_format, write_note
 from ..storage.growing_table import RecordsError
 from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
+from .continuing import require_same_rows, rows_hash
 from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
 from .introduction import introduce
@@ -47,6 +47,7 @@ from .leaks.first_messages import first_messages, measures_leak
 from .length import position_of
 from .optional_steps import OptionalSteps
 from .progress import Progress
+from .provenance import ROWS_HASH
 from .record_tables.record_writer import RecordWriter
 from .record_tables.records import read_measurements, read_trace
 from .requests import Request
@@ -146,8 +147,7 @@ class Session:
     def restore(self, *, changed: bool) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
 
-        A run of an earlier version is upgraded to the current format. The method also records the user's consent to
-        send metrics to the trackers that the experiment names.
+        The method also records the user's consent to send metrics to the trackers that the experiment names.
 
         Arguments:
             changed: whether the experiment differs from the stored experiment, for example because it has more moves.
@@ -156,19 +156,21 @@ class Session:
         Raises:
             CheckpointError: the checkpoint does not fit the experiment.
             PrivacyError: the noise is secret, and the experiment was not loaded from the run.
+            RunDirectoryError: the players have other rows than before.
         """
         self._require_stored_releases()
+        require_same_rows(self.run, self._game)
         if self._traits.in_process:
             require_devices(self._experiment)
         folder = self.run.folder
         check_directory(folder, inputs_of(self._experiment).entries)
-        for note in upgrade_run(folder):
-            self.progress.say(note)
-        self.run._clear_cache()  # The upgrade may have added requests.
         if self._checkpointing is not None:
             self._resume = self._checkpointing.restore(partial(self.progress.say, warning=True))
         if self._resume is None:
             self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
+        write_format(folder)
+        if ROWS_HASH not in self.run.about:
+            write_note(folder, ROWS_HASH, rows_hash(self._game))
         if changed:
             self._files.mark_incomplete()  # Otherwise a stop here would leave the old results for the new length.
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
@@ -234,6 +236,7 @@ class Session:
             RecordsError: the records end before the run does.
         """
         self._require_stored_releases()
+        require_same_rows(self.run, self._game)
         check_directory(self.run.folder, inputs_of(self._experiment).entries)
         steps = self._playthrough(self.ready.engine, resumed=True)
         if not steps.ended:

@@ -28,8 +28,9 @@ from ..storage.directory import REQUESTS, write_consent, write_requests
 from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
+from .continuing import rows_hash
 from .directory import DRIVER_SCORES, INCOMPLETE, MODELS, PERSONAL_MODELS, SCHEMA_DRAFT, UNFULFILLED, WRITTEN
-from .provenance import FINDINGS, IGNORED, LEFT_OUT, about
+from .provenance import FINDINGS, IGNORED, LEFT_OUT, ROWS_HASH, about
 from .requests import Request, requests_in
 from .results import RESULTS, expected_errors
 from .run import Run
@@ -107,7 +108,7 @@ class RunWriter:
             self.save()
         self._write("experiment.yaml", experiment)
         self._directory.begun = True
-        facts = about(seed)
+        facts = about(seed) | {ROWS_HASH: rows_hash(game)}
         if clock is not None:
             facts |= asdict(clock)
         lists = {IGNORED: ignored, FINDINGS: findings, REQUESTS: sorted(requests), LEFT_OUT: sorted(left_out)}

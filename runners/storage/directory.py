@@ -24,29 +24,8 @@ from .paths import RunPath, StorageError, listing, reaching, real_path
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 10
-"""The storage format that this version writes. `upgrade_run` converts runs of earlier formats.
-
-Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
-file per table, and adds `moves`. Format 3 stores the format number in `about.json`, `audit.json` and checkpoints. In
-format 4, experiments have `data.schema` and `data.holdout_gaps`, and mailboxes and logged moves include a player's
-former neighbours. In format 5, experiments have the versions of their reading rules and the roles of columns, and
-checkpoints keep the state of the evaluation. They may lie between two records, and those of actors omit unused random
-streams. In format 6, experiments name their reading rules and hold their derived settings, and checkpoints keep
-continually trained personal models and the state of exchange methods. In format 7, saved objects are named
-without the folder of the cache, `about.json` holds the requests of a run, and `inputs.json` lists unchecked inputs.
-Checkpoints keep the weights of a player's previous graph, 8-bit messages hold their buffers in full precision, and a
-scikit-learn classifier may be stored with the columns of its frame. Runs keep their preprocessors, results may hold
-the scores of a numeric target and of a constant answer, and table models may have clusters and received rows.
-In format 8, black-box players and their records hold embeddings, and single players may have their own message size.
-The folder `personal` holds what predictions for the own population need.
-In format 9, the state of a network holds the scales of its variables, and the attributes that training has changed.
-Runs record hashes of the user's code in `code.json`, and the trials of a study identify their rows. Experiments have
-`after_play`, the state of a synthesizer says whether it standardises, and columns keep the data type of their source.
-Preprocessors hold the column names of frames that stand for arrays, and the summary has `privacy.not_covered_in_rows`.
-Checkpoints may hold plain torch modules, and the results of players have `training_loss` and `nash_check`.
-In format 10, the state of a torch module has all its tensors, its gradients and a range for each channel.
-"""
+FORMAT = 11
+"""The storage format that this version writes. The module `formats` converts the others."""
 
 REQUESTS = "requests"
 """An optional key in the `about.json` of a run."""
@@ -77,13 +56,14 @@ def require_readable(where: RunPath, stored: int | None) -> None:
 
 
 def write_format(folder: RunPath) -> None:
-    """Writes the current format number to the `about.json` of a run or study that has been upgraded."""
-    _write_note(folder, "format", FORMAT)
+    """Writes the current format number to the `about.json` of a run or study that this version continues."""
+    if format_of(folder) != FORMAT:
+        write_note(folder, "format", FORMAT)
 
 
 def write_requests(folder: RunPath, requests: Iterable[str]) -> None:
     """Records in `about.json` what a run must produce beside its results; see `runs.requests`."""
-    _write_note(folder, REQUESTS, sorted(requests))
+    write_note(folder, REQUESTS, sorted(requests))
 
 
 def write_consent(folder: Path) -> None:
@@ -92,7 +72,7 @@ def write_consent(folder: Path) -> None:
     The stored value is the change time (ctime) of `experiment.yaml`. A user cannot set that time to a chosen value, so
     the consent does not apply to an edited file, a copy of the directory, or a directory from another machine.
     """
-    _write_note(folder, "consent", (folder / "experiment.yaml").stat().st_ctime_ns)
+    write_note(folder, "consent", (folder / "experiment.yaml").stat().st_ctime_ns)
 
 
 def has_consent(experiment: RunPath) -> bool:
@@ -106,18 +86,19 @@ def has_consent(experiment: RunPath) -> bool:
     return consent is not None and consent == experiment.stat().st_ctime_ns
 
 
+def write_note(folder: RunPath, key: str, value: object) -> None:
+    """Sets one key in the `about.json` of a run or study."""
+    file = folder / "about.json"
+    about = load_record(file, "remove it, and resume again") or {}
+    write_json(file, {**about, key: value})
+
+
 def _read_note(folder: RunPath, key: str) -> int | None:
     try:
         about: dict[str, int] = load_json(folder / "about.json", dict)
     except (OSError, ValueError):
         return None  # missing or damaged; damage is reported where the whole file is read
     return about.get(key)
-
-
-def _write_note(folder: RunPath, key: str, value: object) -> None:
-    file = folder / "about.json"
-    about = load_record(file, "remove it, and resume again") or {}
-    write_json(file, {**about, key: value})
 
 
 # --- one writer ------------------------------------------------------------------------------------------------------

@@ -2,8 +2,7 @@
 
 import logging
 import os
-import re
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import IO, Any, final
 
@@ -11,15 +10,13 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from .atomic import DRAFT, synchronise, whole_file
+from .formats import numbered_parts
 from .paths import RunPath, StorageError, listing
 
 _STREAM, _PARQUET = ".arrows", ".parquet"
 
 _DAMAGE = (pa.ArrowException, OSError, EOFError)
 """The exceptions that are raised when a damaged Parquet or Arrow file is read."""
-
-_EARLIER = {"measurements": ("looks",)}
-"""A mapping from the name of a record table to the names that it had in earlier versions."""
 
 _ATTEMPTS = 10
 """The maximum number of attempts to read a table whose files are being replaced."""
@@ -75,10 +72,7 @@ class GrowingTable:
             raise RecordsError(
                 f"records {name!r} in {directory} have {self._rows} rows, expected {rows}; restore the original files"
             )
-        parts = reversed(
-            _numbered_parts(listing(directory), name).values()
-        )  # part 0 is removed last, because `_files` takes it as the sign that the parts are duplicates
-        for path in (*parts, directory / (name + _PARQUET), *([self._path] if rows == 0 else [])):
+        for path in (directory / (name + _PARQUET), *([self._path] if rows == 0 else [])):
             path.unlink(missing_ok=True)
         self._file: IO[bytes] | None = None
 
@@ -131,7 +125,7 @@ def read_table(
     """Reads all rows of the table `name` in a folder, even while another process appends to it.
 
     The columns of the schema come first, in its order and with its types, followed by any other columns of the files.
-    A column is null if an earlier version did not record it.
+    A column that the files lack is null.
 
     Arguments:
         keep: a filter that receives a part of the table and the index of its first row, and returns the rows to keep.
@@ -171,30 +165,14 @@ def _files(directory: RunPath, name: str) -> list[RunPath]:
     If both an Arrow stream and a complete Parquet file exist, the stream is used. The stream then holds either the same
     rows, or the initial rows from which a resumed run continues.
 
-    Earlier versions wrote numbered parts. If part 0 exists next to a complete file, the parts have already been merged
-    into that file, and are skipped. Otherwise the parts hold later rows, which were written after the run had moved to
-    another storage.
+    If the numbered part 0 exists beside a complete file, the parts have been merged into that file, and are skipped.
+    Otherwise numbered parts hold later rows.
     """
     there = {path.name: path for path in listing(directory)}
-    whole, parts = there.get(name + _STREAM) or there.get(name + _PARQUET), _numbered_parts(there.values(), name)
+    whole, parts = there.get(name + _STREAM) or there.get(name + _PARQUET), numbered_parts(there.values(), name)
     if whole is None:
         return list(parts.values())
     return [whole] if 0 in parts else [whole, *parts.values()]
-
-
-def _numbered_parts(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
-    """Returns the numbered part files in which earlier versions stored a table, as a mapping from number to file.
-
-    The table names of the first release are recognised too. A part may also be an Arrow stream, because that release
-    stored its newest rows in a stream after the last Parquet part.
-    """
-    names = "|".join(re.escape(one) for one in (name, *_EARLIER.get(name, ())))
-    parts: dict[int, RunPath] = {}
-    for path in paths:
-        match = re.fullmatch(rf"(?:{names})-([0-9]+)", path.stem)
-        if match and (path.suffix == _PARQUET or (path.suffix == _STREAM and int(match[1]) not in parts)):
-            parts[int(match[1])] = path
-    return dict(sorted(parts.items()))
 
 
 @final
@@ -262,7 +240,7 @@ def _with_schema(table: pa.Table, schema: pa.Schema) -> pa.Table:
 
 
 def _cast(column: pa.ChunkedArray, wanted: pa.DataType) -> pa.ChunkedArray:
-    """Converts a column to a type. In a list of structs, the fields that an earlier version did not record are null."""
+    """Converts a column to a type. In a list of structs, missing fields become null."""
     if pa.types.is_list(wanted) and pa.types.is_struct(wanted.value_type) and column.type != wanted:
         return pa.chunked_array([column.to_pylist()], wanted)  # `cast` adds fields only in recent versions of pyarrow
     return column.cast(wanted)

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .directory import FORMAT, require_readable
+from .formats import current_state
 from .paths import RunPath
 
 _TREE, _SUM, _FORMAT = "tree", "checksum", "format"
@@ -146,8 +147,8 @@ def read_tree(path: RunPath) -> Any:
             _fill(file, spans.pop(name), [array])
             return array
 
-        # Earlier versions wrote no format and no checksum. A later one may have tensors that are unknown here.
-        require_readable(path, int(read_tensor(_FORMAT).item()) if _FORMAT in spans else None)
+        stored_format = int(read_tensor(_FORMAT).item()) if _FORMAT in spans else None
+        require_readable(path, stored_format)  # A later format may have tensors that are unknown here.
         if _TREE not in spans or not spans.keys() <= _TYPES.keys():
             raise ValueError("its tensors are not those of a checkpoint")
         checksum = read_tensor(_SUM).item() if _SUM in spans else None
@@ -170,7 +171,8 @@ def read_tree(path: RunPath) -> Any:
             return value
         return arrays[value[_REFERENCE]] if type(value[_REFERENCE]) is int else next(unused)
 
-    return json.loads(text.tobytes(), object_hook=restore)
+    tree = json.loads(text.tobytes(), object_hook=restore)
+    return tree if stored_format == FORMAT else current_state(tree)
 
 
 class _Span(NamedTuple):

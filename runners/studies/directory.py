@@ -11,18 +11,19 @@ from pathlib import Path
 from typing import Any
 
 from ...topology._support.json_text import load_json, load_record
-from .._compat.studies.mislabelled_trials import is_mislabelled, mislabelled_note
-from .._compat.studies.old_study_keys import renewed_result
 from ..experiments.experiment import DESCRIPTIVE_KEYS
+from ..runs.continuing import stored_rules
 from ..runs.provenance import about
 from ..runs.writer import parquet_bytes
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
-from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
+from ..storage.directory import is_vacant, only_writer, write_format
 from ..storage.file_names import readable
+from ..storage.formats import current_trial, may_be_mislabelled
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import Stored, directory_of, holds_study
 from .columns.trial_results import FAILED, Result, tabulate
+from .definition.overwrites import applying_order
 from .definition.study_file import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
 from .ranking.budgets import budgets_of
 from .ranking.defaults import default_caveats
@@ -102,10 +103,26 @@ def read_study(path: Stored) -> Study:
         results = [result for result in results if not edited_metrics([result], code)]
         notes += (f"trials that were measured before {edited} changed are left out; resume the study in {where}",)
         logging.getLogger(__name__).warning(notes[-1])
-    if mislabelled := mislabelled_note(results, file, where):
-        notes += (mislabelled,)
-        logging.getLogger(__name__).warning(mislabelled)
+    if mislabelled := count_mislabelled(where, file, results):
+        notes += (
+            f"{mislabelled} trials were played by an earlier version, in which a varied mapping replaced a varied key "
+            "inside it, so the table shows values that were not played; play the study again with another --out",
+        )
+        logging.getLogger(__name__).warning(notes[-1])
     return _study_of(where, file, results, notes)
+
+
+def count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result]) -> int:
+    """Returns the number of trials whose rows show a value of a varied key that was not played."""
+    if not isinstance(study.experiment, dict):
+        return 0
+    try:
+        order = applying_order(study, {**study.experiment.get("variants", {}), **study.variants})
+    except ValueError:  # A study that cannot be played again can still be read.
+        return 0
+    if order == list(study.vary) or stored_rules(played_definition(where)) is None:
+        return 0
+    return sum(map(may_be_mislabelled, results))
 
 
 def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
@@ -148,7 +165,7 @@ def write_metric_code(where: RunPath, code: Mapping[str, str]) -> None:
 
 
 def read_metric_code(where: RunPath) -> dict[str, str]:
-    """Returns the digests of the metrics with which a study was last played. Earlier versions stored none."""
+    """Returns the digests of the metrics with which a study was last played."""
     return load_record(where / _METRIC_CODE, "remove it and resume the study", StudyError) or {}
 
 
@@ -173,7 +190,7 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
         if file.suffix != ".json":
             continue
         try:
-            result = renewed_result(load_json(file), study.vary)
+            result = current_trial(load_json(file), study.vary)
             results[result["row"]["trial"]] = result
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
@@ -182,9 +199,9 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
 
 
 def finished_trials(where: RunPath, study: StudyFile) -> list[Result]:
-    """Returns the results of the trials that succeeded, and were played with the values that their rows show."""
+    """Returns the results of the trials that succeeded."""
     results = read_trials(where, study)[0]
-    return [one for one in results if one["row"]["outcome"] != FAILED and not is_mislabelled(one, study)]
+    return [one for one in results if one["row"]["outcome"] != FAILED]
 
 
 @contextmanager
@@ -230,12 +247,12 @@ def write_definition(where: RunPath, study: StudyFile) -> None:
             write_file(file, text.encode())
     if not (where / "about.json").is_file():
         write_about(where, study)
-    elif (format_of(where) or 0) < FORMAT:  # an earlier version began it
+    else:
         write_format(where)
 
 
 def played_definition(where: RunPath) -> RunPath:
-    """Returns the file that defines the trials in a directory. Versions before 0.5.0 stored only `study.yaml`."""
+    """Returns the file that defines the trials in a directory."""
     return where / (_PLAYED if (where / _PLAYED).is_file() else "study.yaml")
 
 
@@ -308,7 +325,7 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
     if not holds_study(where):
         return []
     file, study = played_definition(where), parse_study(dump_study(study))
-    stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
+    stored = parse_study(dump_study(load_study(file))).whole()  # without credentials, and with all keys
     if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
         described = stored.experiment | {
             key: study.experiment[key] for key in study.experiment.keys() & DESCRIPTIVE_KEYS

@@ -17,15 +17,16 @@ from .checks.problems import reporting_all_problems
 from .checks.study_checks import StudyChecks
 from .columns.metrics import StudyMetric
 from .columns.notes import derived_notes
-from .definition.request import read_request
+from .definition.request import StudyRequest, read_request
 from .definition.study_file import StudyError, StudyFile
-from .directory import lock_study, write_warnings
+from .directory import lock_study, read_study, write_warnings
 from .log import warn
 from .planning.study_plan import plan_study
 from .playing.scheduling import joins_cluster
 from .playing.session import Session
 from .ranking.fairness import fairness_notes
 from .results import Study, failure_note, successful_trials
+from .reuse.outdated import OtherRulesError
 from .reuse.reconciling import reconcile
 
 _Metric: TypeAlias = StudyMetric | Reference
@@ -83,7 +84,8 @@ def study(
 
     Raises:
         UnknownNameError: there is no such built-in study or metric.
-        StudyError: a file, a setting, a column or the directory is invalid, or a study metric failed.
+        StudyError: a file, a setting, a column or the directory is invalid, a study metric failed, or the stored trials
+            were played under other rules.
         NewerVersionError: a newer version wrote the directory.
         ExperimentError: a key or value of the experiment is invalid.
         StartError: the cluster cannot be reached, or does not grow in time.
@@ -96,7 +98,12 @@ def study(
     with reporting_all_problems(source):
         request = read_request(source, out=out, settings=settings, measure=measure, objective=objective, seed=seed)
     with reporting_all_problems(request.source, request.file):
-        plan = plan_study(request)
+        try:
+            plan = plan_study(request)
+        except OtherRulesError:
+            if (found := _finished_study(request)) is None:
+                raise
+            return found
         checks = StudyChecks(plan)
         checks.before_play(joins_cluster=partial(joins_cluster, address, jobs))
 
@@ -120,6 +127,15 @@ def study(
     warn(*(note for note in fairness_notes(plan.file, session.finished) if note not in checks.default_warnings))
     warn(_failure_warning(found))
     return replace(found, notes=(*found.notes, *stored.notes))
+
+
+def _finished_study(request: StudyRequest) -> Study | None:
+    """Returns the stored study if the request asks for nothing that its directory lacks."""
+    if request.out is None:
+        return None
+    found = read_study(request.out)
+    is_complete = len(found.table) == found.file.planned and not found.failed
+    return found if is_complete and request.file == found.file else None
 
 
 @contextmanager

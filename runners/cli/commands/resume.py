@@ -49,6 +49,7 @@ def resume(
     from ...answers.wording import outcome_label
     from ...experiments.files.loading import load_stored
     from ...running import prepare_run
+    from ...runs.continuing import require_same_rules
     from ...runs.requests import Request, requests_in
     from ...runs.run import Run
     from ...runs.writer import RunWriter
@@ -74,6 +75,7 @@ def resume(
             conclude_run(stack, stored, term, address=address, details=details)
             return
         with term.request():
+            require_same_rules(stored, resumes=True)
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)

@@ -9,13 +9,11 @@ from ....agents import GeneratorWithClassifier
 from ....agents.models.describing.description import Recommendation, describe_player
 from ....games import PlayerSpec
 from ....games.checks.personal_scope import personal_variables
-from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
 from ....topology._support.phrases import Detail
 from ....topology._support.values.mappings import without
-from ..._compat.studies.derived_with_rules import keeps_unbalanced
 from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
 from ..sections.data.players import model_entries, names_in
 from ..sections.model.entries import with_own_messages
@@ -170,8 +168,6 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
 
 
 def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
-    if DataRule.DERIVED_SETTINGS not in experiment.data.rules:
-        return DerivedSettings()
     has_known_engine = experiment.play.runner in _ENGINES
     if experiment.model.family is not None and experiment.privacy.uses_recipe and has_known_engine:
         return DerivedSettings(predictor=derived_predictor(experiment, specs, Recommendation()))
@@ -258,7 +254,7 @@ def _with_messages(
 
 def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any]) -> bool:
     """Returns whether a generator is known to need no further moves once all rows have reached it."""
-    tags = kind_tags(experiment, entry["kind"])
+    tags = kind_tags(entry["kind"])
     if plans_steps(experiment, tags) or "step" in entry.get("options", {}):
         return False
     return replace(describe_player(spec), tags=tags).learns_in_one_move  # The tags may be those of a factory.
@@ -268,7 +264,7 @@ def _kept_defaults(
     experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any], gossip: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Returns the keys that exempt a player with its own generator from the derived size and balancing."""
-    follows_others = kind_tags(experiment, entry["kind"]).few_exchanges
+    follows_others = kind_tags(entry["kind"]).few_exchanges
     kept: dict[str, Any] = {}
     if not follows_others:
         kept["samples"] = experiment.play.samples
@@ -318,7 +314,7 @@ def _message_format(experiment: Experiment, players: list[PlayerSpec], senders: 
     """Returns the keys of `gossip` that go with the derived message size of the `senders`."""
     open_keys = left_out(experiment)
     gossip: dict[str, Any] = {}
-    if "gossip.balanced" in open_keys and can_balance(players, senders) and not keeps_unbalanced(experiment, players):
+    if "gossip.balanced" in open_keys and can_balance(players, senders):
         gossip["balanced"] = True
     if "gossip.encoding" in open_keys:
         gossip["encoding"] = message_encoding(experiment, players)

@@ -1,20 +1,19 @@
 """The defaults of a game in which some players name their own generator.
 
-Larger messages and the derived options of generators reveal more about private rows. Released versions did not derive
-them for such a game, and a file does not show its age, so they need `model.kind: default`.
+Larger messages and the derived options of generators reveal more about private rows, so such a game derives them only
+with `model.kind: default`.
 """
 
 from collections.abc import Hashable, Mapping
 
 from ....games import PlayerSpec
-from ....games.data.reading_rules import DataRule
 from ..experiment import Experiment, left_out
 from ..sections.data.players import model_entries
 
 
 def default_players(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
     """Returns the players for which the experiment names no generator, if they keep their defaults beside others."""
-    if DataRule.DERIVED_PER_PLAYER not in experiment.data.rules or "model.kind" not in left_out(experiment):
+    if "model.kind" not in left_out(experiment):
         return {}
     entries = model_entries(experiment, specs)
     return {player: spec for player, spec in specs.items() if "kind" not in entries.get(player, {})}

@@ -9,12 +9,10 @@ import numpy as np
 
 from ....agents.models.describing.summary import class_shares_of
 from ....games import Game, PlayerSpec
-from ....games.data.reading_rules import DataRule
 from ....games.embedding.choice import uncompared_variables
 from ....games.model_traits import ModelTags
 from ....games.peer_sampling import SAMPLERS
 from ....games.specs.task import has_timed_training
-from ..._compat.studies.derived_with_rules import keeps_long_run
 from ..capabilities import simulates_time
 from ..experiment import Experiment
 from ..sections.section import given
@@ -101,7 +99,7 @@ def crossing_moves(experiment: Experiment, reach: Reach, players: Sequence[Playe
     """Returns the moves in which every player's classes cross the graph, or None if later moves may matter as much."""
     if _has_timetable(experiment) or not _has_predictable_delivery(experiment):
         return None
-    if not experiment.alpha.anchored or any(map(_evolves, players)) or keeps_long_run(experiment, players):
+    if not experiment.alpha.anchored or any(map(_evolves, players)):
         return None
     has_longer_moves = experiment.network.example_time is not None and any(map(has_timed_training, players))
     if has_longer_moves and not waits_for_messages(experiment):  # The length of a move then depends on the network.
@@ -116,8 +114,7 @@ def moves_for_records(experiment: Experiment) -> int:
 
 def plans_steps(experiment: Experiment, tags: ModelTags) -> bool:
     """Returns whether a model was built to spend a privacy budget on the steps of a run of the general length."""
-    is_released = DataRule.DERIVED_FROM_DESCRIPTIONS not in experiment.data.rules
-    return tags.privacy == "steps" and (experiment.privacy.has_budget or is_released)
+    return tags.privacy == "steps" and experiment.privacy.has_budget
 
 
 def waits_for_messages(experiment: Experiment) -> bool:

@@ -7,7 +7,6 @@ from ....agents.models.describing.description import Options, Recommendation, de
 from ....agents.models.describing.summary import prior_under_skew
 from ....agents.models.wrapping.on_release import trains_on_release
 from ....games import PlayerSpec
-from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import merges_parameters
 from ....games.personal import ENSEMBLE, NETWORKS, SAME
 from ....games.specs.rows import row_spaces
@@ -126,7 +125,7 @@ def may_add_classifier(experiment: Experiment) -> bool:
 
     Under a privacy budget, a run gets none unless it asks, because it would store a model of the private rows.
     """
-    if DataRule.DERIVED_FROM_DESCRIPTIONS not in experiment.data.rules or experiment.privacy.has_budget:
+    if experiment.privacy.has_budget:
         return False
     return _leaves_predictor_open(experiment) and not merges_parameters(experiment.play.exchange)
 
@@ -137,7 +136,6 @@ def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     Scores then refer to the predictors of all players. A generator that classifies would lose its own accuracy, so the
     experiment must have left that choice to `model.kind: default`. That includes the default of a table beside arrays.
     """
-    # Released versions derived no predictor for texts, and had no generator of texts that asks for one.
     with_texts = [spec for spec in specs.values() if _have_texts([spec])]
     if not may_add_classifier(experiment) or not all(describe_player(spec).takes_texts for spec in with_texts):
         return False
@@ -173,7 +171,7 @@ def _leaves_predictor_open(experiment: Experiment) -> bool:
     model = experiment.model
     if "model.personal.kind" not in left_out(experiment):
         return False
-    # Without a kind, these keys have always had no effect, and they may be meant for a network.
+    # Without a kind, these keys have no effect, and they may be meant for a network.
     if model.personal.options or model.personal.sample is not None or model.personal.training != "final":
         return False
     only_switches_label = model.options.get("label") is True and not experiment.privacy.has_budget

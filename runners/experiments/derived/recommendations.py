@@ -7,11 +7,10 @@ from ....agents.models.describing.description import Options, Recommendation, de
 from ....agents.models.describing.summary import GameSummary
 from ....games import PlayerSpec
 from ....games.model_traits import ModelFactory
-from ..experiment import Experiment, has_default_generator
+from ..experiment import Experiment, left_out
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import given_options, has_own_kinds
-from ..sections.model.kinds import BLACK_BOXES
-from ..sections.model.lookup import kind_finder
+from ..sections.model.kinds import BLACK_BOXES, find_kind
 
 
 def recommendation(
@@ -28,13 +27,13 @@ def recommendation(
         targets={target_of(experiment, spec) for spec in (everyone if privacy.uses_recipe else players)},
         given=given_options(model),
         is_built_in=model.kind in BLACK_BOXES,
-        is_default=has_default_generator(experiment),
+        is_default="model.kind" in left_out(experiment),
         has_budget=privacy.has_budget,
         uses_recipe=privacy.uses_recipe,
         may_resample=_may_pass_rows_on(experiment),
     )
     recommended = describe_player(players[0]).recommend(summary)
-    kind = kind_finder(experiment)(model.kind, model.options)
+    kind = find_kind(model.kind, model.options)
     accepted = kind.options if kind.declared else ()  # Another constructor may set the options itself.
     options = {name: one for name, one in recommended.options.items() if name in accepted and name not in summary.given}
     return replace(recommended, options=options)

@@ -11,8 +11,8 @@ from ....topology import UnknownNameError
 from ....topology._support.json_text import load_json
 from ....topology._support.plugins import Reference, split_reference
 from ....topology._support.user_code.identity import CodeIdentity
-from ..._compat.pooling import options_of_unrecorded
 from ...storage.atomic import write_json
+from ...storage.formats import encoder_options
 from ...storage.paths import RunPath
 from ..experiment import Experiment, ExperimentError
 from ..sections.data.encoders import encoder_references, pretrained_encoder, with_encoder_references
@@ -48,7 +48,7 @@ def with_recorded_encoders(experiment: Experiment, directory: RunPath, is_needed
         if not is_needed(key):
             return given
         kind, options = split_reference("encoder", given)
-        entry = _read(file).get(key, {}) if file.is_file() else options_of_unrecorded(directory, kind)
+        entry = _read(file).get(key, {}) if file.is_file() else encoder_options(directory, kind)
         if "digest" in entry:
             _check_code(key, given, entry, file)
         elif entry:

@@ -15,12 +15,10 @@ from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
 from ....topology._support.notes import Note, Remedy, in_python
 from ....topology._support.values.mappings import only, without
-from ..._compat.default_models import with_implied_default
-from ..._compat.old_keys import is_whole_of_format_1, renewed, with_steps_of_its_run
-from ..._compat.stored_settings import as_run_was_stored
 from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
+from ...storage.formats import current_draft, current_experiment, is_written_out
 from ...storage.paths import RunPath, run_path
 from ..experiment import (
     Experiment,
@@ -43,7 +41,7 @@ from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
 from .overrides import given_by, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
-from .python_values import Settings, plain_settings, setting_texts
+from .python_values import Settings, plain_settings, setting_texts, with_implied_default
 from .replaced_graph import with_replaced_graph
 from .written_file import is_stored_file, is_written_file, paths_in_settings, pinned_inputs
 
@@ -154,10 +152,9 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
         raise ExperimentError(f"{where} cannot be read as text: {error}") from None
     stored = is_stored_file(where)
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
-    if stored:
-        content = as_run_was_stored(content, where.parent)
-    elif is_written_file(where):
-        content = with_steps_of_its_run(content)
+    content = current_experiment(content, where.parent if stored else None)
+    if is_written_file(where):
+        content = current_draft(content)
     content[SEARCH] = vars(search)
     experiment = experiment_of(content, source, settings)
     if to_play:
@@ -183,9 +180,8 @@ def experiment_of(
         ExperimentError: a key or value is invalid. The nearest key is suggested.
     """
     experiment = _with_settings(content, source, settings)
-    # A file with reading rules was written out with all defaults, so only its settings are the user's choice.
-    is_written_out = _has(content, "topology", "reading_rules")
-    is_in_file = _has(content, "alpha", "self_weight") and not is_written_out
+    # If a file was written out with all defaults, only the settings are the user's choice.
+    is_in_file = _has(content, "alpha", "self_weight") and not is_written_out(content)
     if is_in_file or any(setting.startswith("alpha") and "self_weight" in setting for setting in settings or ()):
         return with_chosen_self_weight(experiment)
     return experiment
@@ -198,8 +194,7 @@ def _has(content: Mapping[str, Any], section: str, key: str) -> bool:
 def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str] | None) -> Experiment:
     search = _search_in(content, source)
     content = without(content, SEARCH)
-    format_1 = is_whole_of_format_1(content)
-    content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
+    content = _nested(content, source)
     settings = settings or []
     try:
         applied = with_settings(content, settings)
@@ -211,24 +206,22 @@ def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str]
         graph["topology"] = with_replaced_graph(*sections, partial(_validated, content, search, source))
     applied |= graph
     runner = _runner(applied)
-    if runner == _runner(content) and not format_1:
+    if runner == _runner(content):
         return _validated(applied, search, source)
 
     # A setting chose another runner: drop the keys that only the runner of the file uses, and apply again.
     play = content.get("play")
     averages = isinstance(play, dict) and play.get("exchange", "data") != "data"
-    if averages and format_1 and runner != "rounds":  # The other engines ignored the key then.
-        content = {**content, "play": {**content["play"], "exchange": "data"}}
-    elif averages and not runner_uses(str(runner), "play.exchange"):
+    if averages and not runner_uses(str(runner), "play.exchange"):
         warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
-    kept = used_by(content, runner, network=format_1)
+    kept = _used_by(content, runner)
     experiment = _validated(with_settings(kept, settings) | graph, search, source)
     if runner != "ray":
         return experiment
 
     from ..capabilities import simulates_time  # It imports SciPy, which loading does not otherwise need.
 
-    # The dropped keys do not choose the clock, because released versions played such a file in real time.
+    # The dropped keys were meant for another engine, so they do not choose the clock.
     if simulates_time(experiment):
         return _validated(with_settings(_with_simulation_of(content, kept), settings) | graph, search, source)
     for name in _SIMULATED_TIMES:
@@ -278,14 +271,12 @@ def file_name(where: RunPath) -> str:
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
 
 
-def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
+def _used_by(content: dict[str, Any], runner: Any) -> dict[str, Any]:
     """Returns the mapping of an experiment without the keys that the engine `runner` does not use.
 
-    By default an unused `network` section is kept, so that validation rejects it. With `network=True` that section is
-    removed too. This is needed for runs in the old storage format 1, which could contain a `network` section that was
-    ignored.
+    An unused section `network` is kept, so that validation rejects it.
     """
-    unused = {key for key in ENGINE_KEYS if not runner_uses(str(runner), key) and (network or key != "network")}
+    unused = {key for key in ENGINE_KEYS if not runner_uses(str(runner), key) and key != "network"}
     kept = without(content, *unused)
     if isinstance(kept.get("play"), dict):
         kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
@@ -293,7 +284,7 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
 
 
 def _with_simulation_of(content: dict[str, Any], kept: dict[str, Any]) -> dict[str, Any]:
-    """Returns `kept` with the keys of `content` that `used_by` drops for real time, and that simulated time uses."""
+    """Returns `kept` with the keys of `content` that `_used_by` drops for real time, and that simulated time uses."""
     restored = dict(kept)
     if "network" in content:
         restored["network"] = content["network"]

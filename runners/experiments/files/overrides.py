@@ -12,15 +12,13 @@ from pydantic import BaseModel
 
 from ....topology._support.units import is_quantity
 from ....topology._support.values.mappings import only
-from ..._compat.old_keys import renewed_settings
-from ..._compat.rule_versions import VERSION_KEYS
 from ..experiment import Experiment, ExperimentError
 from ..left_out import says_default, with_default
 from ..sections.section import Section
 from .plain_yaml import YamlError, read_yaml
 
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}
-"""Maps each abbreviated key that is now ambiguous to the full key that it meant in a released version."""
+"""The full key of each abbreviation that fits several keys."""
 
 _SYNONYMS = {
     f"{section}.{word}": f"{section}.{key}"
@@ -91,7 +89,6 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
 
 def put_key(content: dict[str, Any], key: str, value: Any) -> None:
     """Sets one dotted key in place, and creates the sections above it if they are missing."""
-    ((key, value),) = renewed_settings({key: value}).items()
     *sections, last = _full_key(key).split(".")
     place = content
     for section in sections:
@@ -168,8 +165,6 @@ def _full_key(key: str) -> str:
     """Expands an abbreviated key, such as `moves`, to its full dotted key. A full key is returned unchanged."""
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
-        return key
-    if key in VERSION_KEYS:
         return key
     if key in _SHORT_KEYS:
         return _SHORT_KEYS[key]

@@ -13,8 +13,8 @@ from typing import TypeAlias
 
 from ....topology._support.names import trusted
 from ....topology._support.user_code.ownership import source_file
-from ..._compat.stored_settings import files_of_command
 from ...storage.cache_references import with_cache_paths
+from ...storage.formats import files_of_command
 from ...storage.paths import RunPath, real_path
 from ...storage.stored import holds_run, holds_study, stored_files
 from .input_record import (
@@ -144,7 +144,7 @@ def _named_inputs(directory: RunPath) -> Mapping[str, list[str]]:
     """Returns the folders in which each input path of a run or a study exists."""
     definition = directory / ("study.yaml" if holds_study(directory) else "experiment.yaml")
     search = search_beside(definition)
-    # Early versions wrote no inputs.json, and the manual advises removing it before a run is published.
+    # inputs.json may be missing: the manual advises removing it before a run is published.
     content = with_cache_paths(read_yaml(definition.read_text("utf-8"), stored=True))
     if isinstance(content, dict):
         content = content.get("experiment", content)

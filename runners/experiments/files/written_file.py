@@ -14,7 +14,7 @@ from .overrides import override, put_key
 from .plain_yaml import read_yaml
 
 HEADER = "# Edit this file, and pass it to `nashgossip run`."
-"""The start of the comment that identifies such a file. Released versions wrote it too, so it must not change."""
+"""The start of the comment that identifies such a file. Users keep these files, so it must not change."""
 
 
 def is_written_file(file: RunPath) -> bool:
@@ -23,10 +23,7 @@ def is_written_file(file: RunPath) -> bool:
 
 
 def is_stored_file(file: RunPath) -> bool:
-    """Returns whether a file is the definition that a run or study stored, and not a user's file in its directory.
-
-    A key that a stored definition lacks gets the value of the versions before that key, instead of today's default.
-    """
+    """Returns whether a file is the definition that a run or study stored, and not a user's file in its directory."""
     folder = file.parent
     if not (folder / "about.json").is_file() or is_written_file(file):
         return False

@@ -143,8 +143,7 @@ class PlayerNames:
         numbers = {name: player for name, player in found.items() if name in self._nodes and player in self._site_of}
         if numbers:
             readings = [f"{name} is site {self._site_of[player]} at node {player}" for name, player in numbers.items()]
-            message = _ambiguity(f"in {key}, {first_names(readings, 6)}")
-            reported.append(f"{message}; a study that an earlier version began keeps reading them as positions")
+            reported.append(_ambiguity(f"in {key}, {first_names(readings, 6)}"))
 
 
 @contextmanager

@@ -1,7 +1,6 @@
 """The limits of a run's privacy, for the outputs that are made after play."""
 
 from ....topology.graph import names_of
-from ..._compat.stored_sentences import old_caveats_on_rows
 from ...evaluation.outcome import Outcome
 from ..run import Run
 
@@ -14,13 +13,10 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
         unknown = "the run has not yet listed what ε does not cover; resume it before you share these rows"
         return [unknown] if run.experiment.privacy.has_budget else []
 
-    privacy = summary["privacy"]
+    privacy = run._privacy(summary) if isinstance(run, Run) else summary["privacy"]
     caveats: list[str] = []
     if privacy["epsilon_max"] is not None:
-        if "not_covered_in_rows" in privacy:
-            caveats += privacy["not_covered_in_rows"]
-        elif isinstance(run, Run):
-            caveats += old_caveats_on_rows(run._caveats(privacy))
+        caveats += privacy.get("not_covered_in_rows", ())
     if privacy.get("budgets") and privacy["budgets"] < summary["players"]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
     if leak := summary.get("leak"):

@@ -216,10 +216,7 @@ def _variable_notes(players: Sequence[StoredPlayer], encoders: Mapping[str, str]
     for name, identity in encoders.items():
         yield f"{name} holds features of the encoder {identity}, not its input"
     if private := dict.fromkeys(v.name for one in players for v in one.space if not v.publish):
-        yield (
-            f"left out where a player does not publish them: {', '.join(private)}; see the keys model.publish and "
-            "model.all_variables"
-        )
+        yield f"left out where a player does not publish them: {', '.join(private)}; see the key model.publish"
     yield from rule_notes(one.new_model() for one in players if any(v.rules for v in one.space))
 
 

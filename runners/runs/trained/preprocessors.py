@@ -34,7 +34,7 @@ def keep_preprocessors(run: RunPath, preprocessors: Sequence[Preprocessor], game
 
 
 def read_preprocessors(run: RunPath, experiment: Experiment, players: Sequence[Hashable]) -> list[Preprocessor]:
-    """Returns the preprocessor of each source. There are none for synthetic data, or before format 7."""
+    """Returns the preprocessor of each source. There are none if the run has stored none."""
     file = run / _PREPROCESSOR
     if not file.is_file():
         return []
@@ -72,11 +72,12 @@ def game_with_rows(run: RunPath, experiment: Experiment) -> Game | FleetGame:
     stored = read_preprocessors(run, experiment, players)
     spec = stored[0].spec if stored else data_spec(experiment, players)
     game = game_and_data(read_in_driver(experiment, spec.preprocessing))[0]
-    _require_same_columns(run, read_columns(run, stored), table_columns(game))
+    require_same_columns(run, read_columns(run, stored), table_columns(game))
     return game
 
 
-def _require_same_columns(run: RunPath, stored: Sequence[Column], found: Sequence[Column]) -> None:
+def require_same_columns(run: RunPath, stored: Sequence[Column], found: Sequence[Column]) -> None:
+    """Raises `RunDirectoryError` if a column has other categories or another scale than a run has stored."""
     by_name = {column.name: column for column in found if column.variable is not None}
     for old in stored:
         new = by_name.get(old.name, old)

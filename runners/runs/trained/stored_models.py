@@ -16,7 +16,6 @@ from ....games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variab
 from ....games.data.preprocessing.columns.gap_variables import without_gaps
 from ....games.game import specs_of
 from ....games.metadata.columns import Column
-from ..._compat.upgrade import upgraded_checkpoint
 from ...answers.columns import MOST_PLAYERS
 from ...engines.observation import Observation
 from ...evaluation.copied_rows import table_columns
@@ -31,10 +30,11 @@ from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
 from ...storage.model_files import ModelFiles, index_entry
 from ...storage.paths import RunPath
-from ..directory import MODELS
+from ..continuing import refusal, stored_rules
+from ..directory import MODELS, RunDirectoryError
 from ..run import Run
 from .conditions import rows_given
-from .preprocessors import read_columns, read_preprocessors
+from .preprocessors import read_columns, read_preprocessors, require_same_columns
 from .synthetic import GenerationError
 from .within_rules import rows_within_rules
 
@@ -208,7 +208,7 @@ def _from_models(
         latents = _latents(experiment, settings.get(entry["name"], {}))
         space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself
         new_model = partial(_new_model, experiment, names, k, space, entry)
-        described = files.state_of(entry), entry["label"], entry.get("encoders", {})  # Early versions had none.
+        described = files.state_of(entry), entry["label"], entry.get("encoders", {})
         players.append(StoredPlayer(k, entry["name"], entry["owner"], space, new_model, *described, latents))
     return players, read_columns(run.folder, read_preprocessors(run.folder, experiment, names))
 
@@ -245,7 +245,7 @@ def _new_model(
 def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]:
     """Restores the players and the table columns from the newest checkpoints of a run.
 
-    This is used for a run that is unfinished, or that an earlier version wrote.
+    This is used for a run that has no folder `models`, such as an unfinished one.
 
     The models are built as at the start of the run, so the experiment's data must be available.
     """
@@ -258,6 +258,9 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
     if not states:
         remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
         raise GenerationError(f"{run.path} keeps no models; to create them, run: nashgossip {remedy}")
+    rules = stored_rules(run.folder / "experiment.yaml")
+    if rules is not None and (reason := rules.other_models(run.experiment.model_dump())):
+        raise GenerationError(refusal(run.path, reason))
     try:
         game = build_game(on_present_devices(load_stored(run.folder, needs=GAME_INPUTS))[0])
     except (OSError, ValueError) as error:
@@ -265,6 +268,12 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
             f"{run.path} keeps its models only in checkpoints, which need the data of the experiment: {error}"
         ) from error
     assert isinstance(game, Game)  # The checkpoints of a fleet hold no player objects.
+    try:
+        require_same_columns(run.path, read_columns(run.folder, ()), table_columns(game))
+    except RunDirectoryError:
+        if rules is None:
+            raise
+        raise GenerationError(refusal(run.path, "its table was read under other rules")) from None
     return players_of(game, map(states.get, range(len(game.players)))), table_columns(game)
 
 
@@ -274,7 +283,7 @@ def _newest_states(folder: RunPath) -> dict[int, Any]:
     of_simulated_actors = []
     for store in stores_in(folder):
         newest = store.latest()
-        tree = {} if newest is None else upgraded_checkpoint(newest[1])
+        tree = {} if newest is None else newest[1]
         if "players" in tree.get("play", ()):
             states.update(enumerate(tree["play"]["players"]))
         elif "ensemble" in tree:

@@ -6,10 +6,9 @@ from typing import Any
 import networkx as nx
 
 from ....games.data.python_data import has_rows
-from ..._compat.default_models import with_implied_default
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import reloadable_content
-from ...experiments.files.python_values import plain_content, plain_settings
+from ...experiments.files.python_values import plain_content, plain_settings, with_implied_default
 from ...plain_values import flat
 from .graph_choices import distinct_names
 

@@ -12,8 +12,6 @@ from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, fi
 from ....topology import UnknownNameError
 from ....topology._support.names import did_you_mean
 from ....topology._support.notes import has_kind
-from ..._compat.studies.old_study_keys import renewed_study
-from ..._compat.studies.stored_studies import as_study_was_stored
 from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
 from ...experiments.experiment import Experiment, ExperimentError
@@ -36,6 +34,7 @@ from ...storage.cache_references import with_cache_references
 from ...storage.credentials import without_credentials
 from ...storage.directory import format_of, require_readable
 from ...storage.file_names import require_file_name
+from ...storage.formats import current_study
 from ...storage.paths import RunPath
 from ...storage.stored import Stored, directory_of, holds_run
 from ..columns.metric_references import metric_entries, stored_entries
@@ -508,7 +507,6 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
     tree = plain_study(content)
     for setting in setting_texts(settings):
         apply_setting(tree, setting)
-    tree = renewed_study(tree)
     try:
         return StudyFile.model_validate(tree)
     except ValidationError as error:
@@ -517,7 +515,6 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 def dump_study(study: StudyFile) -> str:
     """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
-    # Earlier versions refuse these keys.
     unused: dict[str, Any] = {key: True for key in ("budget", "tune", "seed_streams") if getattr(study, key) is None}
     if not study.exclude:
         unused["exclude"] = True
@@ -544,9 +541,8 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
     sections = {str(key).partition(".")[0] for key in content}
     if "experiment" not in content and not sections.isdisjoint({"topology", "data"}):
         return {"name": name, "experiment": str(where)}
-    if stored:
-        content = as_study_was_stored(content)
-    elif "experiment" in content:
+    content = current_study(content)
+    if "experiment" in content and not stored:
         try:
             content["experiment"] = experiment_beside(content["experiment"], where)
         except FileNotFoundError as error:

@@ -12,6 +12,7 @@ from ..definition.inputs import missing_input, study_search
 from ..definition.request import StudyRequest
 from ..definition.study_file import StudyError, StudyFile
 from ..directory import edited_metrics, finished_trials, read_metric_code
+from ..reuse.outdated import require_same_rules
 from ..reuse.revisions import continued, revised_keys
 from ..reuse.sources import Sources
 from ..rows import Rows
@@ -66,13 +67,15 @@ class StudyPlan:
 
 
 def plan_study(request: StudyRequest) -> StudyPlan:
-    """Plans the trials of a study. If its directory holds a study, the defaults and seeds of that study apply.
+    """Plans the trials of a study. If its directory holds a study, the seeds of that study apply.
 
     Raises:
         StudyError: the definition is invalid, the directory holds an unrelated study, or a recorded input is missing.
     """
     out = request.out
     file = continued(request.file.whole(), out)
+    if out is not None:
+        require_same_rules(run_path(out), file.base())
     revised = revised_keys(out, file)
     search, changed_input = study_search(request.source, request.file.experiment, out)
     if revised and not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
@@ -82,6 +85,8 @@ def plan_study(request: StudyRequest) -> StudyPlan:
     sources = Sources()
     candidates = Plans.of_candidates(file, base, sources)
     main = Plans.of(file, base, sources)
+    if out is not None:
+        require_same_rules(run_path(out), base, main.trials)
 
     require_figures(file, main.player_metrics)
     stored_rows = [] if revised else _stored_rows(out, file)

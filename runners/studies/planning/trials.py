@@ -9,8 +9,6 @@ from typing import Any, NamedTuple, TypeAlias
 import numpy as np
 
 from ....agents.streams import keyed_stream
-from ..._compat.stored_settings import replaced_defaults
-from ..._compat.studies.stored_studies import restored_noise, restored_topology
 from ...experiments.capabilities import simulates_time
 from ...experiments.engine_settings import automatic_clock, engine_uses
 from ...experiments.experiment import Experiment, ExperimentError
@@ -231,12 +229,8 @@ def _on_common_clock(
 
 def _experiment_at(study: StudyFile, base: Mapping[str, Any], point: Point) -> tuple[Experiment, list[str]]:
     """Returns the checked experiment of a point, and the settings of its trials apart from the seed."""
-    settings = point_settings(study, base, point) + restored_topology(base)
-    experiment = _checked_experiment(study, base, settings)
-    if restored := replaced_defaults(base, experiment, settings) + restored_noise(base, experiment, settings):
-        settings += restored
-        experiment = _checked_experiment(study, base, settings)
-    return experiment, settings
+    settings = point_settings(study, base, point)
+    return _checked_experiment(study, base, settings), settings
 
 
 def _on_shared_machine(

@@ -9,7 +9,6 @@ from typing import Any, NamedTuple, final
 from ....agents.models.describing.summary import class_count
 from ....games import Game, PlayerSpec
 from ....games.checks.personal_scope import keeps_generator_scores
-from ....games.data.reading_rules import DataRule
 from ....games.exchange.settings import Exchange
 from ....games.personal import Personal, is_continual
 from ....games.specs.task import has_timed_training, numeric_target
@@ -20,7 +19,6 @@ from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_
 from ...experiments.derived.notice import WITHHELD_NOTE, tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
-from ...experiments.experiment import Experiment
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
 from ...experiments.sections.data.task import target_notice
@@ -58,9 +56,7 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
 def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]) -> bool:
     """Returns whether a trial derives the settings in a row that was played for other budgets."""
     played = row.get(DERIVED_SETTINGS) or ""
-    if not played.startswith(("play.moves", "play.samples")) or not _respects_budgets(
-        experiment_of(dict(base), settings=trial.settings)
-    ):
+    if not played.startswith(("play.moves", "play.samples")):
         return True
     try:
         with warnings.catch_warnings(action="ignore"):  # The study has warned about the settings.
@@ -81,13 +77,8 @@ def fitted_to_budgets(budgets: Sequence[Budget], ready: Prepared) -> tuple[Deriv
     return replace(ready.derived, play=play), search.least_use()
 
 
-def _respects_budgets(experiment: Experiment) -> bool:
-    """Returns False for a study that 0.6.0 began, whose remaining trials must be played like its first."""
-    return DataRule.DERIVED_WITHIN_BUDGETS in experiment.data.rules
-
-
 def _can_be_fitted(ready: Prepared) -> bool:
-    if ready.derived.play.keys().isdisjoint(("moves", "samples")) or not _respects_budgets(ready.experiment):
+    if ready.derived.play.keys().isdisjoint(("moves", "samples")):
         return False
     # Flooding sends each generator once, so its bytes depend on the models, and a small message cannot hold one.
     exchange = Exchange.of(ready.experiment.play.exchange)

@@ -6,8 +6,6 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any, final
 
-from ..._compat.pooling import pooling_note
-from ..._compat.studies.mislabelled_trials import order_mark
 from ...experiments.conditions import warnings_of
 from ...experiments.files.input_record import record_inputs
 from ...runs.progress import in_notebook, optional_display
@@ -84,7 +82,7 @@ class Session:
         plans = self._stored.plans
         if tuning is not None:
             plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
-        stage = _Stage(self._stored.where, plans, self.finished, tuning, order_mark(plans.file, plans.base["variants"]))
+        stage = _Stage(self._stored.where, plans, self.finished, tuning)
         written = time.monotonic()
         with closing(self._complete(stage)) as results:
             for result in results:
@@ -114,7 +112,6 @@ class Session:
     def _complete(self, stage: "_Stage") -> Generator[Result]:
         """Reuses or plays the pending trials of a stage, and stores them. Yields the results that are new."""
         self._reuse(stage)
-        warn(pooling_note(stage.finished, stage.plans.digests))
         if self._on_start is not None:
             self._on_start(stage.folder, len(stage.finished), len(stage.pending()))
         total = len(stage.plans.trials)
@@ -162,7 +159,7 @@ class Session:
             record_inputs(self._stored.where, stage.plans.inputs[point])
             stage.recorded_points.add(point)
         stage.finished.append(result)
-        write_trial(stage.folder, {**result, **stage.mark})
+        write_trial(stage.folder, result)
 
 
 @dataclass
@@ -173,7 +170,6 @@ class _Stage:
         folder: where the trials are stored.
         finished: the results so far. New ones are appended to this list.
         tuning: the choices with which the trials were planned.
-        mark: further entries to store with each result.
         recorded_points: the points whose input files this stage has recorded.
     """
 
@@ -181,7 +177,6 @@ class _Stage:
     plans: Plans
     finished: list[Result]
     tuning: Tuning | None = None
-    mark: Mapping[str, bool] = field(default_factory=dict)
     recorded_points: set[int] = field(default_factory=set)
 
     def pending(self) -> list[Trial]:

@@ -4,14 +4,12 @@ import hashlib
 import itertools
 import json
 import logging
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, final
 
-from ....topology._support.json_text import load_json
 from ....topology._support.values.mappings import without
-from ..._compat.studies.mislabelled_trials import REORDERED
 from ...experiments.experiment import DESCRIPTIVE_KEYS, has_auto_moves
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, open_content, written_content
@@ -19,6 +17,7 @@ from ...experiments.left_out import AUTO, without_default
 from ...experiments.sections.model.entries import has_own_kinds
 from ...plain_values import finite
 from ...storage.credentials import without_credentials
+from ...storage.formats import version_of
 from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
 from ..columns.measures.section import declared_columns, measures_at
@@ -37,6 +36,7 @@ from ..planning.plans import Plans
 from ..planning.trials import Trial, plan_trials
 from ..planning.within_budgets import keeps_settings
 from ..tuning.choice import plan_tuning, tuned_settings, tuning_file
+from .outdated import require_same_rules
 from .revisions import earlier_revisions
 from .sources import SOURCES, edited_sources
 
@@ -58,7 +58,7 @@ class _Stored:
 class EarlierTrials:
     """The successful trials of a study's earlier revisions that were measured like those of the current one.
 
-    Their experiments are derived from the stored definitions, so the trials of every released version can be matched.
+    Their experiments are derived from the stored definitions.
 
     Arguments:
         where: the directory of the study.
@@ -86,11 +86,11 @@ class EarlierTrials:
                 pairs.append((trial, newest))
         if unchecked := sum(not self._is_checked(one, plans, trial.point) for trial, one in pairs):
             logging.getLogger(__name__).warning(
-                "%d reused trials have no record of your code or files, because an earlier version played them; if you "
+                "%d reused trials have no record of your code or files; if you "
                 "have edited these since, choose another --out",
                 unchecked,
             )
-        if others := set(map(_version_of, {one.directory for _, one in pairs})) - {_version_of(self._where)}:
+        if others := _versions(one.directory for _, one in pairs) - _versions([self._where]):
             logging.getLogger(__name__).warning(
                 "trials of nashgossip %s are reused; if the changelog lists a correction that affects them, choose "
                 "another --out",
@@ -164,6 +164,7 @@ class EarlierTrials:
         if file.tune is not None:
             stages.append((directory / TUNING_FOLDER, tuning_file(file), plan_tuning(file, base)))
         for folder, described, trials in stages:
+            require_same_rules(directory, base, trials)
             experiments, planned = (
                 _experiments(base, trials),
                 {(one.number, one.point, one.seed): one for one in trials},
@@ -183,7 +184,7 @@ def _derives_alike(stored: _Stored, plans: Plans, trial: Trial) -> bool:
 
 def _has_row_of(result: Result, trial: Trial, file: StudyFile) -> bool:
     """Returns whether a result has a trial's varied values, and all columns that its measures have in this version."""
-    row = without_credentials(result["row"])  # Format 6 stored the paths of objects in the cache.
+    row = without_credentials(result["row"])  # It may hold the paths of objects in the cache.
     values = json.loads(json.dumps(without_credentials(finite(dict(trial.values)))))
     columns = declared_columns(file.measure)
     return all(row.get(key) == value for key, value in values.items()) and all(column in row for column in columns)
@@ -215,11 +216,8 @@ def _with_sorted_options(value: Any, key: str = "") -> Any:
     return {name: _with_sorted_options(value[name], name) for name in names}
 
 
-def _version_of(directory: RunPath) -> str:
-    try:
-        return str(load_json(directory / "about.json")["versions"]["nashgossip"])
-    except (OSError, ValueError, LookupError, TypeError):
-        return "of an unknown version"
+def _versions(directories: Iterable[RunPath]) -> set[str]:
+    return {version_of(directory) or "of an unknown version" for directory in set(directories)}
 
 
 def _is_hidden(stored: _Stored, key: str) -> bool:
@@ -231,4 +229,4 @@ def _relabelled(stored: _Stored, trial: Trial) -> Result:
     labels = {"trial", "point", "replicate", *stored.trial.values} - set(measure_columns(stored.file.measure))
     metrics = without(stored.result["row"], *labels)
     row = without_credentials(finite(trial.row() | metrics | dict(trial.values)))
-    return without(stored.result, REORDERED) | {"row": row}
+    return stored.result | {"row": row}

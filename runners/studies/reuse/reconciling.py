@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from ..._compat.studies.study_code import upgrade_digests
 from ...storage.paths import RunPath
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import loaded_metrics
@@ -21,7 +20,7 @@ from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from .matching import EarlierTrials
-from .revisions import budget_changes_settings, changed_sources, earlier_revisions, retire, revised_keys
+from .revisions import budget_changes_settings, changed_sources, retire, revised_keys
 from .sources import SOURCES, Sources
 
 _OTHER_SEEDS = (
@@ -62,7 +61,6 @@ def reconcile(where: RunPath, plan: StudyPlan) -> Reconciled:
     plans = plan.main
     metrics = loaded_metrics(user_metrics(plan.request.measures), plans.player_references)
     current_code = plan.sources.metric_digests(metrics)
-    upgrade_digests([where, *earlier_revisions(where)], plan.sources.code)
 
     earlier = EarlierTrials(where, plans, current_code)  # It reads on first use, and so includes what is retired below.
     source_notes = []

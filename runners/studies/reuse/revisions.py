@@ -2,9 +2,7 @@
 
 from collections.abc import Iterator
 
-from ..._compat.studies.stored_studies import as_begun, with_former_defaults
 from ...experiments.files.input_record import forget_checksums
-from ...storage.credentials import without_credentials
 from ...storage.paths import RunPath, listing, run_path
 from ...storage.stored import holds_study
 from ..definition.study_file import StudyFile, load_study
@@ -30,27 +28,14 @@ _EARLIER = "earlier"
 
 
 def continued(study: StudyFile, out: RunPath | str | None) -> StudyFile:
-    """Returns a study with the defaults and the seeds of the study in `out`, as far as they still apply."""
+    """Returns a study with the seeds of the study in `out`, as far as they still apply."""
     if out is None or not holds_study(run_path(out)):
         return study
     stored = load_study(run_path(out) / "study.yaml")
-    former = with_former_defaults(study.base(), stored.model_dump(by_alias=True) | {"experiment": stored.base()})
-    released = None if former is None else _as_begun(study.model_copy(update={"experiment": former}), stored)
-    if released is not None and set(differing_keys(run_path(out), released)) <= {"seed_streams"}:
-        study = released
-    else:
-        study = _as_begun(study, stored)
     if stored.seed_streams is None or study.seed_streams not in (None, stored.seed_streams):
         return study
     same = study.model_copy(update={"seed_streams": stored.seed_streams})
     return study.model_copy(update={"seed_streams": None}) if differing_keys(run_path(out), same) else same
-
-
-def _as_begun(study: StudyFile, stored: StudyFile) -> StudyFile:
-    begun = study.model_copy(update={"experiment": as_begun(study.base(), stored.base())})
-    if without_credentials(begun.base()["data"]) == without_credentials(stored.base()["data"]):
-        return begun.whole()  # A study that was begun without derived settings has all keys written out.
-    return study
 
 
 def revised_keys(out: RunPath | str | None, study: StudyFile) -> list[str]:

@@ -46,7 +46,6 @@ class RowArray:
         shape: the shape of one encoded row.
         is_array: whether the rows are a single array.
         ranges: the range of each array of numbers or bits.
-        fit_range: the function that updates a range.
 
     Raises:
         UnsuitableDataError: the space has only the label.
@@ -58,7 +57,6 @@ class RowArray:
         if not self._variables:
             raise UnsuitableDataError(f"a module needs a variable beside the label {label!r}; check data.label")
         self.ranges = {v.name: ArrayRange() for v in self._variables if v.shape and v.kind != "categorical"}
-        self.fit_range = fitted_range
         self.is_array = is_single_array(self._variables)
         self.shape = network_shape(self._variables)
         self._channels_last = self.is_array and has_channels_last(self._variables[0])
@@ -73,7 +71,7 @@ class RowArray:
 
         `sizes` holds the number of rows from each source.
         """
-        self.ranges = {name: self.fit_range(before, rows[name], sizes) for name, before in self.ranges.items()}
+        self.ranges = {name: fitted_range(before, rows[name], sizes) for name, before in self.ranges.items()}
         values = self._matrix(rows)
         if self._is_image:
             (only,) = self.ranges.values()
@@ -130,10 +128,9 @@ class RowArray:
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
-        ranges = state["ranges"] if "ranges" in state else [[state["is_unscaled"]]] * len(self.ranges)
-        self.ranges = {name: ArrayRange(*one) for name, one in zip(self.ranges, ranges, strict=True)}
+        self.ranges |= {name: ArrayRange(*one) for name, one in zip(self.ranges, state["ranges"], strict=False)}
         self._shift, self._scale = np.array(state["shift"]), np.array(state["scale"])
-        self._span = list(state.get("span", (0.0, 0.0)))
+        self._span = list(state["span"])
 
     @property
     def _is_image(self) -> bool:

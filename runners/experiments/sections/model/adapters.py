@@ -96,16 +96,15 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
     of_training = without(signature(ModuleModel).parameters, "module", "options", *of_module)
     training_names = list(of_training)
 
-    def build(space: Space, *, label: str | None = None, _adapter: Any = ModuleModel, **options: Any) -> Any:
+    def build(space: Space, *, label: str | None = None, **options: Any) -> Any:
         options = defaults | options
         training = {name: options.pop(name) for name in training_names if name in options}
-        return _adapter(space, module, label=label if takes_label else None, options=options, **training)
+        return ModuleModel(space, module, label=label if takes_label else None, options=options, **training)
 
     vars(build).update(
         __signature__=Signature([*of_training.values(), *of_module.values()]),
         model_tags=ModelTags(label=takes_label, few_exchanges=True),
         _model_description=description,
-        _builds_module=True,
     )
     return build
 
@@ -129,8 +128,8 @@ def _builds_a_model(kind: Any) -> bool:
 def _synthesizer_factory(make: Any) -> Any:
     """Returns the factory function for a class with `fit(frame)` and `sample(n)`, which takes the other options."""
 
-    def build(space: Space, *, rows: int = 1000, _standardise: bool = True, **options: Any) -> Any:
-        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows, standardise=_standardise)
+    def build(space: Space, *, rows: int = 1000, **options: Any) -> Any:
+        return agents.SynthesizerModel(space, make=lambda frame: make(**options), rows=rows, standardise=True)
 
     vars(build).update(
         model_tags=ModelTags(label=True, few_exchanges=True), _model_description=Description(trains_on_release=True)

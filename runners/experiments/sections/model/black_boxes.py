@@ -30,7 +30,6 @@ def black_box(
     *,
     private: Mapping[str, Any] | None = None,
     key: str = "model.options",
-    bounds_of: Callable[..., dict[str, Any]] = public_bounds,
     find: KindFinder = find_kind,
 ) -> ModelFactory:
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
@@ -44,8 +43,7 @@ def black_box(
         seed: the seed of the initial weights.
         private: the arguments `privacy` and `plan` for differentially private training, or None.
         key: the experiment key of the options, for error messages.
-        bounds_of: the function that completes the option `bounds` under a privacy budget.
-        find: the function that looks up a kind.
+        find: `find_kind`, or a cached form of it.
 
     Raises:
         PrivacyError: this kind cannot be trained with a privacy budget.
@@ -70,12 +68,12 @@ def black_box(
     arguments |= _label_argument(chosen, options, dataset.label if dataset.label in space else None)
     if private is not None and on_release:
         _require_complete(chosen, arguments, key)
-        releaser = black_box(*releaser_of(dataset, space, bounds), seed, private=private, bounds_of=bounds_of)
+        releaser = black_box(*releaser_of(dataset, space, bounds), seed, private=private)
         generator = _factory(chosen, space, arguments)
         make = partial(TrainedOnRelease, generator, releaser)
         return ModelFactory(make, device=generator.device)
     if private is not None:
-        arguments |= _privacy_arguments(chosen, options, private, partial(bounds_of, dataset, space))
+        arguments |= _privacy_arguments(chosen, options, private, partial(public_bounds, dataset, space))
         if chosen.tags.privacy == "steps":
             require_fit_for_network(kind, private["privacy"], dataset, space)
     _require_complete(chosen, arguments, key)

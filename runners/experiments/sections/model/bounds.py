@@ -41,12 +41,6 @@ def public_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, c
     return bounds
 
 
-def unconverted_bounds(dataset: Dataset, space: Space, given: Mapping[str, Any], *, clipped: bool) -> dict[str, Any]:
-    """Returns the bounds without the rule `bounds_in_file_units`. Others could make a resumed run release again."""
-    real = [v for v in dataset.batch.space if v.kind == "real" and v.name in space]
-    return {**{v.name: v.bounds for v in real if is_interval(v.bounds)}, **given}
-
-
 def require_fit_for_network(kind: str, privacy: Privacy, dataset: Dataset, space: Space) -> None:
     """Raises `PrivacyError` if an adaptive budget needs a model with one release, instead of this one with DP-SGD."""
     if not privacy.adaptive:
@@ -88,7 +82,7 @@ def _of_column(column: Column, given: Sequence[float] | None) -> Sequence[float]
 
 
 def _are_deviations(given: Sequence[float], low: float, high: float) -> bool:
-    """Returns whether bounds make sense only on the standardised scale, for which files for 0.5.0 gave them.
+    """Returns whether bounds make sense only on the standardised scale.
 
     `low` and `high` are the bounds after standardisation. An interval can hold values of mean 0 and variance 1 only if
     −low · high ≥ 1 (the Bhatia-Davis inequality).

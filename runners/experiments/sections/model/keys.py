@@ -117,11 +117,6 @@ class ModelSection(Section):
         "For black boxes: the [variables that players send](formats.md#variables-of-players). `observed` "
         "means those that a player's rows have, and the label. It is the default unless `variables` lists others.",
         NOT_WITH_FAMILY,
-        Conflict(lambda s, e: s.all_variables, means_nothing("model.all_variables")),
-    )
-    all_variables: bool = key(
-        False,
-        "Whether players model and send all variables of the data set, even those that they have never seen.",
     )
     personal: PersonalSection = key(PersonalSection())
     dimension: int = key(4, "The dimension of `synthetic` data.", _NEEDS_FAMILY, _NEEDS_SYNTHETIC, ge=1, le=10_000)

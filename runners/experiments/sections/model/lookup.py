@@ -1,32 +1,18 @@
 """Looks up the model kinds of an experiment, without building a model."""
 
 from contextlib import suppress
-from functools import partial
 
 from .....agents.models.describing.description import describe
-from .....games.data.reading_rules import DataRule
 from .....games.model_traits import ModelTags
 from .....topology import UnknownNameError
-from ...._compat.model_kinds import find_former_module_kind, find_released_kind, find_unscaled_kind
 from ...experiment import Experiment, ExperimentError
 from .entries import generators_of
-from .kinds import KindFinder, find_kind
+from .kinds import find_kind
 
 
-def kind_finder(experiment: Experiment) -> KindFinder:
-    """Returns the function that finds the experiment's kinds. A stored run keeps the models that it began with."""
-    rules = experiment.data.rules
-    find: KindFinder = find_kind if DataRule.MODEL_TAGS in rules else find_released_kind
-    if DataRule.STANDARDISED_COUNTS not in rules:
-        find = partial(find_unscaled_kind, find)
-    if DataRule.MODULE_TRAINING not in rules:
-        find = partial(find_former_module_kind, find)
-    return find
-
-
-def kind_tags(experiment: Experiment, name: str) -> ModelTags:
+def kind_tags(name: str) -> ModelTags:
     """Returns the tags of a kind of model."""
-    return kind_finder(experiment)(name, ()).tags
+    return find_kind(name).tags
 
 
 def tags_in(experiment: Experiment) -> list[ModelTags]:
@@ -55,5 +41,5 @@ def _tags_by_kind(experiment: Experiment) -> dict[str, ModelTags | None]:
     found: dict[str, ModelTags | None] = {kind: None for kind, _ in generators_of(experiment)}
     for name in found:
         with suppress(UnknownNameError, ExperimentError):
-            found[name] = kind_tags(experiment, name)
+            found[name] = kind_tags(name)
     return found

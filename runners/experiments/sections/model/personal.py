@@ -20,7 +20,6 @@ from ..data.players import names_in
 from .black_boxes import black_box
 from .keys import PersonalSection
 from .kinds import BLACK_BOXES, neural
-from .lookup import kind_finder
 
 
 def personal_sections(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, PersonalSection]:
@@ -77,7 +76,7 @@ def personal_of(
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
         seed = draw_seed(spawned_rng(experiment.seed, Purpose.PERSONAL, position))
         dataset = Dataset(experiment.data.source, space.empty(), label if label in space.labels else None)
-        kind = black_box(name, options, dataset, seed, key="model.personal.options", find=kind_finder(experiment))
+        kind = black_box(name, options, dataset, seed, key="model.personal.options")
         options = {}
     return Personal(
         kind,

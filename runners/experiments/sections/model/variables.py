@@ -9,7 +9,6 @@ import numpy as np
 from .....games import Dataset, Space, Variable
 from .....games.data.errors import abridged
 from .....games.data.partition.parts import Part
-from .....games.data.reading_rules import DataRule
 from .....games.exchange.settings import merges_parameters
 from .....games.privacy import PrivacyWarning
 from .....topology import require_name
@@ -46,8 +45,6 @@ def offers_of(
         ValueError: `publish` is not a list of variables of the data.
     """
     model = experiment.model
-    if model.all_variables:
-        return {k: Offer(part.dataset) for k, part in parts.items()}
     overrides = model_entries(experiment, players)
     everyone = {v.name: v for part in parts.values() for v in part.dataset.batch.space}
     if len(parts) == len(players):  # Otherwise the list may name variables of the players that are not loaded.
@@ -61,7 +58,7 @@ def offers_of(
         space = part.dataset.batch.space
         _require_names(f"model.players.{players[k]}.publish", own.get("publish"), space.names)
         variables = list(space)
-        if experiment.data.pool and kind_tags(experiment, own.get("kind", model.kind)).multimodal:
+        if experiment.data.pool and kind_tags(own.get("kind", model.kind)).multimodal:
             variables += [v for name, v in everyone.items() if name not in space]
         held = holdings[k]
         label = part.dataset.predicted
@@ -167,8 +164,6 @@ def _sends_listed_variables(
     They do not if any `publish` is set, or if the uninformed values of their first messages would do lasting harm. A
     mixture fits clusters to such values, and a player without labels would infer its classes from them.
     """
-    if DataRule.LISTED_VARIABLES not in experiment.data.rules:
-        return False
     model = experiment.model
     if model.publish is not None or any(own.get("publish") is not None for own in model.players.values()):
         return False

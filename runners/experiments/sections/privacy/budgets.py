@@ -26,7 +26,7 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
     The seed of the privacy noise depends on both the player and the seed of the experiment. Secret noise has none.
     """
     sections = names_in(experiment, players).by_player(experiment.privacy.players, "privacy.players")
-    common = experiment.privacy.model_dump(include={"noise_version", "secret"})
+    common = {"secret": experiment.privacy.secret}
     common["adaptive"] = experiment.privacy.recipe or _declares_unbounded_column(experiment)
     budgets = {}
     for k, player in enumerate(players):

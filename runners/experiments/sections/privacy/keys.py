@@ -1,8 +1,6 @@
 """The keys of the section `privacy`."""
 
-from typing import Literal
-
-from ..section import REPLACED_FOR_ALL, Conflict, NoEffect, Section, key
+from ..section import REPLACED_FOR_ALL, NoEffect, Section, key
 
 _NEEDS_BUDGET = NoEffect(
     lambda s, e: s.epsilon == float("inf"), "{at}epsilon is not finite, so there is no privacy", "set {at}epsilon"
@@ -46,10 +44,6 @@ class PrivacySection(OnePrivacySection):
     secret: bool = key(
         False,
         "Whether the noise comes from the operating system instead of `seed`.",
-        Conflict(
-            lambda s, e: s.noise_version == 1,
-            "{key} has no seed, so privacy.noise_version=1 cannot apply; leave one out",
-        ),
         _NEEDS_ANY_BUDGET,
     )
     recipe: bool = key(
@@ -57,14 +51,6 @@ class PrivacySection(OnePrivacySection):
         "Whether a budget comes with [the recipe](../guides/privacy.md#settings): scales are estimated within the "
         "budget, and "
         "each player gets a personal model. `--epsilon` sets it. It does nothing without a budget.",
-    )
-    noise_version: Literal[1, 2, 3] = key(
-        3,
-        "1 or 2 for the runs that earlier versions stored; see `games.Privacy`.",
-        # Stored runs have the value 2 even if they have no budget.
-        NoEffect(
-            lambda s, e: s.noise_version == 1 and not s.has_budget, "there is no privacy budget", "set privacy.epsilon"
-        ),
     )
 
     @property

@@ -60,11 +60,6 @@ def _of_settings(experiment: Experiment, allows_secret: bool) -> Iterator[str]:
     """Yields the sentences that do not depend on the data."""
     if any(one.kind == "judge" for one in (experiment.verifier, *experiment.verifier.players.values())):
         yield "ε does not cover a verifier of kind judge, which learns from all rows; use another kind."
-    if experiment.privacy.noise_version == 1:
-        yield (
-            "ε does not cover other runs with this seed and another schema or model, which have the same noise under "
-            "privacy.noise_version 1; give each new run a new seed."
-        )
     if experiment.seed < _GUESSABLE and not experiment.privacy.secret:
         remedy = "for real data set privacy.secret=true" if allows_secret else "choose a random seed of 128 bits"
         yield (

@@ -1,1 +1,0 @@
-"""What the study files and the stored studies of released versions need."""

@@ -1,0 +1,94 @@
+"""Checks that a stored run is continued or evaluated on the rows that it was played with."""
+
+from collections.abc import Iterator
+from hashlib import sha256
+
+import numpy as np
+
+from ...games import Batch, FleetGame, Game, PlayerSpec
+from ..experiments.files.plain_yaml import read_yaml
+from ..storage.formats import LAST_WITH_RULES, StoredRules, is_outdated
+from ..storage.paths import RunPath
+from .directory import RunDirectoryError
+from .provenance import ROWS_HASH
+from .run import Run
+
+
+def require_same_rules(run: Run, *, resumes: bool = False) -> None:
+    """Refuses a run of an outdated format whose rows or noise may differ now. It reads no data, and writes nothing.
+
+    Arguments:
+        resumes: whether its checkpoints are needed too.
+
+    Raises:
+        RunDirectoryError: the message names the commit that can finish the run.
+    """
+    experiment = run.experiment.model_dump()
+    rules = stored_rules(run.folder / "experiment.yaml")
+    if rules is None:
+        return
+    reason = rules.other_rows(experiment)
+    if reason is None and resumes:
+        reason = rules.other_checkpoints()
+    if reason is not None:
+        raise RunDirectoryError(refusal(run.path, reason))
+
+
+def require_same_rows(run: Run, game: Game | FleetGame) -> None:
+    """Raises `RunDirectoryError` unless a game has the rows whose hash the run has stored, if it has one."""
+    stored = run.about.get(ROWS_HASH)
+    if stored is not None and stored != rows_hash(game):
+        versions = run.about.get("versions", {})
+        played_with = ", ".join(f"{name} {version}" for name, version in versions.items() if version)
+        raise RunDirectoryError(
+            f"the players would get other private or held-out rows than they had in {run.path}, so nothing was "
+            f"changed; restore the data, the experiment.yaml and the versions of that run ({played_with})"
+        )
+
+
+def rows_hash(game: Game | FleetGame) -> str:
+    """Returns a hash of the private and the held-out rows of each player."""
+    checksum = sha256()
+    if isinstance(game, FleetGame):
+        checksum.update(np.ascontiguousarray(game.anchors, np.float32))
+        return checksum.hexdigest()
+    for spec in game.specs.values():
+        held_out = () if spec.holdout is None else (spec.holdout,)
+        for batches in (spec.parts, held_out, spec.holdout_with_gaps):
+            checksum.update(repr([len(batch) for batch in batches]).encode())
+            for batch in batches:
+                for content in _contents(batch, spec):
+                    checksum.update(content)
+    return checksum.hexdigest()
+
+
+def stored_rules(file: RunPath) -> StoredRules | None:
+    """Returns the rules in the valid definition of a run or a study, or None if it has the current format."""
+    content = read_yaml(file.read_text("utf-8"), stored=True)
+    experiment = content.get("experiment", content)
+    if isinstance(experiment, dict) and is_outdated(experiment):
+        return StoredRules(experiment, file.parent)
+    return None
+
+
+def refusal(where: RunPath, reason: str) -> str:
+    """Returns the error message for a run or a study that the current code cannot continue."""
+    return (
+        f"this version can open {where}, but cannot continue it or use its data, because {reason}; nothing was "
+        f"changed. Use nashgossip 0.10.0 (commit {LAST_WITH_RULES}) for it, or play anew in another directory"
+    )
+
+
+def _contents(batch: Batch, spec: PlayerSpec) -> Iterator[bytes]:
+    """Yields the bytes that identify a batch.
+
+    Other processors round in other ways, so real numbers count in single precision, and an encoder's features only by
+    their shape. Seeded privacy noise depends on every bit of the rows, so these then count exactly.
+    """
+    if spec.privacy is not None and not spec.privacy.secret:
+        yield batch.digest()
+        return
+    for name, values in sorted(batch.arrays.items()):
+        yield repr((name, values.shape)).encode()
+        if name not in spec.encoders:
+            yield values.astype(np.float32 if values.dtype.kind == "f" else values.dtype, copy=False).tobytes()

@@ -1,0 +1,364 @@
+"""Converts what the storage formats 1 to 10 hold, and decides whether such a run or study can continue.
+
+This is the only module that knows these formats. Its functions convert what was read and write nothing, so read-only
+folders and URLs open too. They recognise a format by its content, because resuming overwrites the number in
+`about.json`.
+"""
+
+import re
+from collections.abc import Container, Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...topology._support.json_text import load_json
+from ...topology._support.values.mappings import without
+from .paths import RunPath
+
+LAST_WITH_RULES = "06947ab5"
+"""The commit of nashgossip 0.10.0. It can continue the runs and studies of all formats up to 10."""
+
+# --- experiments and studies ------------------------------------------------------------------------------------------
+
+_SECTIONS = frozenset({"alpha", "gossip", "network", "cluster", "observe", "audit", "variants", "chosen"})
+
+_RULE_KEYS = ("reading_rules", "rules_version")
+
+_RENAMED = {"play.looks": "play.measurements", "gossip.keep": "gossip.memory"}
+_RENAMED |= {old.partition(".")[2]: new for old, new in _RENAMED.items()}
+"""The keys of format 1 in a study or a variant, in full and abbreviated, with their current names."""
+
+
+def is_written_out(content: Mapping[str, Any]) -> bool:
+    """Returns whether the mapping of an experiment has all its keys, as in the files of a run or a study."""
+    return content.keys() >= _SECTIONS
+
+
+def is_outdated(content: Mapping[str, Any]) -> bool:
+    """Returns whether the mapping of an experiment was written out in one of the formats 1 to 10."""
+    if not is_written_out(content) or not all(isinstance(content.get(key), dict) for key in ("data", "model", "play")):
+        return False
+    return "reading_rules" in content["data"] or "after_play" not in content
+
+
+def current_experiment(content: dict[str, Any], run: RunPath | None = None) -> dict[str, Any]:
+    """Returns the mapping of an experiment with the current keys. `run` is the folder that stores it, if any."""
+    if not is_outdated(content):
+        return content
+    rules = content["data"].get("reading_rules", ())
+    if "looks" in content["play"]:
+        content = _without_unused(_from_format_1(content))
+    data = without(content["data"], "holdout_gaps", *_RULE_KEYS)
+    data["options"] = without(data["options"], *_RULE_KEYS)
+    if data["source"] != "synthetic":  # Before these keys, a privacy budget did not change how rows were prepared.
+        data = {"declared": False, "blind": False, **data}
+    model = without(content["model"], "all_variables", *_RULE_KEYS)
+    if "module_training" not in rules:
+        model = _without_clusters(model)
+    gossip, cluster, changes = dict(content["gossip"]), dict(content["cluster"]), dict(content["changes"])
+    if not rules:  # No settings were derived, so the keys that did not exist yet have their general defaults.
+        model["personal"] = {"kind": None, "curve": False, **model.get("personal", {})}
+        gossip = {"balanced": False, "encoding": "plain", **gossip}
+    if content["play"].get("runner") != "ray" and cluster.get("players_per_actor") == 1:  # It was the default.
+        del cluster["players_per_actor"]
+    changes["graphs"] = [without(graph, *_RULE_KEYS) for graph in changes.get("graphs", ())]
+    if run is not None:
+        data = _with_stored_columns(data, run / "columns.json")
+        if "site_names" not in rules and _has_own_graph(content):
+            model = _by_sites(model, run / "players.json")
+    sections = {"data": data, "model": model, "gossip": gossip, "cluster": cluster, "changes": changes}
+    sections["topology"] = without(content["topology"], *_RULE_KEYS)
+    sections["privacy"] = without(content["privacy"], "noise_version")
+    return content | sections
+
+
+def current_draft(content: dict[str, Any]) -> dict[str, Any]:
+    """Adds the steps of `nashgossip run PATH` to a file that this command wrote before format 9."""
+    return {"after_play": ["plots", "leak", "report"], **content}
+
+
+def current_study(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a study with the current keys."""
+    experiment = content.get("experiment")
+    if not isinstance(experiment, dict) or not is_outdated(experiment):
+        return content
+    if "looks" in experiment["play"]:
+        content = content | {key: _renamed(content[key]) for key in content.keys() & {"set", "vary", "figures"}}
+        if {*content["set"], *content["vary"]} & {"play.runner", "runner"}:
+            experiment = _from_format_1(experiment)  # It keeps the settings of all engines.
+    return content | {"experiment": current_experiment(experiment)}
+
+
+def current_trial(result: Mapping[str, Any], varied: Container[str]) -> dict[str, Any]:
+    """Returns the stored result of a trial, with the current names of the `varied` keys in its row."""
+    names = {old: new for old, new in _RENAMED.items() if new in varied}
+    return {**result, "row": {names.get(name, name): value for name, value in result["row"].items()}}
+
+
+def may_be_mislabelled(result: Mapping[str, Any]) -> bool:
+    """Returns whether a trial of an outdated study applied the varied keys in the order of the study file.
+
+    A varied section then overwrote a varied key inside it, and the trial's row shows a value that was not played.
+    """
+    return not result.get("reordered")
+
+
+def encoder_options(run: RunPath, kind: str) -> dict[str, str]:
+    """Returns the options that reproduce the features of an encoder in a run without `encoders.json`."""
+    pooling = {"image": "cls", "sentence": "mean"}.get(kind)
+    return {"pooling": pooling} if pooling and version_of(run) == "0.5.0" else {}
+
+
+def files_of_command(folder: RunPath) -> list[str]:
+    """Returns the definition and the modules that the command of a run or study names, before format 7 listed them."""
+    if version_of(folder) not in ("0.1.0", "0.5.0", "0.6.0"):
+        return []
+    command = " ".join(load_json(folder / "about.json", dict).get("command", ()))
+    modules = re.findall(r"--trust[= ](\S+)", command)
+    return [*re.findall(r"\S+\.ya?ml\b", command), *(f"{module.replace('.', '/')}.py" for module in modules)]
+
+
+def version_of(folder: RunPath) -> str | None:
+    """Returns the version that began a run or study. The releases of the formats 1 to 4 were all called 0.1.0."""
+    try:
+        return str(load_json(folder / "about.json")["versions"]["nashgossip"])
+    except (OSError, ValueError, LookupError, TypeError):  # Damage is reported where the whole file is read.
+        return None
+
+
+def _from_format_1(content: dict[str, Any]) -> dict[str, Any]:
+    play, gossip, changes = dict(content["play"]), dict(content["gossip"]), dict(content["changes"])
+    play["measurements"] = play.pop("looks")
+    keep = gossip.pop("keep")
+    gossip["memory"] = None if keep == 1 else keep
+    if (file := changes.pop("file")) is not None:
+        changes["files"] = _graph_files(Path(file))
+    current = content | {"play": play, "gossip": gossip, "changes": changes}
+    current |= {key: _renamed(content[key]) for key in ("model", "variants")}
+    if content["cluster"]["placement"] == "pack":
+        current["cluster"] = content["cluster"] | {"placement": "default"}
+    if content["topology"]["directed"] is False:  # It did not override the direction in a GraphML file.
+        current["topology"] = content["topology"] | {"directed": None}
+    return current
+
+
+def _without_unused(content: dict[str, Any]) -> dict[str, Any]:
+    """Resets the settings of other engines, which format 1 stored and ignored."""
+    runner = content["play"]["runner"]
+    if runner in ("rounds", "ray"):
+        content = content | {"network": {}}
+    if runner != "ray":
+        content = content | {"cluster": {}, "play": without(content["play"], "rate", "patience")}
+    if runner != "rounds":
+        content = content | {"play": without(content["play"], "exchange")}
+    return content
+
+
+def _graph_files(file: Path) -> list[Any]:
+    """Reads a JSON list of times and graph files. Without it the run still opens, but its experiment cannot play."""
+    try:
+        return [[entry["time"], str(file.parent / entry["file"])] for entry in load_json(file)]
+    except (OSError, ValueError, LookupError, TypeError):
+        return [[0.0, str(file)]]
+
+
+def _renamed(value: Any) -> Any:
+    """Replaces the keys and the model kind of format 1 wherever they occur."""
+    if isinstance(value, dict):
+        return {_RENAMED.get(key, key): _renamed(inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return [_renamed(inner) for inner in value]
+    if value == "conditionals":
+        return "dependency-network"
+    return _RENAMED.get(value, value) if isinstance(value, str) else value
+
+
+def _without_clusters(model: dict[str, Any]) -> dict[str, Any]:
+    """Gives `flow-matching` the one cluster that it had before format 10."""
+    if model.get("kind") == "flow-matching":
+        model = model | {"options": {"clusters": 1, **model.get("options", {})}}
+    if model.get("players"):
+        model = model | {"players": {name: _without_clusters(own) for name, own in model["players"].items()}}
+    return model
+
+
+def _with_stored_columns(data: dict[str, Any], file: RunPath) -> dict[str, Any]:
+    """Selects the columns of a single table that its run used, because the current rules may choose others."""
+    selecting = ("columns", "schema", "players", "encoders", "classes")
+    if data["source"] not in ("table", "npz") or any(map(data.get, selecting)) or not file.is_file():
+        return data
+    try:
+        used = [column["name"] for column in load_json(file, list) if column["variable"] is not None]
+    except (ValueError, LookupError, TypeError) as error:
+        raise ValueError(f"{file} is damaged ({error}); restore it, or play the run again") from None
+    is_table = data["source"] == "table" or not str(data["file"]).lower().endswith(".npz")
+    return data | {"columns": used} if is_table else data
+
+
+def _by_sites(model: dict[str, Any], file: RunPath) -> dict[str, Any]:
+    """Names the entries of `model.players` by site. Before format 10, a site's number meant the node of that number."""
+    if not model["players"] or not file.is_file():
+        return model
+    sites = {player["player"]: player.get("owner") for player in load_json(file, list)}
+    return model | {"players": {sites.get(node) or node: own for node, own in model["players"].items()}}
+
+
+# --- results ----------------------------------------------------------------------------------------------------------
+
+
+def numbered_parts(paths: Iterable[RunPath], table: str) -> dict[int, RunPath]:
+    """Returns the numbered files into which the formats 1 to 4 could divide a table of records, in their order.
+
+    Format 1 called the measurements `looks`, and kept its newest rows in a stream after the last Parquet file.
+    """
+    names = "measurements|looks" if table == "measurements" else re.escape(table)
+    parts: dict[int, RunPath] = {}
+    for path in paths:
+        match = re.fullmatch(rf"(?:{names})-([0-9]+)", path.stem)
+        if match and (path.suffix == ".parquet" or (path.suffix == ".arrows" and int(match[1]) not in parts)):
+            parts[int(match[1])] = path
+    return dict(sorted(parts.items()))
+
+
+def status_in(headline: str) -> dict[str, str]:
+    """Returns the status of a run before format 8, which is its headline without the sentences on scores."""
+    scores = " (Compared with training alone|The players care about|Always answering the).*"
+    return {"ending": re.sub(scores, "", headline)}
+
+
+def with_caveats(privacy: Mapping[str, Any], *, has_own_files: bool) -> dict[str, Any]:
+    """Returns the section `privacy` of a summary with its sentences on what the budgets do not cover."""
+    caveats = list(privacy.get("not_covered") or ())
+    if "not_covered" not in privacy and privacy["epsilon_max"] is not None and has_own_files:  # There were no schemas.
+        caveats = [
+            "ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."
+        ]
+    in_rows = [one for one in caveats if not one.startswith(("ε does not cover personal models", "the player metrics"))]
+    return {"not_covered_in_rows": in_rows, **privacy, "not_covered": caveats}
+
+
+def current_state(value: Any) -> Any:
+    """Converts the states in a checkpoint or a stored model. Each kind of state is recognised by its keys."""
+    if isinstance(value, list):
+        return [current_state(inner) for inner in value]
+    if not isinstance(value, dict):
+        return value
+    state = {key: current_state(inner) for key, inner in value.items()}
+    if state.keys() >= {"parts", "simulation"}:  # a checkpoint of format 1
+        state["play"] = state.pop("simulation")
+    elif state.keys() == {"table", "steps"}:  # a joint table of format 1
+        state["mean"] = state.pop("table")
+    elif state.keys() == {"shares", "means", "covariances", "learned", "steps"}:
+        state = {"mean": _gaussian_mean(state) if state["learned"] else None, "steps": state["steps"]}
+    elif state.keys() == {"is_unscaled", "shift", "scale"}:  # In format 9, a module had one range for all channels.
+        state |= {"ranges": [[state["is_unscaled"]]], "span": [0.0, 0.0]}
+    return state
+
+
+def _gaussian_mean(state: Mapping[str, Any]) -> NDArray[np.float64]:
+    """Computes the mean parameters of a `ConditionalGaussian` of format 1 from its shares, means and covariances.
+
+    The result concatenates the shares p(c), the weighted means p(c) m_c, and the second moments. The second moments are
+    E x xᵀ if the classes share a covariance, and otherwise E 1{c = k} x xᵀ for each class k.
+    """
+    shares, means, covariances = (np.asarray(state[key]) for key in ("shares", "means", "covariances"))
+    second = np.einsum("c,ca,cb->cab", shares, means, means)
+    if len(covariances) == len(shares):
+        second += shares[:, None, None] * covariances
+    else:
+        second = second.sum(axis=0) + covariances[0]
+    return np.concatenate([shares, (shares[:, None] * means).ravel(), second.ravel()])
+
+
+# --- continuing -------------------------------------------------------------------------------------------------------
+
+_DATA_RULES, _GRAPH_RULES = 45, 11
+"""The numbers of reading rules in format 10. The current code applies all of them."""
+
+_BUILT_IN = ("synthetic", "digits", "mnist", "fashion-mnist")
+"""The sources that no reading rule has changed for an exponential family."""
+
+_OF_TRAINING = frozenset({"module_training", "standardised_counts"})
+_OF_SITES = frozenset({"ordered_sites", "site_names"})
+_OF_SOURCES = frozenset({"matched_units", "standardised_with_classes", "fitted_test_rows", "converted_time_zones"})
+_OF_DERIVING = frozenset({"derived_curves", "derived_per_player", "derived_from_descriptions", "derived_without_rules"})
+"""With `category_types`, these are the rules that the formats 8 to 10 added, by the experiments that they affect."""
+
+
+@dataclass(frozen=True)
+class StoredRules:
+    """The rules under which an outdated run or study was played.
+
+    Arguments:
+        stored: its experiment, as it was read.
+        folder: its directory.
+    """
+
+    stored: Mapping[str, Any]
+    folder: RunPath
+
+    def other_rows(self, experiment: Mapping[str, Any], *, derives: bool = False) -> str | None:
+        """Returns why the current code may give the players other rows or noise, or None if it gives the same.
+
+        Arguments:
+            experiment: the current form of the run's experiment, or of that of a trial, with all keys.
+            derives: whether its settings are still to be derived, as those of a trial are.
+        """
+        data, privacy = experiment["data"], experiment["privacy"]
+        has_family = experiment["model"]["family"] is not None
+        has_budget = any(float(one["epsilon"]) < np.inf for one in (privacy, *privacy["players"].values()))
+        # Version 3 changed only the noise of neural networks.
+        if has_budget and self.stored["privacy"].get("noise_version", 1) < (2 if has_family else 3):
+            return "its privacy noise was drawn in another way"
+        has_all_graph_rules = len(self.stored["topology"].get("reading_rules", ())) == _GRAPH_RULES
+        if not has_all_graph_rules and _reads_network(experiment):
+            return "its graph or its network was read under other rules"
+        if has_family and data["source"] in _BUILT_IN and not (data["players"] or data["missing"] or data["test"]):
+            return None
+        rules = {*self.stored["data"].get("reading_rules", ()), *_OF_TRAINING}
+        if not derives:
+            rules |= _OF_DERIVING
+        if not _has_own_graph(experiment):
+            rules |= _OF_SITES
+        if not (data["players"] or data["test"] or data["classes"] or data["encoders"]):
+            rules |= _OF_SOURCES
+            if data["source"] != "table" or str(data["file"]).lower().endswith((".csv", ".tsv")):
+                rules.add("category_types")
+        first_rules = "rules_version" in self.stored["data"]["options"]
+        if len(rules) < _DATA_RULES or first_rules or not self.stored["data"].get("holdout_gaps"):
+            return "its rows were read or held out under other rules"
+        return self.other_models(experiment)
+
+    def other_models(self, experiment: Mapping[str, Any]) -> str | None:
+        """Returns why the current code may build other models from the same rows, or None if it builds the same."""
+        data, model = experiment["data"], self.stored["model"]
+        has_all_variables = model.get("all_variables", model.get("rules_version", 1) == 1)
+        if has_all_variables and model["family"] is None and (data["players"] or data["observed"] or data["missing"]):
+            return "its players model variables that they have never seen"
+        by_node = "site_names" not in self.stored["data"].get("reading_rules", ()) and _has_own_graph(experiment)
+        if by_node and model["players"] and (data["player"] or data["players"]):
+            return "its settings name nodes where the current ones name sites"
+        return None
+
+    def other_checkpoints(self) -> str | None:
+        """Returns why the current engines cannot load the checkpoints of a run, or None if they can."""
+        before_5 = version_of(self.folder) == "0.1.0" or self.stored["data"].keys().isdisjoint(_RULE_KEYS)
+        before_7 = "numeric_targets" not in self.stored["data"].get("reading_rules", ())
+        if before_5 or (before_7 and self.stored["play"].get("exchange", "data") != "data"):
+            return "its checkpoints have another layout"
+        return None
+
+
+def _has_own_graph(experiment: Mapping[str, Any]) -> bool:
+    generator = experiment["topology"]["generator"]
+    return generator in (None, "edges") or ":" in generator
+
+
+def _reads_network(experiment: Mapping[str, Any]) -> bool:
+    """Returns whether an experiment has a graph that may hold weights, or a file of events or latencies."""
+    network, changes = experiment["network"], experiment["changes"]
+    files = [network["events_file"], changes["events_file"], changes["files"], changes["graphs"]]
+    return _has_own_graph(experiment) or network["sites"]["file"] is not None or any(files)

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from nashgossip.runners.bench.results import read_results
-from nashgossip.runners.bench.suite import VERSIONS, Suite, load_suite
+from nashgossip.runners.bench.suite import Suite, load_suite
 from nashgossip.runners.bench.summary import summary_table
 from nashgossip.runners.bench.tuning import TUNINGS, Tuning, recorded_tuning, tune
 
@@ -30,11 +30,10 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("action", choices=["tune", "record", "page"])
     parser.add_argument("tasks", nargs="*", help="the tasks to tune (all)")
-    parser.add_argument("--suite", type=int, choices=VERSIONS, default=VERSIONS[-1])
     parser.add_argument("--jobs", type=int, default=2, help="the number of trials that run at once")
     parser.add_argument("--out", type=Path, default=ROOT / "runs" / "records")
     given = parser.parse_args()
-    suite = load_suite(given.suite)
+    suite = load_suite()
     tunable = [name for name, task in suite.tasks.items() if task.tuning_seeds]
     if given.tasks and (given.action != "tune" or not set(given.tasks) <= set(tunable)):
         parser.error(f"only `tune` takes tasks, and only these: {', '.join(tunable)}")
@@ -42,14 +41,14 @@ def main() -> None:
         _tune(suite, given.tasks or tunable, given.out, given.jobs)
         return
     if given.action == "record":
-        _record(suite, given.out, given.jobs)
+        _record(given.out, given.jobs)
     PAGE.write_text(with_recorded_table(PAGE.read_text("utf-8")), "utf-8")
 
 
 def with_recorded_table(page: str) -> str:
-    """Returns the text of the page with the table of the newest record, which is found by its headings."""
+    """Returns the text of the page with the table of the record, which is found by its headings."""
     results = read_results(None)
-    table = summary_table(load_suite(results.suite), results)
+    table = summary_table(load_suite(), results)
     head = f"| {' | '.join(table.heads)} |\n"
     rows = "".join(f"| `{task}` | {' | '.join(cells)} |\n" for task, *cells in table.cells)
     text = head + "|---" * len(table.heads) + "|\n" + re.sub(r" -(?=\d)", " −", rows)
@@ -64,22 +63,23 @@ def _tune(suite: Suite, tasks: Sequence[str], out: Path, jobs: int) -> None:
     for name in tasks:
         choices = tune(suite, name, out / f"tuning-{name}-{commit}", jobs)
         tuning = Tuning(command=f"python benchmarks/suite.py tune {name}", commit=commit, methods=choices)
-        known = recorded_tuning(suite.version) | {name: tuning}
+        known = recorded_tuning() | {name: tuning}
         content = TUNINGS.dump_json({task: known[task] for task in suite.tasks if task in known}, indent=1)
-        (LIBRARY / f"tuning-{suite.version}.json").write_bytes(content + b"\n")
+        (LIBRARY / "tuning.json").write_bytes(content + b"\n")
         for method, choice in choices.items():
             for label, one in choice.candidates.items():
                 print(f"{name} {method:8} {one.quality:9.4f} {'*' if label == choice.chosen else ' '} {label}")
 
 
-def _record(suite: Suite, out: Path, jobs: int) -> None:
-    commit, command = _commit(tuned=True), ["nashgossip", "bench", "--suite", str(suite.version)]
-    folder = out / f"bench-{suite.version}-{commit}"
+def _record(out: Path, jobs: int) -> None:
+    commit = _commit(tuned=True)
+    command = ["nashgossip", "bench"]
+    folder = out / f"bench-{commit}"
     played = subprocess.run([sys.executable, "-m", *command, "--jobs", str(jobs), "--out", str(folder)])
     if played.returncode or (results := read_results(folder)).skipped:
         sys.exit("a task failed or was skipped, so nothing was recorded")
     record = results.model_copy(update={"about": {"command": shlex.join(command), "commit": commit, **results.about}})
-    (LIBRARY / f"recorded-{suite.version}.json").write_text(record.model_dump_json(indent=1) + "\n", "utf-8")
+    (LIBRARY / "recorded.json").write_text(record.model_dump_json(indent=1) + "\n", "utf-8")
 
 
 def _commit(*, tuned: bool = False) -> str:

@@ -1,3 +1,3 @@
-"""The public benchmark: a fixed, versioned suite of studies that compares methods on the same tasks."""
+"""The public benchmark: a fixed suite of studies that compares methods on the same tasks."""
 
 __all__: list[str] = []

@@ -11,7 +11,7 @@ from ..storage.atomic import write_whole
 from ..storage.directory import is_vacant
 from .method_file import Entry
 from .results import Results, read_results
-from .suite import BenchmarkError
+from .suite import BenchmarkError, load_suite
 
 STUDIES = "studies"
 """The subfolder that holds the study of each task."""
@@ -19,19 +19,18 @@ STUDIES = "studies"
 _MARKER = "benchmark.json"
 
 
-def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | None:
+def open_directory(folder: Path, entry: Entry | None) -> Results | None:
     """Creates the directory, or checks that its trials can be reused. Returns the results that it holds already.
 
     Arguments:
         folder: the output directory.
-        suite: the version of the suite.
         entry: the user's method, or None for the built-in methods.
 
     Raises:
         BenchmarkError: the directory holds other files, or the trials of another method or suite version.
     """
     method = None if entry is None else [entry.name, entry.checksum]
-    identity = {"suite version": suite, "nashgossip version": version("nashgossip"), "method": method}
+    identity = {"suite version": load_suite().version, "nashgossip version": version("nashgossip"), "method": method}
     if entry is not None:
         identity["code"] = entry.digest
     marker = folder / STUDIES / _MARKER
@@ -54,13 +53,7 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
         )
     if entry is not None:
         _drop_outdated_results(folder, stored, entry)
-    return read_results(folder, suite) if (folder / "results.json").exists() else None
-
-
-def stored_version(folder: Path) -> int | None:
-    """Returns the version of the suite whose trials a directory holds, or None if it holds none."""
-    stored = _identity(folder).get("suite version")
-    return stored if isinstance(stored, int) and not _is_unused(folder) else None
+    return read_results(folder) if (folder / "results.json").exists() else None
 
 
 def _drop_outdated_results(folder: Path, stored: dict[str, Any], entry: Entry) -> None:

@@ -4,7 +4,7 @@ import contextlib
 import hashlib
 import os
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from importlib import import_module
 from importlib.util import find_spec
@@ -22,9 +22,10 @@ from .task import LoadedTask
 
 _ALLOWED = (
     *("alpha.rule", "alpha.scheme", "alpha.self_weight", "defence", "gossip", "model.kind", "model.options"),
-    *("play.samples", "privacy", "verifier"),
+    *("model.personal.kind", "model.personal.options.rate", "model.personal.options.steps", "model.smoothing"),
+    *("model.step", "play.moves", "play.samples", "privacy", "verifier"),
 )
-"""The keys that a method may set in every version of the suite, with their subkeys."""
+"""The keys that a method may set, with their subkeys."""
 
 _EXAMPLE = 'METHOD = {"alpha.rule": my_rule}'
 
@@ -93,10 +94,8 @@ class Entry:
 
 
 @contextlib.contextmanager
-def entered(file: Path, further_keys: Sequence[str] = ()) -> Iterator[Entry]:
+def entered(file: Path) -> Iterator[Entry]:
     """Imports a method file, and makes it importable by the processes that start within the block.
-
-    `further_keys` are the `method_keys` of the suite.
 
     Raises:
         BenchmarkError: the file cannot be imported, it does not define the dictionary `METHOD`, or `METHOD` changes a
@@ -118,7 +117,7 @@ def entered(file: Path, further_keys: Sequence[str] = ()) -> Iterator[Entry]:
         except (Exception, SystemExit) as error:
             raise BenchmarkError(f"importing {file} raised {error_text(error)}") from error
         trust(file.stem)
-        settings = _checked(file, getattr(module, "METHOD", None), [*_ALLOWED, *further_keys])
+        settings = _checked(file, getattr(module, "METHOD", None))
         sources = [file, *_local_modules(file, set(sys.modules) - before)]
         checksum = hashlib.sha256(b"".join(map(Path.read_bytes, sources))).hexdigest()
         yield Entry(file.stem, settings, checksum, identify(module.METHOD).digest)
@@ -133,17 +132,17 @@ def _local_modules(file: Path, names: set[str]) -> Iterator[Path]:
             yield path
 
 
-def _checked(file: Path, method: Any, keys: Sequence[str]) -> Settings:
+def _checked(file: Path, method: Any) -> Settings:
     if not isinstance(method, Mapping) or not method:
         raise BenchmarkError(f"{file} defines no dictionary METHOD with settings; add a line such as {_EXAMPLE}")
     settings: Settings = plain_content(method)
     for key, value in settings.items():
         if "." in str(key):
             put_key({}, str(key), value)  # It suggests the nearest key for a misspelt one.
-        if not any(f"{key}.".startswith(f"{allowed}.") for allowed in keys):
+        if not any(f"{key}.".startswith(f"{allowed}.") for allowed in _ALLOWED):
             raise BenchmarkError(
                 f"METHOD in {file} sets {key!r}, but a method must not change the task; expected one of: "
-                + ", ".join(keys)
+                + ", ".join(_ALLOWED)
             )
     model = settings.get("model.kind", "")
     if not isinstance(model, Mapping):

@@ -15,7 +15,7 @@ from ..studies.columns.trial_results import FAILED
 from ..studies.results import Study, mean_with_error
 from ..studies.rows import rows_by
 from .quality import METRICS, QUALITY
-from .suite import ALONE, VERSIONS, BenchmarkError, Settings
+from .suite import ALONE, BenchmarkError, Settings, load_suite
 from .task import LoadedTask
 
 Trials = Sequence[Mapping[str, Any]]
@@ -86,26 +86,24 @@ class Results(Section):
         return {task: [row for row in self.rows if row.task == task] for task in (row.task for row in self.rows)}
 
 
-def read_results(file: Path | None, version: int | None = None) -> Results:
+def read_results(file: Path | None) -> Results:
     """Reads a benchmark's `results.json`. If `file` is None, it reads the results that ship with the package.
 
     Raises:
-        BenchmarkError: the file holds no results, or holds the results of another version of the suite than
-            `version`, which by default is any that can be played.
+        BenchmarkError: the file holds no results, or holds the results of another version of the suite.
     """
-    versions = VERSIONS if version is None else (version,)
-    version = versions[-1]
-    source: Any = resources.files(__package__).joinpath("library", f"recorded-{version}.json") if file is None else file
+    version = load_suite().version
+    source: Any = resources.files(__package__).joinpath("library", "recorded.json") if file is None else file
     if source.is_dir():
         source = source / "results.json"
     try:
         content = load_json(source)
     except (OSError, ValueError) as error:
         raise BenchmarkError(f"{source} cannot be read ({error}); expected the results.json of a benchmark") from None
-    if isinstance(content, dict) and content.get("suite", version) not in versions:
+    if isinstance(content, dict) and content.get("suite", version) != version:
         raise BenchmarkError(
             f"{source} has results of suite version {content['suite']!r:.20}, which cannot be compared with those of "
-            f"version {version}; run its methods again with --suite {version}"
+            f"version {version}; run its methods again"
         )
     try:
         return Results.model_validate(content)

@@ -23,8 +23,7 @@ from .directory import STUDIES, open_directory
 from .method_file import Entry, entered
 from .outputs import write_outputs
 from .results import Results, Row, read_results, rows_of
-from .selection import select
-from .suite import ALONE, BASELINE, GAME, BenchmarkError, Suite
+from .suite import ALONE, BASELINE, GAME, BenchmarkError, Suite, load_suite
 from .task import LoadedTask, UnavailableError, load_task
 from .tuning import chosen_candidate
 
@@ -32,7 +31,6 @@ from .tuning import chosen_candidate
 def run_benchmark(
     tasks: Sequence[str] = (),
     *,
-    version: int | None = None,
     method: Path | None = None,
     against: Path | None = None,
     out: Path | None = None,
@@ -43,7 +41,6 @@ def run_benchmark(
 
     Arguments:
         tasks: the names of the tasks, by default all but the long ones.
-        version: the version of the suite; see `select` for the default.
         method: a user's method file. It is played instead of the built-in methods, and shown beside their results.
         against: the `results.json` to show beside `method`. The default is the results that ship with the package.
         out: the output directory. If it holds a benchmark of the same method, only the missing trials are played, and
@@ -61,12 +58,13 @@ def run_benchmark(
         raise BenchmarkError(f"jobs is {jobs}, expected at least 1")
     if method is None and against is not None:
         raise BenchmarkError("--against names the results to show beside your method; add --method FILE")
-    suite, chosen = select(version, tasks, against, out)
-    reference = None if method is None else read_results(against, suite.version)
+    suite = load_suite()
+    chosen = suite.select(tasks)
+    reference = None if method is None else read_results(against)
     jobs = jobs or usable_cpus()
     with _user_method(suite, method) as entry:
         out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
-        earlier = open_directory(out, suite.version, entry)
+        earlier = open_directory(out, entry)
         benchmark = _Benchmark(suite, entry, reference, out, jobs, tasks_are_named=bool(tasks))
         with _shared_session(jobs):
             results = benchmark.play(chosen, on_progress)
@@ -128,8 +126,7 @@ class _Benchmark:
             notes += _comparison_notes(rows[ALONE], recorded.get(ALONE))
             rows = recorded | rows
         compared = GAME if entry is None else entry.name
-        if compared in rows:
-            rows[compared] = rows[compared].compared_with(rows.get(BASELINE))
+        rows[compared] = rows[compared].compared_with(rows.get(BASELINE))
         return list(rows.values()), notes
 
     def _checksums(self) -> dict[str, str]:
@@ -146,7 +143,7 @@ def _user_method(suite: Suite, file: Path | None) -> Iterator[Entry | None]:
     if file is None:
         yield None
         return
-    with entered(file, suite.method_keys) as entry:
+    with entered(file) as entry:
         if entry.name in suite.methods:
             raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {file}")
         yield entry

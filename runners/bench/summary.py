@@ -17,11 +17,11 @@ def summary_table(suite: Suite, results: Results) -> PageTable:
             task,
             METRICS[suite.tasks[task].quality].title,
             *(_quality(rows.get(method)) for method in suite.methods),
-            *(difference(rows[GAME], rows.get(method)) for method in suite.opponents),
+            *(difference(rows[GAME], rows.get(method)) for method in OPPONENTS),
         ]
         for task, rows in _compared(results).items()
     ]
-    heads = ["task", "quality", *suite.methods, *(f"{GAME} − {method}" for method in suite.opponents)]
+    heads = ["task", "quality", *suite.methods, *(f"{GAME} − {method}" for method in OPPONENTS)]
     return PageTable("The quality of each method. Differences are taken seed by seed.", heads, cells)
 
 

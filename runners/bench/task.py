@@ -91,7 +91,8 @@ def load_task(suite: Suite, name: str, *, validation: bool = False) -> LoadedTas
     except (DatasetNotFound, DatasetCorrupt) as error:
         raise UnavailableError(str(error)) from error
     if (metric := METRICS[task.quality]).of_player is not None:
-        content["play"]["metrics"] = {SCORE: reference_to(metric.of_player) | {"options": metric.options(dataset)}}
+        options = {"variables": list(dataset.batch.space.names)}
+        content["play"]["metrics"] = {SCORE: reference_to(metric.of_player) | {"options": options}}
     return LoadedTask(name, task, content, dataset, validation)
 
 

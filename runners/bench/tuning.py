@@ -35,7 +35,7 @@ class Tuning(Section):
 
 
 TUNINGS = TypeAdapter(dict[str, Tuning])
-"""The format of `library/tuning-VERSION.json`, which has an entry for each tuned task."""
+"""The format of `library/tuning.json`, which has an entry for each tuned task."""
 
 
 def tune(suite: Suite, name: str, out: Path, jobs: int) -> dict[str, Choice]:
@@ -60,15 +60,15 @@ def tune(suite: Suite, name: str, out: Path, jobs: int) -> dict[str, Choice]:
     return choices
 
 
-def recorded_tuning(version: int) -> dict[str, Tuning]:
-    """Returns the tuning that ships with a version of the suite, by task. It is empty before any tuning."""
-    file = resources.files(__package__).joinpath("library", f"tuning-{version}.json")
-    return TUNINGS.validate_json(file.read_bytes()) if file.is_file() else {}
+def recorded_tuning() -> dict[str, Tuning]:
+    """Returns the tuning that ships with the suite, by task."""
+    file = resources.files(__package__).joinpath("library", "tuning.json")
+    return TUNINGS.validate_json(file.read_bytes())
 
 
 def chosen_candidate(suite: Suite, task: str, method: str) -> str | None:
     """Returns the name of the candidate that a built-in method plays, or None if the task lists none for it."""
     candidates = suite.tasks[task].candidates.get(method, {})
     if len(candidates) > 1:
-        return recorded_tuning(suite.version)[task].methods[method].chosen
+        return recorded_tuning()[task].methods[method].chosen
     return next(iter(candidates), None)

@@ -8,7 +8,7 @@ from rich.text import Text
 from ...topology._support.phrases import briefly
 from ..bench.outputs import HEADS, LEGEND, cells, remarks, title
 from ..bench.results import Results
-from ..bench.suite import load_suite
+from ..bench.suite import OPPONENTS, load_suite
 from ..bench.summary import significance_note, summary_table
 from .output.cells import bare_table
 
@@ -18,7 +18,7 @@ def benchmark_parts(results: Results) -> Iterator[Table | Text]:
 
     The user's own methods are shown in bold.
     """
-    suite = load_suite(results.suite)
+    suite = load_suite()
     for task, rows in results.by_task().items():
         yield Text.assemble((task, "bold"), f": {title(suite, task)}")
         table = bare_table(*HEADS, border=1, overflow="fold")
@@ -29,7 +29,7 @@ def benchmark_parts(results: Results) -> Iterator[Table | Text]:
         yield from map(Text, [*remarks(rows), ""])
     if len((summary := summary_table(suite, results)).cells) > 1:
         yield Text.assemble(("Summary", "bold"), f": {summary.caption}")
-        first_lead = -len(suite.opponents)
+        first_lead = -len(OPPONENTS)
         for columns in (slice(2, first_lead), slice(first_lead, None)):  # Each part fits a narrow terminal.
             table = bare_table(summary.heads[0], *summary.heads[columns], border=1, overflow="fold")
             for line in summary.cells:

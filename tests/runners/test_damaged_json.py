@@ -27,7 +27,7 @@ def test_a_large_file_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr(json_text, "_MOST_MIB", 1)
     (tmp_path / "large.json").write_text(" " * 2**20 + "{}")
     with pytest.raises(ValueError, match=r"large.json cannot be read \(it is larger than 1 MiB"):
-        read_results(tmp_path / "large.json", 1)
+        read_results(tmp_path / "large.json")
 
 
 @pytest.mark.parametrize("damage", DAMAGED)

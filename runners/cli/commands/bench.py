@@ -25,17 +25,11 @@ def bench(
         Path | None, typer.Option("--out", "-o", help="The output directory. An unfinished benchmark in it is resumed.")
     ] = None,
     as_json: AsJson = False,
-    suite: Annotated[
-        int | None,
-        typer.Option(
-            metavar="VERSION", help="The version of the suite, by default the newest that fits the other options."
-        ),
-    ] = None,
 ) -> None:
     """Run the benchmark, which compares the game, local training, parameter averaging, forwarding or your own method.
 
     The default tasks are two-classes, dirichlet, modalities, districts, privacy, poisoning and slow-ring.
-    The task niid-bench takes hours, and runs only by name. See docs/results/benchmark.md, also for earlier versions.
+    The task niid-bench takes hours, and runs only by name. See docs/results/benchmark.md.
     """
     from ...bench.outputs import warnings_of
     from ...bench.run import run_benchmark
@@ -46,7 +40,7 @@ def bench(
         try:
             with term.request(), ProgressDisplay(term.console) as progress:
                 results, folder = run_benchmark(
-                    tasks or (), version=suite, method=method, against=against, out=out, jobs=jobs, on_progress=progress
+                    tasks or (), method=method, against=against, out=out, jobs=jobs, on_progress=progress
                 )
         except KeyboardInterrupt as error:
             term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)

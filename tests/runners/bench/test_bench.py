@@ -1,4 +1,4 @@
-"""The benchmark command, on a small task that is added to version 1 of the suite."""
+"""The benchmark command, on a small task that is added to the suite."""
 
 import csv
 import json
@@ -14,24 +14,23 @@ from nashgossip.agents import NaiveBayesModel, Source
 from nashgossip.agents.metrics.context import MetricContext
 from nashgossip.games import load_dataset
 from nashgossip.runners import read_study
-from nashgossip.runners.bench.directory import open_directory
+from nashgossip.runners.bench.directory import STUDIES, open_directory
 from nashgossip.runners.bench.method_file import entered
 from nashgossip.runners.bench.outputs import cells
 from nashgossip.runners.bench.quality import log_likelihood
 from nashgossip.runners.bench.results import read_results
-from nashgossip.runners.bench.selection import select
 from nashgossip.runners.bench.suite import Task, load_suite
 from nashgossip.runners.bench.task import load_task
 from nashgossip.runners.cli.main import app
 
 ROOT = Path(__file__).parents[3]
-SUITE = load_suite(1)
+SUITE = load_suite()
 SMALL = Task(
-    description="Three players diagnose breast cancer.",
-    quality="accuracy",
+    description="Three players estimate the density of breast cancer data.",
+    quality="log-likelihood",
     seeds=2,
-    one_move=["alone", "neighbour averaging", "pooled"],
-    not_applicable=dict.fromkeys(["one exchange", "game, learned weights", "FedAvg"], "it is left out here"),
+    settings={"baseline": {"play.exchange": "parameters", "play.moves": 1}},
+    not_applicable={"forward-only": "it is left out here"},
     experiment={
         "topology": {"generator": "ring", "arguments": {"n": 3}},
         "data": {"source": "breast-cancer", "split": {"options": {"rows": 30}}, "holdout": 0.0, "train_rows": 10},
@@ -65,7 +64,7 @@ def text_of(result):
 
 
 def rows_in(folder):
-    return {row.method: row for row in read_results(folder, SUITE.version).rows}
+    return {row.method: row for row in read_results(folder).rows}
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -106,11 +105,11 @@ def test_table_page_and_json_have_the_same_results(played):
     rows, page = rows_in(folder), (folder / "report.html").read_text("utf-8")
     assert list(rows) == list(SUITE.methods)
     table = {row["method"]: row for row in csv.DictReader((folder / "table.csv").open(encoding="utf-8-sig"))}
-    for name in ("alone", "game, fixed weights", "neighbour averaging", "pooled"):
+    for name in ("alone", "game", "baseline", "pooled"):
         assert float(table[name]["quality"]) == rows[name].quality
         assert " ".join(cells(rows[name])) in printed
         assert f"<td>{cells(rows[name])[1]}</td>" in page
-    reason = "Not applicable: one exchange; game, learned weights; FedAvg (it is left out here)."
+    reason = "Not applicable: forward-only (it is left out here)."
     assert reason in printed
     assert reason in page
 
@@ -118,18 +117,18 @@ def test_table_page_and_json_have_the_same_results(played):
 def test_columns_follow_from_the_trials(played):
     rows, trials = rows_in(played[0]), read_study(played[0] / "studies" / "small").frame()
     players = [f"quality_of_{k}" for k in range(3)]
-    alone, game = (trials[trials.method == name][players].to_numpy() for name in ("alone", "game, fixed weights"))
-    row = rows["game, fixed weights"]
+    alone, game = (trials[trials.method == name][players].to_numpy() for name in ("alone", "game"))
+    row = rows["game"]
     assert row.quality == pytest.approx(game.mean())
     assert row.quality_error == pytest.approx(abs(np.diff(game.mean(axis=1))[0]) / 2)
     assert row.worst_gain == pytest.approx((game - alone).min(axis=1).mean())
     assert (rows["alone"].worst_gain, rows["alone"].bytes, rows["alone"].membership_auc) == (0, 0, None)
     assert (rows["pooled"].bytes, rows["pooled"].simulated_time) == (None, None)
-    assert rows["neighbour averaging"].membership_auc is not None
+    assert rows["baseline"].membership_auc is not None
 
 
 def test_time_of_averaging_is_simulated_on_the_network_of_the_task(played):
-    trial = read_study(played[0] / "studies" / "small").frame().query("method == 'neighbour averaging'").iloc[0]
+    trial = read_study(played[0] / "studies" / "small").frame().query("method == 'baseline'").iloc[0]
     network, moves = load_task(SUITE, "small").experiment({}).network, trial["moves"] / trial["players"]
     transfer = network.latency.mean + trial["bytes"] / trial["messages"] / network.bandwidth
     assert trial["simulated_time"] == pytest.approx(
@@ -148,7 +147,7 @@ def test_entry_equal_to_a_built_in_method_gets_its_results(played, method, tmp_p
     assert json.loads(result.stdout)["notes"] == []
     rows = rows_in(tmp_path / "out")
     assert list(rows) == [*SUITE.methods, "entry"]
-    assert cells(rows["entry"])[1:] == cells(rows["game, fixed weights"])[1:]
+    assert cells(rows["entry"])[1:] == cells(rows["game"])[1:]
     file.write_text(file.read_text() + "\n# edited\n")
     edited = bench(*arguments)
     assert edited.exit_code == 2
@@ -173,10 +172,10 @@ def test_the_table_is_not_reused_after_a_module_that_a_function_imports_is_edite
 
     def earlier_results():
         with entered(file) as entry:
-            return open_directory(tmp_path / "out", 1, entry)
+            return open_directory(tmp_path / "out", entry)
 
     earlier_results()
-    (tmp_path / "out" / "results.json").write_text(read_results(None, 1).model_dump_json())
+    (tmp_path / "out" / "results.json").write_text(read_results(None).model_dump_json())
     assert earlier_results() is not None
     sys.modules["lazy_weights"].OWN = 2
     assert earlier_results() is None
@@ -208,10 +207,10 @@ def test_model_that_repeats_its_rows_is_exposed_and_other_reference_data_is_noti
 @pytest.mark.parametrize(
     ("text", "status", "reason"),
     [
-        (MODEL + "METHOD = {'model.kind': Repeats}", 0, "Not applicable: entry (the model has neither class_prob"),
+        (MODEL + "METHOD = {'model.kind': Repeats}", 0, "Not applicable: entry (the model has no finite log_dens"),
         ("def rule(context):\n    return 1 / 0\nMETHOD = {'alpha.rule': rule}", 1, "Failed: entry (PluginError: the"),
     ],
-    ids=["no classifier", "exception"],
+    ids=["no density", "exception"],
 )
 def test_entry_without_a_result_shows_why(method, tmp_path, text, status, reason):
     result = bench("--method", method(text), "--out", tmp_path / "out")
@@ -248,9 +247,9 @@ def test_invalid_method_is_refused(method, tmp_path, name, text, message):
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ('{"suite": 0, "rows": []}', "version 0, which cannot be compared with those of version 3"),
+        ('{"suite": 2, "rows": []}', "version 2, which cannot be compared with those of version 3"),
         ("[]", "is not the results.json of a benchmark"),
-        ('{"suite": 1, "rows": [{"task": "a", "method": "b", "quality": NaN}]}', "should be a finite number"),
+        ('{"suite": 3, "rows": [{"task": "a", "method": "b", "quality": NaN}]}', "should be a finite number"),
         ("{", "cannot be read"),
     ],
 )
@@ -265,11 +264,7 @@ def test_results_of_another_version_or_format_are_refused(method, tmp_path, cont
 def test_wrong_arguments_are_refused(played, method, tmp_path):
     (tmp_path / "studies").mkdir()
     for result, message in [
-        (bench(task="hospital"), "hospitals"),
-        (bench("--suite", 4), "there is no suite version 4; expected 1 to 3"),
-        (bench("--suite", 2), "small belongs to suite version 1, but the other arguments select version 2"),
-        (bench("--out", played[0], task="label-skew"), "belongs to suite version 2"),
-        (bench("--suite", 2, "--out", played[0], task="districts"), "of another suite version"),
+        (bench(task="district"), "districts"),
         (bench("--out", tmp_path), "holds no benchmark"),
         (bench("--method", method("METHOD = {'play.samples': 5}"), "--out", played[0]), "of another method"),
         (bench("--method", tmp_path / "none.py"), "there is no Python file"),
@@ -289,13 +284,28 @@ def test_task_without_its_data_is_skipped_by_name_and_earlier_results_are_kept(p
     assert rows_in(played[0]) == before
 
 
-def test_commands_of_an_earlier_version_select_it_without_a_flag(played, tmp_path):
-    assert select(None, ["districts"], None, tmp_path)[0].version == 3
-    assert select(None, ["districts", "label-skew"], None, tmp_path)[0].version == 2
-    assert {select(None, [name], None, tmp_path)[0].version for name in SUITE.tasks} == {1}
-    assert select(None, [], None, played[0])[0].version == 1
-    assert select(None, [], played[0] / "results.json", tmp_path)[0].version == 1
-    assert select(None, ["hospitals", "heart-disease"], None, None) == (SUITE, ["hospitals"])
+def folder_with_marker(folder, changes):
+    open_directory(folder, None)
+    (folder / STUDIES / "small").mkdir()
+    marker = folder / STUDIES / "benchmark.json"
+    marker.write_text(json.dumps(json.loads(marker.read_text()) | changes))
+    return folder
+
+
+def test_directory_of_another_suite_is_refused_and_unchanged(tmp_path):
+    folder_with_marker(tmp_path, {"suite version": 2})
+    before = {path: path.is_file() and path.read_bytes() for path in tmp_path.rglob("*")}
+    result = bench("--out", tmp_path)
+    assert result.exit_code == 2
+    assert "of another suite version" in text_of(result)
+    assert {path: path.is_file() and path.read_bytes() for path in tmp_path.rglob("*")} == before
+
+
+def test_directory_of_another_package_version_resumes_with_a_warning(tmp_path, caplog):
+    open_directory(folder_with_marker(tmp_path / "same", {}), None)
+    assert not caplog.text
+    open_directory(folder_with_marker(tmp_path / "other", {"nashgossip version": "0.0.1"}), None)
+    assert "begun with nashgossip '0.0.1', whose finished trials are kept" in caplog.text
 
 
 @pytest.mark.slow
@@ -303,4 +313,5 @@ def test_example_of_the_manual_is_played_by_ray_workers_from_another_folder(meth
     code = (ROOT / "examples" / "extensions" / "similar.py").read_text("utf-8")
     result = bench("--method", method(code, "similar"), "--out", tmp_path / "out", "--jobs", 2)
     assert result.exit_code == 0, result.output
-    assert rows_in(tmp_path / "out")["similar"].quality > 0.5
+    rows = rows_in(tmp_path / "out")
+    assert rows["similar"].quality > rows["alone"].quality

@@ -1,4 +1,4 @@
-"""The definitions of the suites agree with their recorded tuning, their recorded results and the manual."""
+"""The definition of the suite agrees with its recorded tuning, its recorded results and the manual."""
 
 import hashlib
 import json
@@ -10,60 +10,45 @@ import pytest
 from nashgossip.runners import study
 from nashgossip.runners.bench.outputs import cells, remarks
 from nashgossip.runners.bench.results import Results, Row, read_results, rows_of
-from nashgossip.runners.bench.selection import select
-from nashgossip.runners.bench.suite import VERSIONS, load_suite
+from nashgossip.runners.bench.suite import load_suite
 from nashgossip.runners.bench.summary import significance_note, summary_table
 from nashgossip.runners.bench.task import load_task
 from nashgossip.runners.bench.tuning import chosen_candidate, recorded_tuning
 from nashgossip.runners.cli.commands.bench import bench
 
 ROOT = Path(__file__).parents[3]
+SUITE = load_suite()
 
 
-@pytest.mark.parametrize(("version", "digest"), [(1, "dbb47225946b"), (2, "404fc7c3f2a5"), (3, "65bb54e26dc0")])
-def test_suite_does_not_change_without_a_new_version(version, digest):
+def test_suite_does_not_change_without_a_new_version():
     no_effect = {"description", "packages"}  # Neither changes a result.
-    content = load_suite(version).model_dump(exclude_defaults=True, exclude={"tasks": {"__all__": no_effect}})
-    assert hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12] == digest
+    content = SUITE.model_dump(exclude_defaults=True, exclude={"tasks": {"__all__": no_effect}})
+    assert hashlib.sha256(json.dumps(content).encode()).hexdigest()[:12] == "0a544e1b761c"
 
 
-@pytest.mark.parametrize("version", VERSIONS)
-def test_record_has_the_chosen_candidate_of_every_method_on_every_default_task(version):
-    (suite, tasks), rows = select(version, [], None, None), read_results(None, version).rows
-    expected = [(task, method, chosen_candidate(suite, task, method)) for task in tasks for method in suite.methods]
+def test_record_has_the_chosen_candidate_of_every_method_on_every_default_task():
+    tasks, rows = SUITE.select([]), read_results(None).rows
+    expected = [(task, method, chosen_candidate(SUITE, task, method)) for task in tasks for method in SUITE.methods]
     assert [(row.task, row.method, row.choice) for row in rows] == expected
-    assert all(row.quality is not None or row.method in suite.tasks[row.task].not_applicable for row in rows)
+    assert all(row.quality is not None or row.method in SUITE.tasks[row.task].not_applicable for row in rows)
 
 
-@pytest.mark.parametrize("version", VERSIONS[1:])
-def test_each_method_got_the_best_of_equally_many_candidates(version):
-    suite, tasks = select(version, [], None, None)
-    for name in tasks:
-        task, choices = suite.tasks[name], recorded_tuning(suite.version)[name].methods
+def test_each_method_got_the_best_of_equally_many_candidates():
+    for name in SUITE.select([]):
+        task, choices = SUITE.tasks[name], recorded_tuning()[name].methods
         assert task.validation
-        tuned = suite.methods.keys() - {"pooled", *task.not_applicable}
+        tuned = SUITE.methods.keys() - {"pooled", *task.not_applicable}
         assert len({len(choices[method].candidates) for method in tuned}) == 1
         for method, choice in choices.items():
             assert {label: one.settings for label, one in choice.candidates.items()} == task.candidates[method]
             assert choice.candidates[choice.chosen].quality == max(one.quality for one in choice.candidates.values())
 
 
-def test_task_that_keeps_its_name_keeps_its_experiment_and_the_settings_of_its_methods():
-    old, new = load_suite(2), load_suite(3)
-    assert old.common == new.common
-    by_method = {"settings", "candidates", "not_applicable"}
-    for name in old.tasks.keys() & new.tasks.keys():
-        assert old.tasks[name].model_dump(exclude=by_method) == new.tasks[name].model_dump(exclude=by_method)
-        for method in old.methods:
-            before, after = (one.settings(name, method, chosen_candidate(one, name, method)) for one in (old, new))
-            assert before == after
-
-
 def test_game_is_compared_with_each_opponent_that_has_a_result():
     qualities = {"alone": [0, 0], "game": [5, 8], "baseline": [4, 5], "forward-only": [6, 13]}
     alone, game, baseline, forwarding = (Row(task="privacy", method=m, qualities=q) for m, q in qualities.items())
     rows = [alone, game.compared_with(baseline), baseline]
-    assert summary_table(load_suite(3), Results(suite=3, rows=rows)).cells[0][-2:] == ["2 ± 1", "–"]
+    assert summary_table(SUITE, Results(suite=3, rows=rows)).cells[0][-2:] == ["2 ± 1", "–"]
     assert remarks([*rows, forwarding]) == [
         "Paired difference game − baseline: 2 ± 1.",
         "Paired difference game − forward-only: -3 ± 2.",
@@ -82,7 +67,7 @@ def test_significant_differences_are_corrected_over_all_tasks():
 
 
 def test_help_names_the_default_tasks():
-    *first, last = select(None, [], None, None)[1]
+    *first, last = SUITE.select([])
     assert f"{', '.join(first)} and {last}." in bench.__doc__
 
 
@@ -95,22 +80,11 @@ def test_manual_has_the_table_of_the_record():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("version", "name", "method"),
-    [
-        (1, "byzantine", "pooled"),
-        (1, "slow-network", "FedAvg"),
-        (1, "hospitals", "pooled"),
-        (2, "poisoning", "baseline"),
-    ],
-)
-def test_recorded_results_are_reproduced(version, name, method, tmp_path, require_data, monkeypatch):
+@pytest.mark.parametrize(("name", "method"), [("poisoning", "baseline"), ("slow-ring", "pooled")])
+def test_recorded_results_are_reproduced(name, method, tmp_path, monkeypatch):
     monkeypatch.setattr("nashgossip.topology._support.names._TRUSTED", [])
-    if name == "hospitals":
-        require_data("heart-disease")
-    suite = load_suite(version)
-    task = load_task(suite, name)
-    methods = {one: suite.settings(name, one, chosen_candidate(suite, name, one)) for one in ("alone", method)}
+    task = load_task(SUITE, name)
+    methods = {one: SUITE.settings(name, one, chosen_candidate(SUITE, name, one)) for one in ("alone", method)}
     rows = rows_of(task, methods, study(task.study(methods), out=tmp_path / "out", jobs=1))
-    recorded = [row for row in read_results(None, version).by_task()[name] if row.method in methods]
+    recorded = [row for row in read_results(None).by_task()[name] if row.method in methods]
     assert list(map(cells, rows.values())) == list(map(cells, recorded))

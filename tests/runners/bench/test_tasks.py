@@ -1,4 +1,4 @@
-"""Tuning, budgets and paired differences, on small copies of the tasks of version 2."""
+"""Tuning, budgets and paired differences, on small copies of the tasks."""
 
 import copy
 import sys
@@ -15,7 +15,7 @@ from nashgossip.runners.bench.suite import BenchmarkError, load_suite
 from nashgossip.runners.bench.task import load_task
 from nashgossip.runners.bench.tuning import tune
 
-SUITE = load_suite(2)
+SUITE = load_suite()
 FEDAVG = {"baseline": {"FedAvg, once": {"play.exchange": "fedavg"}}}
 
 
@@ -36,7 +36,7 @@ def small(monkeypatch):
 
 
 def play(out, **arguments):
-    return {row.method: row for row in run_benchmark(["small"], version=2, out=out, jobs=1, **arguments)[0].rows}
+    return {row.method: row for row in run_benchmark(["small"], out=out, jobs=1, **arguments)[0].rows}
 
 
 def test_halves_divide_the_rows():
@@ -105,7 +105,7 @@ def test_rule_that_reads_private_rows_fails_a_private_task_only_if_that_is_named
     file = tmp_path / "my_method.py"
     file.write_text("def rule(context):\n    return len(context.data), context.alpha\nMETHOD = {'alpha.rule': rule}")
     for tasks in ([], ["small"]):
-        row = run_benchmark(tasks, version=2, method=file, out=tmp_path / "out", jobs=1)[0].rows[-1]
+        row = run_benchmark(tasks, method=file, out=tmp_path / "out", jobs=1)[0].rows[-1]
         assert "must not depend on its private rows" in row.reason
         assert row.failed == bool(tasks)
 

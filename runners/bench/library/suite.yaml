@@ -1,4 +1,4 @@
-# Version 3 of the benchmark suite. See "Changing the benchmark" in EXTENDING.md.
+# The benchmark suite. See "Changing the benchmark" in EXTENDING.md.
 version: 3
 
 # Settings of all tasks, which a task may override. Each edge is a link of its own.
@@ -12,8 +12,6 @@ methods:
   baseline: {gossip: {}}
   forward-only: {}
   pooled: {alpha.self_weight: 1.0, play.moves: 1, play.mode: synchronous, gossip: {}, data.pool: true}
-
-method_keys: [model.smoothing, model.step, model.personal.kind, model.personal.options.steps, model.personal.options.rate, play.moves]
 
 # The name of a candidate states what it changes, and that of a competing method begins with its algorithm.
 tasks:
@@ -45,7 +43,7 @@ tasks:
       pooled: *unused_generator
       baseline: {play.moves: 1000, play.time_limit: 29 s}  # The last round ends within the time budget.
       forward-only: {gossip: {encoding: compact-8}}
-    # The candidates start from the choices of version 2 and of the study data-or-parameters.
+    # The candidates start from the choices of the study data-or-parameters.
     candidates: &image_candidates
       alone:
         100 steps: {model.personal.options.steps: 100}

@@ -14,7 +14,6 @@ import networkx as nx
 from ._support.bounded_files import read_bounded
 from ._support.characters import NOT_IN_XML
 from ._support.encodings import encoding_of
-from ._support.reading_rules import GraphRule
 from ._support.roles import Columns, RoleError, Roles
 from .formats.assembly import FileGraph, assembled, shown_names, with_named_weights
 from .formats.edge_lists import read_adjacency_list, read_edge_table
@@ -91,7 +90,7 @@ def read_edges(path: Path, *, directed: bool | None = None, roles: Roles | None 
     content: Any = _contents(path, _MOST_LINES if kind == "edge list" else None)
     with _as_file_error(path):
         if kind not in ("GraphML", "GEXF"):  # XML may declare its encoding itself
-            encoding = encoding_of(content, european_first=GraphRule.EUROPEAN_ENCODINGS in roles.rules)
+            encoding = encoding_of(content)
             if encoding is None:
                 raise GraphFileError(f"{path} is not text in a known encoding; save the file as UTF-8")
             content = content.decode(encoding).removeprefix("\ufeff")

@@ -32,8 +32,13 @@ from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.sections.changes.recurring import shown_graph
-from ..experiments.sections.topology.file_roles import topology_roles
-from ..experiments.sections.topology.graph import bare_graph, graph_notes, graph_with_alpha, topology_graph
+from ..experiments.sections.topology.graph import (
+    bare_graph,
+    graph_notes,
+    graph_with_alpha,
+    topology_graph,
+    topology_roles,
+)
 from ..forecasts.forecasting import forecast_run, setting_forecast
 from ..forecasts.result import Forecast
 from .message_advice import advice_parts, advise_message_size, require_players
@@ -75,7 +80,7 @@ def describe_topology(
             roles = replace(topology_roles(experiment), if_like_data=partial(_warn_or_refuse, term))
             graph = bare_graph(experiment.topology, roles=roles)
             _say_notes(term, graph, experiment)
-            graph = graph_with_alpha(graph, experiment.alpha, {}, experiment.topology.rules)
+            graph = graph_with_alpha(graph, experiment.alpha, {})
             validate(graph, anchored=False)
             figures = {**graph_figures(graph, influenced=full), "changes": []}
             membership: list[Change] = []

@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import Roles
 from ...topology.files import read_edges
 from ...topology.formats.assembly import EdgeTimes, FileGraph, link_of
@@ -61,7 +60,7 @@ def _intervals(file: Path, texts: EdgeTimes, roles: Roles) -> TimeColumn:
     times = parse_times([str(cells[k]) for k in bounded], lambda k: place(bounded[k]), name=texts.column, roles=roles)
     values = np.repeat([times.values.min(), np.inf], n)
     values[bounded] = times.values
-    if len(wrong := np.flatnonzero(np.abs(values[:n]) > _LATEST)) and GraphRule.BOUNDED_TIMES in roles.rules:
+    if len(wrong := np.flatnonzero(np.abs(values[:n]) > _LATEST)):
         raise ValueError(f"{place(wrong[0])} has the time {cells[wrong[0]]!s:.60}, expected one within ±{_LATEST:g}")
     if texts.durations is not None:
         name, lengths = texts.durations

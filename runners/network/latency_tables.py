@@ -16,7 +16,6 @@ from ...games.data.preprocessing.columns.number_cells import is_gap, number_in
 from ...games.data.readers.tables.cells import parse_cells
 from ...topology._support.bounded_files import read_bounded
 from ...topology._support.delimited import find_separator
-from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import LATENCY_ROLES, Roles, name_words
 from ...topology._support.units import Timed, is_quantity, quantity, seconds_in
 from ...topology._support.values.mappings import by_position
@@ -41,12 +40,12 @@ def read_latencies(file: Path, roles: Roles | None = None) -> LatencyTable:
     roles = Roles.of(roles)
     roles.require(LATENCY_ROLES, str(file))
     data = read_bounded(file, _LARGEST_FILE, _MOST_LINES)
-    return _parse(str(file), data, json.dumps(roles.columns, default=dict), roles.key, roles.rules)
+    return _parse(str(file), data, json.dumps(roles.columns, default=dict), roles.key)
 
 
 @lru_cache(maxsize=1)  # Every trial of a study reads the same file.
-def _parse(source: str, data: bytes, columns_json: str, key: str, rules: frozenset[GraphRule]) -> LatencyTable:
-    roles = Roles(json.loads(columns_json), key, rules=rules)
+def _parse(source: str, data: bytes, columns_json: str, key: str) -> LatencyTable:
+    roles = Roles(json.loads(columns_json), key)
     if len(data) > _HEAD and b"\0" not in (head := data[:_HEAD]) and not head.lstrip().startswith((b"[", b"{")):
         table, header = _cells(source, head.rpartition(b"\n")[0], roles)
         if table.frame.shape[1] < 3 < len(table.frame):
@@ -58,7 +57,7 @@ def _parse(source: str, data: bytes, columns_json: str, key: str, rules: frozens
         return _matrix(source, table, header, roles)
     rows, columns = table.frame.shape
     ends = [{k for k, name in enumerate(header) if words.intersection(name_words(name))} for words in _END_WORDS]
-    named = bool(roles.columns) or (all(ends) and ends[0] != ends[1] and GraphRule.LATENCY_HEADERS in roles.rules)
+    named = bool(roles.columns) or (all(ends) and ends[0] != ends[1])
     worded = columns > 2 and _are_names(table.frame.iloc[:100, 1].dropna().astype(str).tolist())
     if (named or worded or rows > columns + 1) and (places := list_columns(source, table, header, roles)):
         return read_list(source, table, header, places, roles)

@@ -12,7 +12,6 @@ from numpy.typing import NDArray
 
 from ...games.data.preprocessing.columns.dates import parse_dates
 from ...games.data.preprocessing.columns.number_cells import number_in
-from ...topology._support.reading_rules import GraphRule
 from ...topology._support.roles import Roles, name_words
 from ...topology._support.time_cells import is_date, unix_unit
 from ...topology._support.units import seconds_in
@@ -83,7 +82,7 @@ def parse_times(
             column = replace(column, kind="dates", form=f"Unix times in {unit}")
     else:
         column = _amounts(cells, error, unit_in_name(name), plain_until)
-        if roles is not None and GraphRule.SPREADSHEET_DATES in roles.rules and cells and column.kind == "plain":
+        if roles is not None and cells and column.kind == "plain":
             column = _plain_or_serial(column, name, plain_until, error, roles)
     return replace(column, values=column.values[rows])
 

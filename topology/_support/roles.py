@@ -6,8 +6,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
-from .reading_rules import ALL_GRAPH_RULES, GraphRule
-
 Columns: TypeAlias = Mapping[str, Any]
 """A mapping from roles, such as `from` or `time`, to columns.
 
@@ -54,7 +52,6 @@ class Roles:
         columns: the user's setting.
         key: the name of the setting, for messages.
         timed: whether the caller needs a time for each edge.
-        rules: the reading rules that apply.
         if_like_data: called if an edge list resembles a table of data, with a sentence on this, and the number of
             distinct values of each column that could hold a label or sites.
 
@@ -65,7 +62,6 @@ class Roles:
     columns: Columns = field(default_factory=dict)
     key: str = "columns"
     timed: bool = False
-    rules: frozenset[GraphRule] = ALL_GRAPH_RULES
     if_like_data: Callable[[str, Mapping[str, int]], None] | None = None
 
     @staticmethod

@@ -6,7 +6,6 @@ from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from .._support.delimited import usual_width
-from .._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .._support.roles import Roles, column_text, joined
 from .._support.time_cells import END_WORDS, START_WORDS, TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
 from .assembly import as_number, is_number
@@ -71,9 +70,7 @@ def named_time_columns(
     return TimeColumns(_with_time_of_day((dated or certain)[0], columns), (), (*certain,))
 
 
-def unnamed_time_columns(
-    rows: Sequence[Sequence[str]], rules: frozenset[GraphRule] = ALL_GRAPH_RULES
-) -> TimeColumns | None:
+def unnamed_time_columns(rows: Sequence[Sequence[str]]) -> TimeColumns | None:
     """Returns the time columns of a table without a header, or None if nothing shows that it is a contact list.
 
     Dates and Unix times are recognised before and after the two players. Smaller numbers are recognised only in the
@@ -85,7 +82,7 @@ def unnamed_time_columns(
     True
     """
     width = min(map(len, rows))
-    if width < 3 and GraphRule.SHORT_LINES in rules:
+    if width < 3:
         width = usual_width(map(len, rows))
     if width < 3:
         return None
@@ -112,7 +109,7 @@ def small_time_column(
         RoleError: the second and third columns look like players, but the first does not look like times.
     """
     width = usual_width(map(len, rows))
-    if GraphRule.SMALL_TIMES not in roles.rules or width < 3 or any(k < 3 for k in taken):
+    if width < 3 or any(k < 3 for k in taken):
         return None
     first, second, third, *rest = _columns(rows, width)
     before, after = overlap(first, second), overlap(second, third)
@@ -147,8 +144,6 @@ def finest_clock(
     Raises:
         RoleError: the caller needs times, and a column with more distinct values may or may not be the clock.
     """
-    if GraphRule.FINEST_CLOCK not in roles.rules:
-        return first
     for k in (k for k in others if k not in first):
         coarse, fine = joined(rows, first), joined(rows, [k])
         if is_date(coarse[0]) and ":" not in coarse[0] and all(map(is_time_of_day, fine)):

@@ -3,7 +3,6 @@
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from .._support.reading_rules import GraphRule
 from .._support.roles import EVENT_WORDS, Places, RoleError, Roles, column_text, joined, name_words
 from .assembly import WEIGHTS, is_number
 from .contact_columns import TimeColumns, finest_clock, named_time_columns, small_time_column, unnamed_time_columns
@@ -47,8 +46,7 @@ def edge_columns(where: str, header: Sequence[str], rows: Sequence[Row], roles: 
     cells = [row for _, row in rows]
     width = len(header) or max(map(len, cells))
     places = roles.find(where, header, width)
-    finds_events = GraphRule.LINK_EVENTS in roles.rules
-    if finds_events and not header and width > 4 and any(row[1:2] == ["CONN"] for row in cells):
+    if not header and width > 4 and any(row[1:2] == ["CONN"] for row in cells):
         places = {"time": (0,), "from": (2,), "to": (3,), "event": (4,)} | places  # The format of the ONE simulator.
     timed = _times(where, header, cells, places, roles)
     times = () if timed is None else timed.every
@@ -56,7 +54,7 @@ def edge_columns(where: str, header: Sequence[str], rows: Sequence[Row], roles: 
         places["time"] = timed.start
         if not any(map(places.get, _EXTENTS)):
             places.setdefault("end", timed.end)
-        if finds_events and "event" not in places and not any(map(places.get, _EXTENTS)):
+        if "event" not in places and not any(map(places.get, _EXTENTS)):
             places["event"] = _link_events(where, header, cells, _free(width, places, times), roles)
     extents = [role for role in _EXTENTS if places.get(role)]
     if len(extents) > (timed is not None):
@@ -96,7 +94,7 @@ def _times(where: str, header: Sequence[str], rows: _Cells, given: Places, roles
     if given.get("time") == ():
         return None
     taken = {k for role, one in given.items() if role not in ("time", "end") for k in one}
-    timed = _named_times(header, rows, taken) if header else unnamed_time_columns(rows, roles.rules)
+    timed = _named_times(header, rows, taken) if header else unnamed_time_columns(rows)
     if timed is not None and not taken.isdisjoint(timed.every):
         timed = None
     if "time" in given:
@@ -156,7 +154,7 @@ def _players(where: str, header: Sequence[str], rows: _Cells, free: Sequence[int
     texts = [k for k in free if not all(k >= len(row) or is_number(row[k]) for row in rows)]
     j, i, *_ = texts if len(texts) > 1 and header[free[0]] else free
     ends = (header_ends(header) if whole else named_ends(header, free)) or (j, i)
-    if len(titled := [k for k in free if header[k]]) > 2 and GraphRule.CHECKED_PLAYERS in roles.rules:
+    if len(titled := [k for k in free if header[k]]) > 2:
         ends = checked_ends(where, header, rows, titled, ends, roles)
     if any(header[k].casefold() in (*RESERVED, *_ALIASES) or _WEIGHTS & set(name_words(header[k])) for k in ends):
         raise unclear

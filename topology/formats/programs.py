@@ -13,7 +13,6 @@ import networkx as nx
 
 from .._support.encodings import encoding_of
 from .._support.json_text import parse_json
-from .._support.reading_rules import GraphRule
 from .._support.roles import Roles
 from .._support.values.mappings import by_key
 from ..graph import GraphFileError
@@ -159,7 +158,7 @@ def read_gexf(where: str, data: bytes, roles: Roles | None = None) -> FileGraph:
         _require_nodes(where, ends, parsed.players)
         parsed.edges.append((*ends, values(part, "edge"), part.get("type", default) != "directed"))
     roles = Roles.of(roles)
-    if GraphRule.GEXF_PERIODS in roles.rules and any(_period(part) != _ALWAYS for part in graph.iter()):
+    if any(_period(part) != _ALWAYS for part in graph.iter()):
         titles = {key: str(one.get("title") or key) for (kind, key), one in columns.items() if kind == "edge"}
         _read_periods(parsed, list(_tagged(graph.iter(), "edge")), titles, roles)
     if any("weight" in attrs for _, _, attrs, _ in parsed.edges):

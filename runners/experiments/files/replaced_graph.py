@@ -67,8 +67,7 @@ def _with_former_size(
     generator: str, arguments: Mapping[str, Any], former_experiment: Callable[[], Experiment]
 ) -> Mapping[str, Any]:
     """Adds `n` to the arguments. If either graph cannot be built, building the game reports what is wrong."""
-    from ..sections.topology.file_roles import topology_roles
-    from ..sections.topology.graph import bare_graph
+    from ..sections.topology.graph import bare_graph, topology_roles
 
     try:
         with warnings.catch_warnings(action="ignore"):  # The former graph is not played.

@@ -11,8 +11,7 @@ from ...experiments.conditions import require_game
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.inputs import places_text
 from ...experiments.files.loading import experiment_of
-from ...experiments.sections.topology.file_roles import topology_roles
-from ...experiments.sections.topology.graph import bare_graph
+from ...experiments.sections.topology.graph import bare_graph, topology_roles
 from ..planning.trials import Trial
 from ..ranking.objective import setting_text
 from ..rows import ReadOnlyRows

@@ -88,7 +88,7 @@ def test_times_may_have_units(text):
     assert (network.events, network.in_seconds) == (((1.5, 1, "down"),), True)
 
 
-def test_files_of_released_versions_keep_their_meaning():
+def test_short_and_odd_event_files_are_read_literally():
     assert ready(EVENTS, events="0,1,down\n").engine.network.events == ((0, 1, "down"),)
     assert ready(EVENTS, events="").engine.network.events == ()
     assert ready(EVENTS, "network.compute=1e9", events="2e9,1,down").engine.network.events == ((2e9, 1, "down"),)

@@ -5,10 +5,9 @@ from math import inf
 from pathlib import Path
 
 import pytest
-import yaml
 
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.files.loading import dump_experiment, load_experiment, load_stored, parse_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment, load_experiment, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.network.timeline import read_timeline
 from nashgossip.topology import read_graph
@@ -152,23 +151,6 @@ def test_a_damaged_gzip_file_is_named(key):
     for damaged in (packed[:10] + b"\xff" + packed[11:], packed[:-9], b"0,1"):
         with pytest.raises(ExperimentError, match="f.gz is not a whole gzip file"):
             prepare(plan(damaged, f"{key}=f.gz", name="f.gz"), examined=False)
-
-
-@pytest.mark.parametrize(
-    ("text", "then"),
-    [
-        (LINKS, [0, 8]),
-        ("t,i,j,date\n1700000040,a,b,2023-11-14\n1700000060,a,b,2023-11-14", [0, 0]),
-        ("date,i,j\n45352,a,b\n45353,a,b", [0, 1]),
-    ],
-)
-def test_a_run_of_an_earlier_version_keeps_its_contacts(tmp_path, text, then):
-    content = yaml.safe_load(dump_experiment(contacts(text)))
-    del content["topology"]["reading_rules"]
-    Path("about.json").write_text('{"format": 4}')
-    Path("experiment.yaml").write_text(yaml.safe_dump(content))
-    stored = parse_experiment(dump_experiment(load_stored(tmp_path)))
-    assert spans(stored) == [(time, time) for time in then] != spans(contacts(text))
 
 
 def test_the_short_key_columns_still_means_the_data():

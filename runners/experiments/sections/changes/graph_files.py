@@ -18,8 +18,7 @@ from ...experiment import Experiment, ExperimentError
 from ..data.players import names_in
 from ..network.coverage import reaching
 from ..network.timeline import Contacts, nominal_length
-from ..topology.file_roles import topology_roles
-from ..topology.graph import graph_with_alpha, weighted_graph
+from ..topology.graph import graph_with_alpha, topology_roles, weighted_graph
 from ..topology.keys import AlphaSection
 
 _MOST_ENTRIES = 1_000_000

@@ -79,8 +79,7 @@ def _on_players(experiment: Experiment, section: TopologySection, specs: Mapping
     players = list(specs)
     if section.generator is not None and not section.arguments and "n" in generator_parameters(section.generator):
         section = section.model_copy(update={"arguments": {"n": len(players)}})
-    rules = section.rules & experiment.topology.rules
-    graph = bare_graph(section, specs, roles=Roles(section.columns, f"{key}.columns", rules=rules))
+    graph = bare_graph(section, specs, roles=Roles(section.columns, f"{key}.columns"))
     if section.generator is None or not all(isinstance(node, int) for node in graph) or section.generator == "edges":
         nodes = names_in(experiment, players).of_edges(map(str, graph), key)
         names = [nodes[str(node)] for node in graph]

@@ -22,7 +22,6 @@ from ...experiment import Experiment, ExperimentError
 from ..data.players import names_in
 from ..player_names import PlayerNames
 from ..section import given
-from ..topology.file_roles import file_roles
 from .events import network_events
 from .keys import SitesSection
 from .timeline import Timeline, read_timeline
@@ -32,7 +31,7 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
     """Builds the network of an experiment, and resolves the names of its players."""
     section, timeline = experiment.network, timeline or read_timeline(experiment)
     names = names_in(experiment, players)
-    sites = _routes(section.sites, names, file_roles(experiment, section.sites.columns, "network.sites.columns"))
+    sites = _routes(section.sites, names, Roles(section.sites.columns, "network.sites.columns"))
     speed = names.by_player(section.speed, "network.speed")
     if experiment.play.exchange != "data" or repr(SERVER) in repr(section):
         names = _with_server(names)

@@ -6,12 +6,13 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.roles import Roles
 from .....topology.formats.assembly import FileGraph
 from ....network.contact_times import read_contacts
 from ....network.time_column import TimeColumn, date_text, parse_times
 from ....network.timetables import EventTable, read_events, read_trace
 from ...experiment import Experiment, ExperimentError
-from ..topology.file_roles import file_roles, topology_roles
+from ..topology.graph import topology_roles
 
 NETWORK_EVENTS, MEMBERSHIP_EVENTS, CONTACTS = "network.events_file", "changes.events_file", "topology.file"
 """The experiment keys that name files with timestamps."""
@@ -83,7 +84,7 @@ def _timeline(experiment: Experiment) -> Timeline:
     ):
         if file is not None:
             section = experiment.network if key == NETWORK_EVENTS else changes
-            roles = file_roles(experiment, section.events_columns, key.replace("_file", "_columns"))
+            roles = Roles(section.events_columns, key.replace("_file", "_columns"))
             files[key], events[key] = file, read_events(file, known, plain_until=until, roles=roles)
     columns = {key: table.times for key, table in events.items() if table.events}
     content = None

@@ -10,7 +10,6 @@ import networkx as nx
 from .....topology import attach_alpha, generate_graph, read_graph
 from .....topology._support.ignored import warn_ignored
 from .....topology._support.notes import Note, Remedy
-from .....topology._support.reading_rules import ALL_GRAPH_RULES, GraphRule
 from .....topology._support.roles import Roles
 from .....topology._support.values.mappings import without
 from .....topology._support.values.scalars import plain_number
@@ -22,7 +21,6 @@ from ..data.players import names_in
 from ..data.site_names import with_site_names
 from ..player_names import PlayerNames
 from ..section import given, require_unused
-from .file_roles import topology_roles
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
 from .self_loops import IGNORED_LOOPS, loop_warning, mixing_weights
@@ -39,6 +37,11 @@ def topology_graph(experiment: Experiment) -> Any:
     return with_site_names(experiment, bare_graph(experiment.topology, roles=topology_roles(experiment)))
 
 
+def topology_roles(experiment: Experiment) -> Roles:
+    """Returns what the experiment states about the columns of `topology.file`."""
+    return Roles(experiment.topology.columns, "topology.columns", timed=experiment.changes.kind == "contacts")
+
+
 def bare_graph(
     section: TopologySection,
     specs: Specs | None = None,
@@ -53,7 +56,7 @@ def bare_graph(
     generator has all players but no edges. `roles` replaces the section's own settings for reading a file.
     """
     if section.file is not None:
-        roles = roles or Roles(section.columns, "topology.columns", rules=section.rules)
+        roles = roles or Roles(section.columns, "topology.columns")
         graph = read_graph(section.file, directed=section.directed, columns=roles)
     elif not data_inputs(section):
         graph = generate_graph(section.generator or "", seed=section.seed, **section.arguments)
@@ -110,15 +113,11 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
 
 def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
     """Returns `graph_with_alpha` for a graph of all players of an experiment."""
-    return graph_with_alpha(graph, experiment.alpha, sizes, experiment.topology.rules, names_in(experiment, graph))
+    return graph_with_alpha(graph, experiment.alpha, sizes, names_in(experiment, graph))
 
 
 def graph_with_alpha(
-    graph: Any,
-    section: AlphaSection,
-    sizes: Mapping[Hashable, int],
-    rules: frozenset[GraphRule] = ALL_GRAPH_RULES,
-    names: PlayerNames | None = None,
+    graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int], names: PlayerNames | None = None
 ) -> "nx.DiGraph[Any]":
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
@@ -139,7 +138,7 @@ def graph_with_alpha(
         nodes = names.of_edges([name for edge in section.edges for name in edge[:2]], "alpha.edges")
         explicit = {(nodes[sender], nodes[receiver]): alpha for sender, receiver, alpha in section.edges}
     else:
-        explicit = _alpha_from_weights(graph, section, rules)
+        explicit = _alpha_from_weights(graph, section)
     scheme = section.scheme or _default_scheme(graph, explicit)
     if scheme == "weight" and section.scheme is None:
         for j, i, weight in graph.edges(data="weight"):
@@ -155,7 +154,7 @@ def graph_with_alpha(
         graph, self_weight, scheme, sizes=dict(sizes) if scheme == "size" else None, alpha=explicit, isolated="alone"
     )
     weighted.graph.pop(IGNORED_LOOPS, None)  # The graph may be that of a stored run.
-    warning = loop_warning(graph, section) if GraphRule.MIXING_WEIGHTS in rules else None
+    warning = loop_warning(graph, section)
     if warning and _default_scheme(graph, explicit) != "explicit":
         weighted.graph[IGNORED_LOOPS] = warning
         warn_ignored(warning)
@@ -174,7 +173,7 @@ def with_chosen_self_weight(experiment: Experiment) -> Experiment:
         graph = bare_graph(topology, roles=topology_roles(experiment))
     except (OSError, ValueError):  # Building the game reports it.
         return experiment
-    if _alpha_from_weights(graph, alpha, topology.rules) is None:
+    if _alpha_from_weights(graph, alpha) is None:
         return experiment
     alpha = alpha.model_copy(update={"self_weight": {"default": alpha.self_weight}})
     return experiment.model_copy(update={"alpha": alpha})
@@ -200,7 +199,7 @@ def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
         )
     if not own or section.scheme is not None:
         return notes
-    if _alpha_from_weights(graph, section, experiment.topology.rules):
+    if _alpha_from_weights(graph, section):
         return [*notes, "the weights into each player sum to 1, so they are alpha, and self-loops are self-weights"]
     scheme = _default_scheme(graph, section.edges)
     if scheme == "uniform":
@@ -212,9 +211,9 @@ def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
     return notes
 
 
-def _alpha_from_weights(graph: Any, section: AlphaSection, rules: frozenset[GraphRule]) -> Mapping[Any, float] | None:
+def _alpha_from_weights(graph: Any, section: AlphaSection) -> Mapping[Any, float] | None:
     """Returns the weights of a mixing matrix, unless the graph has α or the section `alpha` chooses the weights."""
-    if GraphRule.MIXING_WEIGHTS not in rules or given(section).keys() & _WEIGHT_KEYS:
+    if given(section).keys() & _WEIGHT_KEYS:
         return None
     weights = mixing_weights(graph)
     return weights if weights and _default_scheme(graph, None) != "explicit" else None

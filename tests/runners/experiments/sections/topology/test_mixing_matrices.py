@@ -31,11 +31,6 @@ def owners(game):
     return [spec.owner for spec in game.specs.values()]
 
 
-def without(section, rule):
-    rules = getattr(load_experiment("ring"), section).reading_rules
-    return {f"{section}.reading_rules": [name for name in rules if name != rule]}
-
-
 @pytest.mark.parametrize(
     ("graph", "matrix"),
     [
@@ -63,13 +58,11 @@ def test_the_assignment_is_reported():
     assert any("site 1 is player 0, site 2 is player 1" in note for note in prepare(experiment_on(W)).notes)
 
 
-def test_a_generated_graph_and_a_stored_run_match_by_number_and_hold_out_the_same_rows():
+def test_a_generated_graph_matches_by_number_and_holds_out_the_same_rows():
     ordered = {spec.owner: spec.holdout for spec in build_game(experiment_on(W)).specs.values()}
-    ring = {"generator": "ring", "arguments": {"n": 3}}
-    for experiment in (experiment_on(ring), experiment_on(W, settings=without("data", "ordered_sites"))):
-        game = build_game(experiment)
-        assert owners(game) == ["3", "1", "2"]
-        assert {spec.owner: spec.holdout for spec in game.specs.values()} == ordered
+    game = build_game(experiment_on({"generator": "ring", "arguments": {"n": 3}}))
+    assert owners(game) == ["3", "1", "2"]
+    assert {spec.owner: spec.holdout for spec in game.specs.values()} == ordered
 
 
 @pytest.mark.parametrize(
@@ -89,12 +82,6 @@ def test_other_self_loops_are_replaced_with_a_warning_that_a_study_repeats(graph
         game = build_game(experiment)
     np.testing.assert_allclose(mixing_matrix(game.graph).diagonal(), experiment.alpha.self_weight)
     assert remedy in review_for_game(experiment, game)["topology"]
-
-
-@pytest.mark.filterwarnings("error")
-def test_a_stored_run_keeps_its_self_weights():
-    game = build_game(experiment_on(nx.from_numpy_array(SYMMETRIC), settings=without("topology", "mixing_weights")))
-    np.testing.assert_allclose(mixing_matrix(game.graph).diagonal(), 0.3)
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,6 @@ from .changing import failing_edges as failing_edges
 from .changing import membership as membership
 from .changing import rewired as rewired
 from .changing import sequence as sequence
-from .changing import time_average as time_average
 from .data_graphs import d_cliques as d_cliques
 from .data_graphs import nearest_neighbours as nearest_neighbours
 from .files import is_graph_file as is_graph_file
@@ -106,7 +105,6 @@ __all__ = [
     "solve_listening",
     "spectral_gap",
     "spectral_radius",
-    "time_average",
     "trust",
     "trusted",
     "trusting",

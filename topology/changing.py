@@ -260,41 +260,6 @@ def sequence(
     return GraphSequence(tuple(times), tuple(graphs))
 
 
-def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
-    """Returns a graph whose weights α are averaged over time: Ā = (1/T) ∫ A(t) dt, for 0 ≤ t < T = `horizon`.
-
-    Like the rows of each mixing matrix A(t), the rows of Ā sum to 1. If the graphs change at random much faster than
-    the players move, the run fluctuates around the equilibrium of Ā. The reason is that, with a newly drawn graph at
-    every move, each move multiplies the expected error by the average matrix of the weights between players.
-
-    Arguments:
-        horizon: the length T > 0 of the averaging interval.
-
-    Returns:
-        A graph with every edge that occurs in the interval, and with the node attributes of the first graph.
-
-    Raises:
-        SequenceError: `horizon` is not positive and finite.
-
-    >>> changing = sequence([(0, nx.cycle_graph(3)), (1, nx.path_graph(3))], scheme="uniform", self_weight=0.4)
-    >>> round(time_average(changing, 4.0).edges[2, 0]["alpha"], 3)
-    0.075
-    """
-    length = _nonnegative(horizon, "horizon")
-    if length == 0:
-        raise SequenceError("horizon is 0, expected above 0; give the time over which to average")
-    total: dict[tuple[Hashable, Hashable], float] = {}
-    for start, end, G in sequence:
-        share = (min(end, length) - start) / length
-        if share <= 0:
-            break
-        for j, i, attributes in G.edges(data=True):
-            total[j, i] = total.get((j, i), 0.0) + share * float(attributes["alpha"])
-    mean: DiGraph = nx.DiGraph(_without_edges(sequence.graphs[0]))
-    mean.add_weighted_edges_from(((j, i, alpha) for (j, i), alpha in total.items()), weight="alpha")
-    return mean
-
-
 def _without_edges(G: AnyGraph) -> AnyGraph:
     """Returns a plain networkx graph with the nodes of G and no edges.
 

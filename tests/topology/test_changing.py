@@ -25,7 +25,6 @@ from nashgossip.topology import (
     rewired,
     sequence,
     spectral_radius,
-    time_average,
     validate,
 )
 
@@ -171,7 +170,7 @@ def test_rows_of_every_piece_sum_to_one(n, seed, directed, scheme):
         A = matrices(changing)
         assert (A >= 0).all()
         np.testing.assert_allclose(A.sum(axis=2), 1, atol=1e-12)
-        for G in (*changing.graphs, time_average(changing, 3.0)):
+        for G in changing.graphs:
             validate(G)
 
 
@@ -422,38 +421,6 @@ def test_an_edge_of_weight_0_changes_nothing():
 def test_failing_edges_refuse(arguments, error, message):
     with pytest.raises(error, match=message):
         failing_edges(**{"G": RING, "failure_rate": 2, "repair_rate": 2, "until": 3, "seed": 0, **arguments})
-
-
-# --- the mean over time ------------------------------------------------------------------------------------
-
-
-@pytest.mark.slow
-@given(seed=SEEDS, horizon=st.floats(0.1, 20))
-def test_the_mean_weighs_each_graph_by_its_time(seed, horizon):
-    changing = failing_edges(attach_alpha(random_graph(6, seed)), failure_rate=1, repair_rate=1, until=4, seed=seed)
-    ends = np.append(changing.times[1:], np.inf).clip(max=horizon)
-    spans = np.maximum(ends - np.array(changing.times), 0)
-    expected = np.einsum("k,kij->ij", spans / horizon, matrices(changing))
-    mean = time_average(changing, horizon)
-    np.testing.assert_allclose(mixing_matrix(mean), expected, atol=1e-12)
-    assert list(mean) == changing.players
-
-
-def test_the_mean_of_one_graph_is_that_graph():
-    assert np.array_equal(mixing_matrix(time_average(sequence([(0, STAR)]), 7)), mixing_matrix(STAR))
-
-
-@pytest.mark.parametrize(
-    ("horizon", "message"),
-    [
-        (0, "horizon is 0, expected above 0"),
-        (-1, "horizon is -1, expected a finite"),
-        (math.inf, "horizon is inf, exp"),
-    ],
-)
-def test_no_mean_over_no_time(horizon, message):
-    with pytest.raises(SequenceError, match=message):
-        time_average(sequence([(0, STAR)]), horizon)
 
 
 def test_parallel_edges_are_refused():

@@ -8,7 +8,6 @@ from pydantic import AfterValidator
 
 from ....games.data.reading_rules import DataRule
 from ....topology._support.names import require_name
-from ....topology._support.reading_rules import GraphRule
 
 
 def names_of(rules: type[StrEnum]) -> list[str]:
@@ -23,4 +22,3 @@ def _checked(rules: type[StrEnum], names: list[str]) -> list[str]:
 
 
 DataRuleNames = Annotated[list[str], AfterValidator(partial(_checked, DataRule))]
-GraphRuleNames = Annotated[list[str], AfterValidator(partial(_checked, GraphRule))]

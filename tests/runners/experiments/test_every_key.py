@@ -320,7 +320,6 @@ LISTED = {
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),
     "model.all_variables": ("applies only to black boxes, and is set for runs of released versions",),
-    "topology.reading_rules": ("is set for runs of released versions; test_traces.py tests it",),
     "privacy.recipe": ("is quiet without a budget, so that studies can vary ε; test_epsilon.py tests it",),
     "alpha.anchored": ("permits a graph without anchors, and changes no other",),
     "data.holdout_gaps": ("applies only to rows with gaps, and is set by itself for runs of released versions",),

@@ -8,8 +8,6 @@ from pydantic import field_validator, model_validator
 from .....games import fleet
 from .....games.adversaries import RULES as WEIGHTING_RULES
 from .....topology._support.plugins import check_reference
-from .....topology._support.reading_rules import GraphRule
-from ..rule_names import GraphRuleNames, names_of
 from ..section import ColumnRoles, Conflict, Key, NoEffect, Section, given, key, means_nothing
 
 _NOT_WITH_FILE = Conflict(lambda s, e: s.file, means_nothing("topology.file"))
@@ -81,15 +79,6 @@ class TopologySection(Section):
         "The [roles of the file's columns](networks.md#file-columns) (inferred).",
         NoEffect(lambda s, e: not (s.file or e.changes.files), "no file is read", "set topology.file"),
     )
-    reading_rules: GraphRuleNames = key(
-        names_of(GraphRule),
-        "The names of the rules by which graph, event and latency files are read (all). A stored run keeps its own.",
-    )
-
-    @property
-    def rules(self) -> frozenset[GraphRule]:
-        """The rules that `reading_rules` names."""
-        return frozenset(map(GraphRule, self.reading_rules))
 
     @property
     def _is_own(self) -> bool:

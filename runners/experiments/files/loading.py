@@ -180,8 +180,9 @@ def experiment_of(
         ExperimentError: a key or value is invalid. The nearest key is suggested.
     """
     experiment = _with_settings(content, source, settings)
-    # If a file was written out with all defaults, only the settings are the user's choice.
-    is_in_file = _has(content, "alpha", "self_weight") and not is_written_out(content)
+    # If the graph was written out with all defaults, only the settings are the user's choice.
+    has_defaults = is_written_out(content) and _has(content, "topology", "isolated")
+    is_in_file = _has(content, "alpha", "self_weight") and not has_defaults
     if is_in_file or any(setting.startswith("alpha") and "self_weight" in setting for setting in settings or ()):
         return with_chosen_self_weight(experiment)
     return experiment

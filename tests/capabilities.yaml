@@ -76,7 +76,7 @@ formats of tables: games/data/readers/tables/test_table.py::test_every_format_ho
 containers of images: runners/experiments/sections/data/test_containers.py::test_images_give_the_same_game_from_each_container
 pretrained encoders: runners/experiments/sections/data/test_sources.py::test_pretrained_encoders_load_from_a_folder
 rows that players read themselves: runners/experiments/test_where.py::test_players_of_files_of_their_own_are_the_same_to_the_last_bit
-prepared rows of each release: prepared_rows/test_hashes.py::test_a_draft_prepares_the_recorded_rows
+prepared rows: prepared_rows/test_hashes.py::test_a_draft_prepares_the_recorded_rows
 export of synthetic data: runners/runs/trained/test_generate.py::test_every_format_is_read_back_as_it_was_generated
 conditional generation: runners/runs/trained/test_conditions.py::test_rows_have_the_given_cells
 

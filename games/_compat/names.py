@@ -195,14 +195,8 @@ MODULES: dict[str, str] = {
     "games.verifier": "games.adversaries",
 }
 
-_BY_VERSION = ("games._compat.rule_versions.load_by_version", "rules_version", "simple_kinds")
-
 ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
-    "games.data.dataset": {"dataset_of": [takes_old(*_BY_VERSION)]},
-    "games.data.readers.media.paired": {"load_paired_table": [takes_old(*_BY_VERSION)]},
-    "games.data.readers.arrays.npz": {"load_npz": [takes_old(*_BY_VERSION, path="file")]},
-    "games.data.readers.tables.table": {"load_table": [takes_old(*_BY_VERSION)]},
-    "games.data.readers.texts": {"load_texts": [takes_old(*_BY_VERSION)]},
+    "games.data.readers.arrays.npz": {"load_npz": [takes_old(path="file")]},
     "games.families.base": {"ExponentialFamily": [old_members(sample_rows="games._compat.released.one_row_each")]},
     "games.fleet.prediction": {"predict_fleet": [takes_old(oracle="closed_form")]},
     "games.gossip": {"Gossip": [takes_old(keep="memory"), old_members(keep="keeps.window")]},

@@ -25,7 +25,6 @@ from .preprocessing.columns.selection import select_columns
 from .preprocessing.columns.stored_types import with_types
 from .readers.tables.column_names import distinct
 from .readers.tables.hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
-from .reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .values import Values, batch_with_gaps
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
@@ -75,10 +74,6 @@ class Dataset:
     )
     row_keys: Mapping[str, NDArray[Any]] = field(default_factory=dict, kw_only=True, repr=False, compare=False)
     target: str | None = field(default=None, kw_only=True)
-
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update(encoders={}, origins={}, coding=Coding(), missing_cells={}, row_keys={})  # for older pickles
-        vars(self).update(state)
 
     def __post_init__(self) -> None:
         space = self.batch.space
@@ -253,7 +248,7 @@ def dataset_of(
     model_gaps: bool = False,
     numeric_label: bool = False,
     standardise: bool = True,
-    rules: DataRules = ALL_DATA_RULES,
+    detailed_kinds: bool = True,
 ) -> Dataset:
     """Converts a pandas frame, or any input of `pandas.DataFrame`, to a data set with one variable per column.
 
@@ -300,8 +295,9 @@ def dataset_of(
         numeric_label: whether a label without a declared kind is `real`. Experiments set this option for amounts.
         standardise: whether to standardise the continuous columns that no schema declares. If false, they keep the
             table's numbers, and no scale or bound is taken from the rows. `privacy.recipe` turns it off.
-        rules: the set of reading rules that apply. A stored run uses those under which it began, so that it keeps
-            its variables.
+        detailed_kinds: whether to recognise stored data types, saved indices, numeric codes, repeated words for missing
+            values, letters that are no units, further date formats and constant columns. Experiments turn this off for
+            exponential families and for models that take only numbers.
 
     Raises:
         UnknownNameError: a column or a kind is unknown.
@@ -312,8 +308,7 @@ def dataset_of(
     >>> rows.batch["illness"].tolist(), rows.gaps[:, 1].tolist()
     ([0, 1, 0], [False, True, False])
     """
-    check_rules(rules)
-    table = as_table(frame, name, rules)
+    table = as_table(frame, name, detailed_kinds=detailed_kinds)
     require_option("decimal", decimal, decimal in (None, ".", ","), "'.' or ','")
     selection = select_columns(
         table,
@@ -324,9 +319,8 @@ def dataset_of(
         drop=drop,
         schema=schema,
         numeric_label=numeric_label,
-        rules=rules,
     )
-    conversion = Conversion(table, selection, rules, standardise=standardise)
+    conversion = Conversion(table, selection, standardise=standardise, detailed_kinds=detailed_kinds)
     conversion.read_columns(decimal, day_first)
     if selection.label is not None and conversion.columns[selection.label].variable is None:
         raise EmptyLabel.of(table.name, selection.label)
@@ -435,15 +429,14 @@ def _quintiles(values: NDArray[Any], known: NDArray[np.bool_]) -> NDArray[np.int
     return strata
 
 
-def as_table(frame: Any, name: str, rules: DataRules) -> Table:
+def as_table(frame: Any, name: str, *, detailed_kinds: bool) -> Table:
     """Converts the argument `frame` of `dataset_of`."""
     import pandas as pd
 
     if isinstance(frame, Table):
         return frame
     if hasattr(frame, "to_pandas"):
-        has_class_labels = is_hugging_face(frame) and DataRule.MISSING_CLASS_LABELS in rules
-        unlabelled = unlabelled_columns(frame) if has_class_labels else []
+        unlabelled = unlabelled_columns(frame) if is_hugging_face(frame) else []
         frame = frame.to_pandas()
         for column in unlabelled:
             frame[column] = frame[column].astype("Int64").replace(UNLABELLED, pd.NA)
@@ -453,7 +446,7 @@ def as_table(frame: Any, name: str, rules: DataRules) -> Table:
         frame = pd.DataFrame(frame)
     frame = frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1)
     table = Table(name, frame, source_dtypes={column: dtype.name for column, dtype in frame.dtypes.items()})
-    return with_types(table, rules, from_file=False)
+    return with_types(table, from_file=False) if detailed_kinds else table
 
 
 def keys_of_rows(dataset: Dataset, name: str) -> NDArray[np.object_]:

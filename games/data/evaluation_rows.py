@@ -51,11 +51,11 @@ def player_tests(prepared: PreparedData, tests: Sequence[Dataset | None]) -> lis
     """Returns the test rows of each player, given those of each source. Each player imputes its own copy."""
     how = prepared.spec.preprocessing
     by_medians = how.imputation == "median"
-    _log_imputation(tests, prepared.spec, OWN_MEDIAN if by_medians else ROW_MEAN)
+    _log_imputation(tests, OWN_MEDIAN if by_medians else ROW_MEAN)
     found = _by_player(tests, prepared.spec)
     for k, rows in enumerate(found):
         if rows is not None and by_medians and any(mask.any() for mask in rows.missing_cells.values()):
-            found[k] = replace(rows, batch=prepared.parts[k].medians().fill(rows.batch, cells_to_impute(rows, how)))
+            found[k] = replace(rows, batch=prepared.parts[k].medians().fill(rows.batch, cells_to_impute(rows)))
     return found
 
 
@@ -66,7 +66,7 @@ def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
     for source in spec.sources:
         rows = None if source.test is None else converted(read(source.test, spec), spec)
         found.append(None if rows is None else _scorable(unmatched_rows(rows, spec)))
-    _log_imputation(found, spec, ROW_MEAN)
+    _log_imputation(found, ROW_MEAN)
     return _by_player(found, spec)
 
 
@@ -82,8 +82,8 @@ def _by_player(tests: Sequence[Dataset | None], spec: DataSpec) -> list[Dataset 
     return [by_position[k] for k in range(len(spec.players))]
 
 
-def _log_imputation(tests: Sequence[Dataset | None], spec: DataSpec, method: str) -> None:
-    notes = [note for rows in tests if rows is not None for note in imputation_notes(rows, spec.preprocessing, method)]
+def _log_imputation(tests: Sequence[Dataset | None], method: str) -> None:
+    notes = [note for rows in tests if rows is not None for note in imputation_notes(rows, method)]
     for note in dict.fromkeys(notes):
         _LOG.warning("test rows: %s", note)
 

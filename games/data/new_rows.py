@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import groupby, starmap
 from os import PathLike
 from os.path import exists
@@ -26,14 +27,12 @@ from .readers.media.folders import files_in
 from .readers.media.images import media_type
 from .readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
 from .readers.media.values import Medium, RawValues
-from .readers.options import table_options
 from .readers.sources import RawData
 from .readers.tables.cells import TABLE_SUFFIXES, read_cells
 from .readers.tables.hugging_face import class_names, is_hugging_face
 from .readers.tables.statistical_files import STATISTICAL_SUFFIXES
 from .readers.tables.table import reading_options
 from .readers.texts import read_text
-from .reading_rules import DataRule, DataRules
 from .spec import Source
 from .values import Values
 
@@ -116,17 +115,10 @@ class NewRows:
         place = item if isinstance(item, Path) else Path("input")
         own = self.preprocessor
         options = only(self.options, _CELL_OPTIONS) | {"file": place}
-        rules = self._rules | {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS, DataRule.CONVERTED_TIME_ZONES}
         source = Source(kind="table", options=options, encoders=own.source.encoders)
-        spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, rules=rules, separate=True, noise=0.0))
+        spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, separate=True, noise=0.0))
         rows = Preprocessor(source, spec, own.template).transform(RawData(source, self._content(item, place)))
         return [f"{place}:{k + 1}" for k in range(len(rows))], values_of(self.impute(rows))
-
-    @property
-    def _rules(self) -> DataRules:
-        own = self.preprocessor
-        rules: DataRules = table_options(own.spec.preprocessing)["rules"]
-        return rules if own.source.rules is None else own.source.rules
 
     def _content(self, item: Any, place: Path) -> Table | Dataset:
         if isinstance(item, Path):
@@ -134,17 +126,18 @@ class NewRows:
         name = self.variable or self._default_name(item)
         own = self.preprocessor
         is_tabular = own.source.kind == "table"
+        to_table = partial(as_table, name="the frame", detailed_kinds=own.spec.preprocessing.detailed_kinds)
         if isinstance(item, Mapping) and not is_tabular:
             return self._arrays(named_parts(only(item, self.space.names), own.spec.label), place)
         if is_hugging_face(item) and self._knows_class_numbers(item):
-            item = as_table(item, "the frame", self._rules).frame
+            item = to_table(item).frame
         parts = named_parts(item, own.spec.label, name=name, tabular=is_tabular or is_table(item))
         if any(has_rows(part) and not len(part) for part in parts.values()):
             raise DatasetCorrupt("the input holds no row, expected at least one")
         if all(starmap(self._is_array, frames_in(parts).items())):
             return self._arrays(parts, place)
         arrays = only(split_arrays(parts, own.spec.label)[1], [v.name for v in self.space if v.shape])
-        table = as_table(table_of_parts(without(parts, *arrays), own.spec.label), "the frame", self._rules)
+        table = to_table(table_of_parts(without(parts, *arrays), own.spec.label))
         return replace(table, arrays=arrays_of_parts(arrays))
 
     def _default_name(self, item: Any) -> str:
@@ -177,7 +170,7 @@ class NewRows:
         options = self.options
         how: dict[str, Any] = {
             "decimal": options.get("decimal"),
-            "rules": self._rules,
+            "detailed_kinds": self.preprocessor.spec.preprocessing.detailed_kinds,
             "usual_sheet": options.get("sheet") or self.preprocessor.sheet,
             "usual_encoding": options.get("encoding"),
         }

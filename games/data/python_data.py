@@ -211,7 +211,6 @@ def _in_order(frame: Any, orders: ColumnOrders) -> Any:
     for order in orders:
         if sorted(order) == sorted(names):
             return frame.set_axis(names, axis=1)[order]
-    # This is no Python warning, because released programs may treat those as errors.
     logging.getLogger(__name__).warning(
         "the columns %s are matched by position, because the training rows have other names", abridged(names, 6)
     )

@@ -5,7 +5,6 @@ from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, TypeAlias
 
 from ...topology._support.values.mappings import without
-from .reading_rules import ALL_DATA_RULES, DataRules
 
 OWN_FILES = ("audio", "images", "npz", "table", "text")
 """The kinds of sources that read a user's files."""
@@ -34,7 +33,6 @@ class Source:
         unlabelled: the class that stands for a missing label.
         variable: the name that its only variable beside the label gets.
         encoders: the name and options of the encoder of each variable. None stands for the default.
-        rules: the rules of the parsers for this source, if they are not those of `Preprocessing`.
         noise_stream: the key of the random stream for `Preprocessing.noise`.
         key: the experiment key that holds its options, for error messages.
     """
@@ -47,7 +45,6 @@ class Source:
     unlabelled: str | None = None
     variable: str | None = None
     encoders: Mapping[str, Any] = field(default_factory=dict)
-    rules: DataRules | None = None
     noise_stream: tuple[int, ...] = ()
     key: str = "data.options"
 
@@ -67,7 +64,6 @@ class Preprocessing:
     """How raw values become variables. The defaults are those of a new experiment without a privacy budget.
 
     Arguments:
-        rules: the rules by which the parsers read cells, columns and arrays.
         separate: whether each source is converted on its own, and matched to the others afterwards. Tables then keep
             their own units, and their columns of paths are opened. Otherwise they are standardised together.
         joins_plain_tables: whether tables with the same ordinary columns are standardised together despite `separate`.
@@ -79,24 +75,19 @@ class Preprocessing:
         declared_sets: whether built-in data sets are read with their declared schemas.
         has_schema: whether any table has a schema, whose categories keep their order.
         gap_variables: whether tables get the variables with which a model reproduces missing values.
-        detailed_kinds: whether the rules `DETAILED_KINDS` apply, which do not suit models that take only numbers.
-        integers: whether arrays of integers become `real` variables or categorical `tokens`, must be `counts`, or are
-            `kept` as they are read.
-        imputation: the value of a missing cell of an array. With `none`, the row lacks the whole array.
+        detailed_kinds: see `dataset_of`. It does not suit models that take only numbers.
+        integers: whether arrays of integers become `real` variables or categorical `tokens`, or must be `counts`.
+        imputation: the value of a missing cell of an array.
         noise: the standard deviation of the Gaussian noise that is added to real variables.
-        label_values: whether sparse or negative integer labels name their classes.
         numbered_classes: whether the user's code or a split may rely on labels being the positions of their classes.
-        folder_parts: whether only the part `train` of a folder `PART/CLASS/FILE` is read.
-        matches_classes, matches_kinds, matches_scales: whether sources get the same numbers for their classes, the
-            same kinds for their arrays, and the same scale for their pixels.
-        known_test_columns: whether a test table gets the kinds and categories of its players' table.
+        known_test_columns: whether a test table with other options `columns` or `drop` than its players' table still
+            gets the kinds and categories of that table.
         task: whether the label holds classes or a numeric target; None until `with_task` has decided.
         task_is_assumed: whether nothing declares the task, and the values of the label would allow the other one.
         inferred_targets: the undeclared labels that become targets: all `likely` amounts, only the `clear` ones, which
             have fractions or at least 100 values, or `none`.
     """
 
-    rules: DataRules = ALL_DATA_RULES
     separate: bool = False
     joins_plain_tables: bool = False
     optional_label: bool = False
@@ -108,15 +99,10 @@ class Preprocessing:
     has_schema: bool = False
     gap_variables: bool = False
     detailed_kinds: bool = True
-    integers: Literal["real", "tokens", "counts", "kept"] = "counts"
-    imputation: Literal["median", "row mean", "none"] = "median"
+    integers: Literal["real", "tokens", "counts"] = "counts"
+    imputation: Literal["median", "row mean"] = "median"
     noise: float = 0.0
-    label_values: bool = True
     numbered_classes: bool = False
-    folder_parts: bool = True
-    matches_classes: bool = True
-    matches_kinds: bool = True
-    matches_scales: bool = True
     known_test_columns: bool = True
     task: Task | None = None
     task_is_assumed: bool = False
@@ -141,7 +127,6 @@ class Partitioning:
         test_share: the fraction of the rows that are test rows.
         holdout: the fraction of each player's rows that is held out. With `test`, each player holds out `test_share`
             of its rows, and these rows are also the test rows.
-        holdout_gaps: whether rows with missing values can be held out.
         stratified: whether test rows and held-out rows are drawn from each class in turn.
         common_tests: whether the players of all sources are tested on the test rows of all sources.
         group: the column or array whose equal values keep rows together, or `FOLDER` or `ALL_FEATURES`.
@@ -153,7 +138,6 @@ class Partitioning:
     split_options: Mapping[str, Any] = field(default_factory=dict)
     test_share: float = 0.0
     holdout: float | Literal["test"] = 0.2
-    holdout_gaps: bool = True
     stratified: bool = True
     common_tests: bool = False
     group: str | None = None
@@ -208,5 +192,5 @@ class DataSpec:
     def switches(self) -> dict[str, Any]:
         """Returns the fields of `preprocessing` and `partitioning` as plain values, as they are printed and stored."""
         fields = asdict(self.preprocessing) | vars(self.partitioning)
-        written_elsewhere = ("rules", "split_options", "given")
+        written_elsewhere = ("split_options", "given")
         return without(fields, *written_elsewhere)

@@ -139,7 +139,7 @@ class Column:
         plain = {**asdict(self), "words": list(self.words), "note": str(self.note)}
         if self.public:  # A single missing cell can change the type of a column.
             del plain["source_dtype"]
-        if self.most is None and not self.public:  # keeps the file readable by versions without schemas
+        if self.most is None and not self.public:
             del plain["most"], plain["public"]
         if self.gap_variable is None:
             del plain["gap_variable"], plain["gap_texts"]

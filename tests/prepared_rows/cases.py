@@ -1,35 +1,6 @@
-"""The experiments whose prepared rows are recorded: each data source with each released set of reading rules."""
+"""The experiments whose prepared rows are recorded, which cover each data source."""
 
 from .sample_files import CLASSES, SCHEMA
-
-_RULES_OF_0_6_0 = (
-    "european_encodings number_pairs labelled_amounts stored_types saved_index nested_cells id_patterns numeric_codes "
-    "gap_markers checked_units date_formats time_zones constant_columns array_parts channels_first folder_parts "
-    "integer_arrays imputed_cells label_values matched_kinds matched_classes matched_scales common_test_rows "
-    "known_test_columns bounds_in_file_units listed_variables model_tags derived_settings"
-)
-_RULES_OF_0_7_0 = (
-    f"{_RULES_OF_0_6_0} missing_class_labels numeric_targets standardised_with_classes derived_within_budgets "
-    "derived_table_models"
-)
-_RULES_OF_0_8_0 = f"{_RULES_OF_0_7_0} fitted_test_rows derived_per_player derived_curves"
-_RULES_OF_0_9_0 = (
-    f"{_RULES_OF_0_8_0} category_types matched_units converted_time_zones ordered_sites standardised_counts "
-    "derived_from_descriptions"
-)
-_RULES_OF_0_10_0 = f"{_RULES_OF_0_9_0} site_names module_training derived_without_rules"
-
-RULES = {
-    "0.10.0": {"reading_rules": _RULES_OF_0_10_0.split()},
-    "0.9.0": {"reading_rules": _RULES_OF_0_9_0.split()},
-    "0.8.0": {"reading_rules": _RULES_OF_0_8_0.split()},
-    "0.7.0": {"reading_rules": _RULES_OF_0_7_0.split()},
-    "0.6.0": {"reading_rules": _RULES_OF_0_6_0.split()},
-    "version 3": {"rules_version": 3, "blind": False},
-    "version 2": {"rules_version": 2, "blind": False, "declared": False},
-    "version 1": {"rules_version": 1, "blind": False, "declared": False, "holdout_gaps": False},
-}
-"""The keys of `data` with which the runs of each release are read."""
 
 ITEMS = f"{__package__}.sample_files:NamedItems"
 BUDGET = {"privacy": {"epsilon": 4.0}}
@@ -171,5 +142,5 @@ DRAFTS = {
 }
 """The paths for `nashgossip run PATH`, with their settings."""
 
-FORMER_SPLIT = ["data.holdout=0.2", "data.group=null"]
-"""The settings with which a draft divides its rows as in 0.6.0."""
+FIXED_SPLIT = ["data.holdout=0.2", "data.group=null"]
+"""The settings that keep the hashes of a draft independent of how it would divide its rows."""

@@ -24,7 +24,7 @@ from nashgossip.runners.experiments.prepare import build_measurements
 from nashgossip.runners.experiments.remote_rows import spec_here
 from nashgossip.topology import trust
 
-from .cases import DRAFTS, EXPERIMENTS, FORMER_SPLIT, ITEMS, RULES
+from .cases import DRAFTS, EXPERIMENTS, FIXED_SPLIT, ITEMS
 from .sample_files import write_samples
 
 RECORD = Path(__file__).with_name("hashes.json")
@@ -38,24 +38,19 @@ def main():
         os.environ["XDG_CACHE_HOME"] = str(Path(folder, "cache"))
         write_samples(Path(folder))
         trust(ITEMS.partition(":")[0])
-        record = {key_of(name, rules): of_case(name, RULES[rules]) for name in EXPERIMENTS for rules in RULES}
-        record |= {key_of(path, "draft"): of_draft(path) for path in DRAFTS}
+        record = {name: of_case(name) for name in EXPERIMENTS}
+        record |= {f"draft: {path}": of_draft(path) for path in DRAFTS}
     RECORD.write_text(json.dumps(record, indent=0) + "\n")
 
 
-def key_of(name, rules):
-    return f"{name} [{rules}]"
-
-
-def of_case(name, rules):
+def of_case(name):
     """Returns the hashes of an experiment, with the sample files in the working directory."""
-    content = EXPERIMENTS[name]
-    return _hashes(lambda: load_experiment({**_PLAYERS, **content, "data": {**content["data"], **rules}}))
+    return _hashes(lambda: load_experiment({**_PLAYERS, **EXPERIMENTS[name]}))
 
 
 def of_draft(path):
-    """Returns the hashes of the experiment that `nashgossip run PATH` writes with `FORMER_SPLIT`."""
-    return _hashes(lambda: draft_experiment(Path(path), [*DRAFTS[path], *FORMER_SPLIT]).experiment())
+    """Returns the hashes of the experiment that `nashgossip run PATH` writes with `FIXED_SPLIT`."""
+    return _hashes(lambda: draft_experiment(Path(path), [*DRAFTS[path], *FIXED_SPLIT]).experiment())
 
 
 def _hashes(load):

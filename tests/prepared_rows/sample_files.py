@@ -1,4 +1,4 @@
-"""Writes small, seeded files of every data source. Their cells and layouts exercise each reading rule."""
+"""Writes small, seeded files of every data source. Their cells and layouts exercise the special cases of the readers."""
 
 import io
 import wave

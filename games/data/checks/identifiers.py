@@ -13,7 +13,6 @@ from ..pipeline import PreparedData
 from ..preprocessing.columns.columns import key_of, words_of
 from ..preprocessing.columns.identifiers import why_numbers_identify, why_texts_identify
 from ..preprocessing.equal_rows import features_of
-from ..reading_rules import ALL_DATA_RULES
 from ..spec import Source
 from ..values import Values
 from .finding import Finding
@@ -74,11 +73,11 @@ def _identifies(dataset: Dataset, name: str) -> bool:
     _, values, missing = values_by_name(dataset)[name]
     values = values[~missing]
     if words := next((column.words for column in dataset.columns if column.variable == name), ()):
-        return bool(why_texts_identify(name, words_of(pd.Series(np.array(words)[values])), ALL_DATA_RULES))
+        return bool(why_texts_identify(name, words_of(pd.Series(np.array(words)[values]))))
     numbers = values.astype(np.float64)
     if not len(numbers) or (numbers % 1).any():
         return False
-    return bool(why_numbers_identify(name, numbers, len(np.unique(numbers)), False, ALL_DATA_RULES))
+    return bool(why_numbers_identify(name, numbers, len(np.unique(numbers)), False))
 
 
 def _tells_apart(sites: Sequence[tuple[Values, NDArray[np.int64]]]) -> bool:

@@ -10,7 +10,7 @@ from ....topology import named, require_name
 from ....topology.graph import name_some
 from ..dataset import Dataset
 from ..preprocessing.columns.columns import key_of
-from .shards import Shard, random_shard
+from .shards import Shard, random_shard, with_complete_holdout
 from .splits import SPLITS, SplitError
 
 
@@ -73,9 +73,8 @@ def split_dataset(
     else:
         labelled = np.flatnonzero(dataset.labelled)  # rows without a label go to no player
         parts = [labelled[rows] for rows in split(strata[labelled], players, rng, **options)]
-    return [
-        random_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)
-    ]
+    shards = [random_shard(dataset, rows, holdout_fraction, rng, player) for player, rows in enumerate(parts)]
+    return shards if holdout_gaps else [with_complete_holdout(shard, dataset) for shard in shards]
 
 
 def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:

@@ -15,21 +15,16 @@ from .splits import SplitError, natural_key
 
 
 def split_by_owner(
-    dataset: Dataset,
-    players: Sequence[str],
-    rng: np.random.Generator,
-    *,
-    holdout_fraction: float = 0.2,
-    holdout_gaps: bool = False,
+    dataset: Dataset, players: Sequence[str], rng: np.random.Generator, *, holdout_fraction: float = 0.2
 ) -> list[Shard]:
-    """Gives each player its rows according to `Dataset.owners`, and holds out rows as `split_dataset` does.
+    """Gives each player its rows according to `Dataset.owners`, and holds out some, also with missing values.
 
     Raises:
         SplitError: the names of players and owners cannot be matched; see `owners_of`.
     """
     owners = owners_of(dataset, players)
     rows = rows_by_owner(dataset)
-    return [random_shard(dataset, rows[owner], holdout_fraction, holdout_gaps, rng, owner) for owner in owners]
+    return [random_shard(dataset, rows[owner], holdout_fraction, rng, owner) for owner in owners]
 
 
 def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:

@@ -109,7 +109,7 @@ def partition(
             "notes": notes,
             "lacks_labels": _lacks_labels(dataset, spec),
             "inferred": preprocessor.inferred,
-            "missing_cells": cells_to_impute(pool, spec.preprocessing),
+            "missing_cells": cells_to_impute(pool),
         }
         for k, shard in zip(source.players, shards, strict=True):
             parts[k] = Part(dataset, shard, source, spec.players[k], kept, **common)
@@ -164,27 +164,28 @@ class _Splitter:
         with _counting(groups):
             for own in self._split(groups.representatives, names, 0.0, rng):
                 train, held = groups.divided(np.asarray(own.indices), fraction, rng, stratified=how.stratified)
-                shards.append(shard_of(dataset, train, held, True, own.owner))
+                shards.append(shard_of(dataset, train, held, own.owner))
         return shards
 
     def _split(self, dataset: Dataset, names: Sequence[str], fraction: float, rng: np.random.Generator) -> list[Shard]:
         how = self._how
-        held: dict[str, Any] = {"holdout_fraction": fraction, "holdout_gaps": how.holdout_gaps}
         if dataset.owners is not None:
-            return split_by_owner(self._unstratified(dataset), names, rng, **held)
+            return split_by_owner(self._unstratified(dataset), names, rng, holdout_fraction=fraction)
 
         kind = how.split
         options = how.split_options
         if kind == "indices":
             options = {"names": names, **options}
-        stays_stratified = kind == "indices" and not self._spec.preprocessing.blind  # Stored runs depend on this.
+        stays_stratified = kind == "indices" and not self._spec.preprocessing.blind
         if kind in BLIND_SPLITS and not stays_stratified:
             dataset = self._unstratified(dataset)
         if len(names) == 1 and dataset.predicted is not None and not dataset.labelled.any():
             kind = "iid"  # A split by class would leave the player without rows.
             options = {}
         with naming_options("data.split.options"):
-            return split_dataset(dataset, len(names), rng, kind=kind, **held, **options)
+            return split_dataset(
+                dataset, len(names), rng, kind=kind, holdout_fraction=fraction, holdout_gaps=True, **options
+            )
 
     def _require_applicable(self, dataset: Dataset) -> None:
         how = self._how
@@ -287,7 +288,7 @@ def _with_medians(part: Part) -> Part:
 
 def _imputation_notes(dataset: Dataset, spec: DataSpec) -> list[str]:
     how = spec.preprocessing
-    notes = imputation_notes(dataset, how, OWN_MEDIAN if how.imputation == "median" else ROW_MEAN)
+    notes = imputation_notes(dataset, OWN_MEDIAN if how.imputation == "median" else ROW_MEAN)
     if how.at_players and how.imputation == "median":  # The driver gets no notes from the players.
         for note in notes:
             _LOG.warning(note)

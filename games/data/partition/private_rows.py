@@ -54,7 +54,7 @@ def holdouts_with_gaps(
     """Returns each player's held-out rows including incomplete ones (`PlayerSpec.holdout_with_gaps`), by position.
 
     Held-out rows keep the missing values of the data set, and `data.missing` removes the same share of values from them
-    as from the training rows. A player's entry is empty if no value is missing, or if only complete rows were held out.
+    as from the training rows. A player's entry is empty if no value is missing.
     `holdouts` are the held-out rows that `private_rows` returns.
     """
     result: dict[int, tuple[Batch, ...]] = dict.fromkeys(parts, ())
@@ -62,7 +62,7 @@ def holdouts_with_gaps(
         shard = part.shard
         over = complete.space
         missing = part.player.missing
-        if shard.holdout and (shard.holdout_gaps is not None or (missing and shard.gaps is None)):
+        if shard.holdout and (shard.holdout_gaps is not None or missing):
             rows = over_space(over, shard.holdout)
             rng = spawned_rng(spec.seed, Purpose.MISSING, k, 1)
             result[k] = by_variables(rows, _present(part, over, len(rows), shard.holdout_gaps, rng))

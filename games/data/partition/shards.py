@@ -36,16 +36,13 @@ class Shard:
 def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
     """Returns one player's data (`shard`) with its training rows reduced to a random sample of at most `rows` rows.
 
-    The sample is uniform. The other training rows are added to the held-out rows. If the held-out rows must be
-    complete, rows with missing values are dropped instead of added.
+    The sample is uniform. The other training rows are added to the held-out rows.
     """
     order = rng.permutation(len(shard.train))
     kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
     gaps, held_gaps = shard.gaps, shard.holdout_gaps
     if gaps is not None and held_gaps is not None:
         held_gaps = np.concatenate([held_gaps, gaps[surplus]])
-    elif gaps is not None:
-        surplus = surplus[~gaps[surplus].any(axis=1)]
     held = Batch.concatenate([shard.holdout, shard.train.select(surplus)])
     gaps = None if gaps is None else gaps[kept]
     if shard.train_indices is not None and shard.holdout_indices is not None:
@@ -54,41 +51,41 @@ def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Sh
     return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
 
 
-def random_shard(
-    dataset: Dataset, rows: Rows, fraction: float, holdout_gaps: bool, rng: np.random.Generator, player: object
-) -> Shard:
+def random_shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generator, player: object) -> Shard:
     """Holds out a fraction of a player's rows, or those that the data set holds out; see `split_dataset`."""
     if dataset.held_out is not None:
-        return shard_of(dataset, rows[~dataset.held_out[rows]], rows[dataset.held_out[rows]], holdout_gaps, player)
+        return shard_of(dataset, rows[~dataset.held_out[rows]], rows[dataset.held_out[rows]], player)
     try:
         train, held = holdout(rows, fraction, rng, dataset.strata)
     except SplitError as error:
         raise SplitError(f"player {player}: {error}") from error
-    return shard_of(dataset, train, held, holdout_gaps, player)
+    return shard_of(dataset, train, held, player)
 
 
-def shard_of(dataset: Dataset, train: Rows, held: Rows, holdout_gaps: bool, player: object) -> Shard:
-    """Returns the rows with these indices. Without `holdout_gaps`, rows with missing values are all training rows."""
-    rows = np.sort(np.concatenate([train, held]))
-    gaps, held_gaps = dataset.gaps, None
-    if gaps is not None and holdout_gaps:
-        gaps, held_gaps = gaps[train], gaps[held]
-    elif gaps is not None:
-        lacking = gaps[held].any(axis=1)
-        train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
-        gaps = gaps[train]
-    owner = None if dataset.owners is None else str(player)
+def shard_of(dataset: Dataset, train: Rows, held: Rows, player: object) -> Shard:
+    """Returns the rows with these indices."""
+    gaps = dataset.gaps
     return Shard(
         dataset.batch.select(train),
         dataset.batch.select(held),
-        gaps,
-        owner,
-        dataset.columns,
-        held_gaps,
-        rows,
+        gaps=None if gaps is None else gaps[train],
+        owner=None if dataset.owners is None else str(player),
+        columns=dataset.columns,
+        holdout_gaps=None if gaps is None else gaps[held],
+        indices=np.sort(np.concatenate([train, held])),
         train_indices=train,
         holdout_indices=held,
     )
+
+
+def with_complete_holdout(shard: Shard, dataset: Dataset) -> Shard:
+    """Moves the held-out rows with missing values to the training rows, given the data set of the shard."""
+    if shard.holdout_gaps is None:
+        return shard
+    held = np.asarray(shard.holdout_indices)
+    incomplete = shard.holdout_gaps.any(axis=1)
+    train = np.sort(np.concatenate([np.asarray(shard.train_indices), held[incomplete]]))
+    return replace(shard_of(dataset, train, held[~incomplete], shard.owner), holdout_gaps=None)
 
 
 def holdout(

@@ -182,7 +182,7 @@ def without_placeholder(dataset: Dataset, placeholder: str, spec: DataSpec) -> D
     """
     classes = spec.classes
     label = dataset.label
-    if label is not None and placeholder.isdecimal() and spec.preprocessing.label_values:
+    if label is not None and placeholder.isdecimal():
         dataset = _without_number(dataset, label, int(placeholder))
     if label is None or not classes or not spec.preprocessing.blind:
         return without_class(dataset, placeholder)

@@ -56,7 +56,7 @@ def converted(raw: RawData, spec: DataSpec) -> Dataset:
         dataset = _of_table(raw.content, source, spec) if isinstance(raw.content, Table) else raw.content
         if how.separate:
             dataset = _with_common_names(dataset, source, spec)
-        dataset = with_row_means(dataset, how)
+        dataset = with_row_means(dataset)
         dataset = with_encoders(dataset, encoders_of(source, spec))
         dataset = with_real_integers(dataset, how)
     return with_noise(dataset, source, spec)

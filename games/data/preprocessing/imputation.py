@@ -16,7 +16,6 @@ from numpy.typing import NDArray
 from ....topology._support.notes import Note, as_note
 from ...space import Batch
 from ..dataset import Dataset, values_by_name, values_of, with_values
-from ..spec import Preprocessing
 from ..values import Values
 from .columns.columns import missing_count, real_values
 
@@ -26,9 +25,9 @@ ROW_MEAN = "the mean of the other cells of their row"
 OWN_MEDIAN = "the median of their column in each player's training rows"
 
 
-def with_row_means(dataset: Dataset, how: Preprocessing) -> Dataset:
+def with_row_means(dataset: Dataset) -> Dataset:
     """Returns a data set in which a row lacks an array only if it lacks all of its cells."""
-    masks = cells_to_impute(dataset, how)
+    masks = cells_to_impute(dataset)
     if not masks:
         return dataset
     if dataset.gaps is None:  # A user's loader has filled the cells itself.
@@ -41,18 +40,14 @@ def with_row_means(dataset: Dataset, how: Preprocessing) -> Dataset:
     return with_values(dataset, parts.values(), notes=notes)
 
 
-def cells_to_impute(dataset: Dataset, how: Preprocessing) -> Masks:
+def cells_to_impute(dataset: Dataset) -> Masks:
     """Returns the masks of the missing cells, except for arrays that an encoder or a user's loader has replaced."""
-    if how.imputation == "none":
-        return {}
     shapes = {v.name: (len(dataset), *v.shape) for v in dataset.batch.space if v.name not in dataset.encoders}
     return {name: mask for name, mask in dataset.missing_cells.items() if mask.shape == shapes.get(name)}
 
 
-def imputation_notes(dataset: Dataset, how: Preprocessing, method: str) -> list[str]:
+def imputation_notes(dataset: Dataset, method: str) -> list[str]:
     """Returns a sentence for each array with missing cells. Those that pass through an encoder keep their row means."""
-    if how.imputation == "none":
-        return []
     notes = []
     for name, mask in dataset.missing_cells.items():
         value = ROW_MEAN if name in dataset.encoders else method

@@ -21,7 +21,7 @@ def with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
     arrays = [v for v in dataset.batch.space if v.name in dataset.origins]  # The columns of a table have no origin.
     counts = [v.name for v in arrays if v.kind == "count"]
     signed = [v.name for v in arrays if holds_integers(v)]
-    if how.integers == "kept" or not (counts or signed):
+    if not (counts or signed):
         return dataset
     if how.integers == "real":
         return _as_real(dataset, how, counts)

@@ -19,7 +19,6 @@ from ..readers.media.paired import column_values, media_columns
 from ..readers.media.values import RawValues
 from ..readers.options import arguments_of, encoders_of, naming_options
 from ..readers.sources import RawData
-from ..reading_rules import DataRule
 from ..spec import OWN_FILES, DataSpec, Source
 from ..values import Values
 from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, restricted, separate_rows_like
@@ -97,7 +96,7 @@ class Preprocessor:
     def _matched_rows(self, raw: RawData) -> Dataset:
         """Converts rows on their own, and then matches them to the variables of the source."""
         how = self.spec.preprocessing
-        if isinstance(raw.content, Dataset) and raw.source.encoders and DataRule.FITTED_TEST_ROWS in how.rules:
+        if isinstance(raw.content, Dataset) and raw.source.encoders:
             # Pixels cannot be rescaled after their encoder.
             raw = RawData(raw.source, scaled_like(raw.content, self.template, self.spec))
         rows = converted(raw, self.spec)
@@ -119,7 +118,7 @@ class Preprocessor:
         space = self.template.batch.space
         are_scalars = not any(v.shape for v in space)
         same_selection = all(source.options.get(key) == self.source.options.get(key) for key in ("columns", "drop"))
-        if same_selection and {DataRule.KNOWN_TEST_COLUMNS, DataRule.FITTED_TEST_ROWS} <= how.rules:
+        if same_selection:
             return are_scalars or self.source.kind == "table"
         needed = {v.gap_of or v.name for v in space}
         are_columns = needed <= {column.name for column in self.template.columns if column.variable == column.name}

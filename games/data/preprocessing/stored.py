@@ -73,7 +73,7 @@ def _template(entry: Mapping[str, Any]) -> Dataset:
     space = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in entry["variables"]))
     columns = tuple(map(Column.from_json, entry["columns"]))
     scales = {name: Scale(0.0, 1.0, typical, intensities=True) for name, typical in entry["pixels"].items()}
-    coding = Coding(entry["classes"], scales, entry["decimal"], entry.get("orders", ()))
+    coding = Coding(entry["classes"], scales, entry["decimal"], entry["orders"])
     return Dataset(
         "the private rows",
         space.empty(),
@@ -81,5 +81,5 @@ def _template(entry: Mapping[str, Any]) -> Dataset:
         columns=columns,
         encoders=entry["encoders"],
         coding=coding,
-        target=entry.get("target"),
+        target=entry["target"],
     )

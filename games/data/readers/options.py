@@ -10,7 +10,6 @@ from ....topology._support.phrases import error_text
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import key_of
 from ..preprocessing.encoders.encoder import Encoder, load_encoder
-from ..reading_rules import DETAILED_KINDS, DataRule
 from ..spec import DataSpec, Preprocessing, Source
 from .folder_parts import training_folder
 
@@ -56,13 +55,11 @@ def arguments_of(source: Source, spec: DataSpec) -> dict[str, Any]:
     if "file" not in source.options and "hub" not in source.options:
         key = "its player a `file` in data.players" if how.separate else "data.file"
         raise DataSpecError(f"data.source is {loader}: give {key}, the path of the file")
-    if source.rules is not None:
-        given["rules"] = source.rules
     if how.task == "regression" and loader in ("table", "npz", PARQUET_IMAGES):
         given["numeric_label"] = True
     if loader == "table":
-        return {**table_options(how), **given}
-    return _with_implied_options(loader, given, how)
+        return {**_table_options(how), **given}
+    return _with_implied_options(loader, given)
 
 
 def is_label(name: str, source: Source, spec: DataSpec) -> bool:
@@ -71,18 +68,6 @@ def is_label(name: str, source: Source, spec: DataSpec) -> bool:
     if own is None and not spec.preprocessing.separate and loader_of(source) != PARQUET_IMAGES:
         return False
     return key_of(str(name)) in (key_of(str(own or spec.label)), key_of(spec.label))
-
-
-def table_options(how: Preprocessing) -> dict[str, Any]:
-    """Returns the options with which every table is read."""
-    options: dict[str, Any] = {"rules": how.rules if how.detailed_kinds else how.rules - DETAILED_KINDS}
-    if how.blind:
-        options["blind"] = True
-    if not how.standardises:
-        options["standardise"] = False
-    if how.gap_variables:
-        options["model_gaps"] = True
-    return options
 
 
 def encoders_of(source: Source, spec: DataSpec) -> dict[str, Encoder | None]:
@@ -126,16 +111,28 @@ def _without_kind_of_label(source: Source, spec: DataSpec) -> dict[str, Any]:
     return {**options, "kinds": kinds} if kinds else options
 
 
-def _with_implied_options(loader: str, given: Mapping[str, Any], how: Preprocessing) -> dict[str, Any]:
+def _table_options(how: Preprocessing) -> dict[str, Any]:
+    """Returns the options with which every table is read."""
+    options: dict[str, Any] = {}
+    if not how.detailed_kinds:
+        options["detailed_kinds"] = False
+    if how.blind:
+        options["blind"] = True
+    if not how.standardises:
+        options["standardise"] = False
+    if how.gap_variables:
+        options["model_gaps"] = True
+    return options
+
+
+def _with_implied_options(loader: str, given: Mapping[str, Any]) -> dict[str, Any]:
     arguments = dict(given)
-    if loader in ("text", "npz"):
-        arguments.setdefault("rules", how.rules)
     if loader == "npz":
-        arguments.setdefault("channels_first", DataRule.CHANNELS_FIRST in arguments["rules"])
+        arguments.setdefault("channels_first", True)
     if loader in ("npz", PARQUET_IMAGES):
-        arguments["signed_labels"] = how.label_values
+        arguments["signed_labels"] = True
     if loader in ("audio", "images"):
         arguments.pop("label", None)  # The subfolders are the classes.
-    if loader in ("audio", "images", "text") and arguments.get("file") and how.folder_parts:
+    if loader in ("audio", "images", "text") and arguments.get("file"):
         arguments["file"] = training_folder(Path(arguments["file"]))
     return arguments

@@ -38,7 +38,7 @@ def _are_plain_tables(sources: Sequence[Source], spec: DataSpec) -> bool:
         if not has_label or any(medium_of_paths(cells) for _, cells in table.frame.items()):
             return False
         options = without(source.options, *OF_FILES)
-        layouts.append((options, source.rules, set(map(key_of, table.frame.columns))))
+        layouts.append((options, set(map(key_of, table.frame.columns))))
     return all(layout == layouts[0] for layout in layouts)
 
 

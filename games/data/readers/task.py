@@ -119,7 +119,9 @@ def _of_table(source: Source, spec: DataSpec, label: str) -> NDArray[np.float64]
         return np.empty(0)
     if cells.name in table.codes or cells.dtype == "category":
         return None
-    reader = NumberReader(cells, table.place, arguments.get("decimal"), arguments["rules"])
+    reader = NumberReader(
+        cells, table.place, arguments.get("decimal"), detailed_kinds=spec.preprocessing.detailed_kinds
+    )
     try:
         numbers = reader.numbers(Conventions(decimal="."))  # The conversion checks ambiguous separators.
     except DatasetCorrupt:  # Ambiguous dates and mixed units can still name classes.

@@ -25,12 +25,10 @@ from ....topology._support.values.blocks import blocks_of
 from ...metadata.texts import cut_bytes, encode_texts, text_variable
 from ...space import Space
 from ...variables.variable import Variable
-from ...variables.variable import is_text as is_text  # a released version had it here
 from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from ..preprocessing.columns.columns import Table, words_of
-from ..reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from .folder_parts import warn_of_parts
 from .media.images import check_media, media_type, name_files
 from .parsed_files import parsed
@@ -55,7 +53,6 @@ def load_texts(
     length: int = 200,
     long: str = "split",
     encoding: str | None = None,
-    rules: DataRules = ALL_DATA_RULES,
     no_class: str | None = None,
 ) -> Dataset:
     """Loads texts and splits them into rows of the variable `text`. `Dataset.notes` lists what was skipped or guessed.
@@ -76,7 +73,6 @@ def load_texts(
         long: the treatment of a piece of text if it is longer than `length`. `split` divides it between words, and
             `cut` truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
-        rules: the rules that detect the encoding and read tables; see `dataset_of`.
         no_class: the class that texts without a label get; None to skip them.
 
     Raises:
@@ -90,10 +86,9 @@ def load_texts(
     require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
     require_name("what happens to long texts: long", long, ("split", "cut"))
     _require_length(length)
-    check_rules(rules)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
-    table = _table_of(file, hub, encoding, rules)
+    table = _table_of(file, hub, encoding)
     frame, column = table.frame, table.find(column)
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
@@ -114,15 +109,15 @@ def load_texts(
 
 def text_columns(arguments: Mapping[str, Any]) -> list[str]:
     """Returns the columns among which the options of `load_texts` may choose, given its arguments."""
-    table = _table_of(arguments.get("file"), arguments.get("hub"), arguments.get("encoding"), arguments["rules"])
+    table = _table_of(arguments.get("file"), arguments.get("hub"), arguments.get("encoding"))
     return list(table.frame.columns)
 
 
-def _table_of(file: str | Path | None, hub: str | None, encoding: str | None, rules: DataRules) -> Table:
-    key = ("texts", str(file), hub, encoding, frozenset(rules))
+def _table_of(file: str | Path | None, hub: str | None, encoding: str | None) -> Table:
+    key = ("texts", str(file), hub, encoding)
     if hub is not None:
         return parsed(key, partial(_from_hugging_face, hub, stored=False))
-    return parsed(key, partial(_read_path, Path(str(file)), encoding, rules))
+    return parsed(key, partial(_read_path, Path(str(file)), encoding))
 
 
 def read_text(file: Path) -> str:
@@ -131,7 +126,7 @@ def read_text(file: Path) -> str:
     Raises:
         DatasetCorrupt: the file is empty, or is not text.
     """
-    texts, _ = _read_files(file, [file], None, ALL_DATA_RULES)
+    texts, _ = _read_files(file, [file], None)
     if not texts.get(file, "").strip():
         raise DatasetCorrupt(f"{file} is empty, or is not text; save it as plain text in UTF-8")
     return _normalised(texts[file]).strip()
@@ -143,25 +138,25 @@ def _normalised(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def _read_path(where: Path, encoding: str | None, rules: DataRules) -> Table:
+def _read_path(where: Path, encoding: str | None) -> Table:
     """Reads a file or a folder as a table. Text files are put into the column `text`."""
     import pandas as pd
 
     if where.is_dir():
         if any((where / name).is_file() for name in ("dataset_dict.json", "dataset_info.json")):
             return _from_hugging_face(str(where), stored=True)
-        return _read_folder(where, encoding, rules)
+        return _read_folder(where, encoding)
     if not where.is_file():
         raise DatasetNotFound(f"there is no file or folder {where}")
     if where.name.lower().removesuffix(".gz").endswith(tuple(set(TABLE_SUFFIXES) - {".txt"})):
-        return read_cells(where, encoding=encoding, rules=rules | {DataRule.STORED_TYPES})
-    texts, notes = _read_files(where, [where], encoding, rules)
+        return read_cells(where, encoding=encoding)
+    texts, notes = _read_files(where, [where], encoding)
     if not texts:
         raise DatasetCorrupt(f"{where} is not a text file; save it as plain text in UTF-8")
     return Table(where.name, pd.DataFrame([{"text": texts[where], "file": where.name}]), notes=notes)
 
 
-def _read_folder(where: Path, encoding: str | None, rules: DataRules) -> Table:
+def _read_folder(where: Path, encoding: str | None) -> Table:
     """Reads the text files in a folder and its subfolders as a table with the columns `text`, `folder` and `file`."""
     import pandas as pd
 
@@ -169,7 +164,7 @@ def _read_folder(where: Path, encoding: str | None, rules: DataRules) -> Table:
     parts = {file: file.relative_to(where).parts for file in where.rglob("*") if file.is_file()}
     files = sorted(file for file in parts if not any(part[0] == "." for part in parts[file]))
     check_media(files, "texts")
-    texts, notes = _read_files(where, files, encoding, rules)
+    texts, notes = _read_files(where, files, encoding)
     if not texts:
         raise DatasetCorrupt(f"{where} holds no text file ({len(files)} others); save texts as plain text in UTF-8")
     folders = {file: parts[file][0] for file in files if len(parts[file]) > 1}
@@ -188,9 +183,7 @@ def _read_folder(where: Path, encoding: str | None, rules: DataRules) -> Table:
 _START = 1 << 20  # bytes of a file from which its encoding is guessed
 
 
-def _read_files(
-    where: Path, files: Sequence[Path], encoding: str | None, rules: DataRules
-) -> tuple[dict[Path, str], tuple[str, ...]]:
+def _read_files(where: Path, files: Sequence[Path], encoding: str | None) -> tuple[dict[Path, str], tuple[str, ...]]:
     """Returns the content of each text file among `files`, and notes on the encodings that had to be guessed."""
     files = [file for file in files if media_type(file) != "image"]
     size = sum(file.stat().st_size for file in files)
@@ -211,7 +204,7 @@ def _read_files(
                     texts[file] = raw.decode("utf-8-sig")
                     continue
             start = raw if len(raw) <= _START else raw[: raw.rfind(b"\n", 0, _START) + 1 or _START]
-            codec = encoding_of(start, european_first=DataRule.EUROPEAN_ENCODINGS in rules)
+            codec = encoding_of(start)
             if codec is None:
                 continue
             if not codec.startswith("utf"):

@@ -230,13 +230,13 @@ def _require_recorded_encoders(identities: Mapping[str, str], recorded: Mapping[
 
 def _imputed(how: Preprocessing, player: StoredPlayer, rows: Dataset) -> Dataset:
     """Imputes the missing cells of new rows. Generated rows stand in for the private rows, which are not stored."""
-    masks = cells_to_impute(rows, how)
+    masks = cells_to_impute(rows)
     method = ROW_MEAN
     if masks and how.imputation == "median" and player.state is not None:
         generated = player.sample(_MEDIAN_ROWS)
         rows = replace(rows, batch=Medians.of(Dataset("generated rows", generated)).fill(rows.batch, masks))
         method = f"the median of their column in rows that player {player.title} generates"
-    for note in imputation_notes(rows, how, method):
+    for note in imputation_notes(rows, method):
         _LOG.warning(note)
     return rows
 

@@ -88,7 +88,7 @@ class Case:
 
     Arguments:
         refusal: the kind of the error, if the rows must be refused.
-        as_arrays: the warnings of a dictionary, if it must keep an array that a table leaves out, as it was released.
+        as_arrays: the warnings of a dictionary, if it must keep an array that a table leaves out.
     """
 
     rows: Columns

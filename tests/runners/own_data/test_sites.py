@@ -105,7 +105,7 @@ def test_an_experiment_gives_a_frame_of_words_the_table_model_and_shares_its_num
     data = {"label": "label", "players": {site: {"source": source} for site, source in sources.items()}}
     plan = {"topology": nx.path_graph(list(sources)), "data": data, "play": {"runner": "rounds", "moves": 1}}
     assert ng.run_experiment(plan, progress=False).experiment.model.players["clerk"]["kind"] == "trees"
-    # Released versions played the second with the mixture, and under a budget no cell may choose the model.
+    # Under a budget no cell may choose the model, and listed variables belong to the shared model.
     for keys in ({"privacy": {"epsilon": 4}}, {"model": {"players": {"clerk": {"options": {"variables": ["ink"]}}}}}):
         assert "kind" not in experiment_of(
             with_item_files(plan | keys | {"topology": RING, "name": "two"})

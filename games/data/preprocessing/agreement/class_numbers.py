@@ -25,7 +25,7 @@ def with_same_numbers(datasets: Sequence[Dataset], spec: DataSpec) -> list[Datas
     numberings = [one.coding.classes for one in datasets if one.label is not None]
     if all(numbering == numberings[0] for numbering in numberings):
         return datasets
-    if spec.preprocessing.matches_classes and spec.preprocessing.compares_sources and _share_names(numberings):
+    if spec.preprocessing.compares_sources and _share_names(numberings):
         common = _union(numberings)
         return [_renumbered(dataset, common) for dataset in datasets]
     _warn_of_players(numberings)
@@ -64,7 +64,7 @@ def numbered_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Da
         return tests
     own = tests.coding.classes
     wanted = private.coding.classes or _words(private)
-    if spec.preprocessing.matches_classes and own.keys() <= wanted.keys():
+    if own.keys() <= wanted.keys():
         if private.coding.classes:
             return _renumbered(tests, wanted, private.classes)
         return _named(tests, list(wanted))
@@ -72,13 +72,13 @@ def numbered_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Da
     return tests
 
 
-def named_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
+def named_like(tests: Dataset, private: Dataset) -> Dataset:
     """Returns test rows whose labels are names with the classes of the private rows, or warns that they differ."""
     own = _words(tests)
     wanted = _words(private)
     if not own or own == wanted:
         return tests
-    if spec.preprocessing.matches_classes and own.keys() <= wanted.keys():
+    if own.keys() <= wanted.keys():
         return with_classes(tests, str(tests.label), list(wanted))
     warn_of_numberings("the private rows and the test rows", [wanted, own])
     return tests
@@ -92,7 +92,7 @@ def _as_listed(dataset: Dataset, spec: DataSpec) -> Dataset:
     """Returns a data set with the classes of `data.classes`, if that lists all names that its source publishes."""
     listed = spec.classes
     own = dataset.coding.classes
-    if not own or not isinstance(listed, Sequence) or not spec.preprocessing.matches_classes:
+    if not own or not isinstance(listed, Sequence):
         return dataset
     return _named(dataset, listed) if own.keys() <= set(listed) else dataset
 

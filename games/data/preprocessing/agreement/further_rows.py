@@ -7,7 +7,6 @@ from .....topology._support.values.mappings import only
 from ....metadata.same_encoders import require_same_encoders
 from ...dataset import Dataset, values_by_name, with_values
 from ...errors import DatasetCorrupt, DataSpecError, abridged
-from ...reading_rules import DataRule
 from ...spec import DataSpec
 from ..classes import classes_of, with_classes, without_label
 from ..matching import coded_like, with_known_words, with_number_types, with_same_words
@@ -31,7 +30,7 @@ def loader_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Datase
     # The players of several loaders share the union of their categories. Otherwise `named_like` matches the label.
     matched = [name for name in private.batch.space.names if name != private.label or len(spec.sources) > 1]
     tests = with_known_words(tests, restricted(private, matched)) if matched else tests
-    tests = named_like(numbered_like(tests, private, spec), private, spec)
+    tests = named_like(numbered_like(tests, private, spec), private)
     return with_number_types(scaled_like(tests, private, spec), private.batch.space)
 
 
@@ -49,16 +48,10 @@ def separate_rows_like(tests: Dataset, private: Dataset, spec: DataSpec, options
     shared = [name for name in private.batch.space.names if name in tests.batch.space]
     if set(shared) <= {private.predicted}:
         raise no_variable(tests.name, private)
-    if DataRule.FITTED_TEST_ROWS in spec.preprocessing.rules:
-        shared += [v.name for v in private.batch.space if v.gap_of in shared]
+    shared += [v.name for v in private.batch.space if v.gap_of in shared]
     title = f"the test rows of {tests.name}"
     require_same_encoders({title: (shared, tests.encoders), private.name: (shared, private.encoders)})
     like = restricted(private, shared)
-    if DataRule.KNOWN_TEST_COLUMNS not in spec.preprocessing.rules:
-        known = {(column.variable, word) for column in like.columns for word in column.words}
-        for column in restricted(tests, shared).columns:
-            if any((column.variable, word) not in known for word in column.words):
-                raise DatasetCorrupt(f"{title} have new categories of {column.name}; spell them alike")
     tests = coded_like(tests, like, options)
     require_agreement({title: Holding.of(tests), private.name: Holding.of(like)})
     return tests

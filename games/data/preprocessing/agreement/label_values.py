@@ -26,8 +26,8 @@ def integer_classes(datasets: Sequence[Dataset], tests: Iterable[Dataset], spec:
 
 def has_integer_labels(datasets: Sequence[Dataset], spec: DataSpec) -> bool:
     """Returns whether any file, as its loader has read it, has integer labels that name their classes."""
-    applies = spec.preprocessing.label_values and all(source.kind in OWN_FILES for source in spec.sources)
-    return applies and any(_is_numbered(one) or _is_signed(one) for one in datasets)
+    are_files = all(source.kind in OWN_FILES for source in spec.sources)
+    return are_files and any(_is_numbered(one) or _is_signed(one) for one in datasets)
 
 
 def as_integers(dataset: Dataset) -> Dataset:

@@ -50,7 +50,7 @@ def _matched(dataset: Dataset, reference: Dataset, name: str, title: str, spec: 
     wanted = reference.coding.scales[name]
     how = spec.preprocessing
     transformed = name in dataset.encoders or how.noise > 0
-    if how.matches_scales and how.compares_sources and not transformed:
+    if how.compares_sources and not transformed:
         if own.is_unscaled(wanted):
             return _rescaled(dataset, name, to_intensities=True)
         if wanted.is_unscaled(own):

@@ -5,7 +5,6 @@ from collections.abc import Iterable, Sequence
 from .....topology import require_name
 from ...dataset import Dataset
 from ...errors import abridged
-from ...reading_rules import DataRule
 from ...spec import DataSpec, Source
 from ..classes import classes_of, common_classes, with_classes
 from ..conversion import are_joined
@@ -54,11 +53,10 @@ def in_agreement(
         datasets = [as_integers(dataset) for dataset in datasets]
 
     are_arrays = all(source.kind in ("npz", "images") for source in sources)
-    if how.separate or (are_arrays and how.matches_kinds):
+    if how.separate or are_arrays:
         datasets = with_same_kinds(datasets)
-    if how.separate and DataRule.MATCHED_UNITS in how.rules:
-        datasets = with_same_units(datasets)
     if how.separate:
+        datasets = with_same_units(datasets)
         require_agreement(dict(zip(_titles(datasets), map(Holding.of, datasets), strict=True)))
     return list(datasets)
 

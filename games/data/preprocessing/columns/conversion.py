@@ -11,7 +11,6 @@ from ....metadata.columns import Column, with_units
 from ...class_count import require_few_classes
 from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
 from ...readers.strings import array_of_cells
-from ...reading_rules import DataRule, DataRules
 from ...values import Values
 from ..schemas.rule_check import add_rules
 from .columns import Table, key_of, left_out, words_of
@@ -38,14 +37,14 @@ class Conversion:
         conventions: the decimal separator and the order of day and month, as `read_columns` finds them.
     """
 
-    def __init__(self, table: Table, selection: Selection, rules: DataRules, *, standardise: bool = True) -> None:
+    def __init__(self, table: Table, selection: Selection, *, standardise: bool, detailed_kinds: bool) -> None:
         self.variables: list[Values] = []
         self.columns = {name: left_out(name, "dropped", _REQUESTED) for name in map(str, table.frame.columns)}
         self.owners: NDArray[np.str_] | None = None
         self.conventions = Conventions()
         self._table = table
         self._selection = selection
-        self._rules = rules
+        self._detailed_kinds = detailed_kinds
         self._standardise = standardise
         self._cells = dict(selection.cells)
         self._column_notes: list[str] = []
@@ -67,7 +66,7 @@ class Conversion:
         self._warn_of_filled_labels()
         omitted = self._omitted_columns()
         readers = {
-            name: NumberReader(cells, self._table.place, decimal, self._rules)
+            name: NumberReader(cells, self._table.place, decimal, detailed_kinds=self._detailed_kinds)
             for name, cells in self._cells.items()
             if name not in declared and name not in omitted
         }
@@ -154,17 +153,17 @@ class Conversion:
 
     def _is_nested(self, name: str) -> bool:
         cells = self._cells[name]
-        if DataRule.NESTED_CELLS not in self._rules or cells.dtype != object:
+        if cells.dtype != object:
             return False
         return any(isinstance(cell, list | dict | np.ndarray) for cell in cells)
 
     def _is_index(self, name: str) -> bool:
-        if DataRule.SAVED_INDEX not in self._rules:
+        if not self._detailed_kinds:
             return False
         return name in self._table.index or is_saved_index(name, self._cells[name])
 
     def _add_declared(self, name: str, decimal: str | None) -> None:
-        column, data, change = as_declared(self._selection.declared[name], self._cells[name], decimal, self._rules)
+        column, data, change = as_declared(self._selection.declared[name], self._cells[name], decimal)
         self._add(column, data)
         if change:
             self._schema_notes.append(change)
@@ -173,12 +172,11 @@ class Conversion:
         kind = self._selection.kinds.get(name)
         undeclared = UndeclaredColumn(self._table, reader, kind, name in self._selection.asked, self._standardise)
         column, data = undeclared.convert(conventions)
-        if data is not None:
+        if data is not None and self._detailed_kinds:
             keeps_numbers = column.kind == "real" and not self._standardise  # A constant would be an exact centre.
-            if DataRule.CONSTANT_COLUMNS in self._rules and not keeps_numbers:
+            if not keeps_numbers:
                 column = with_constant(column, self._cells[name], data)
-            if DataRule.STORED_TYPES in self._rules:
-                column = typed_column(column, self._cells[name], self._table.types.get(name, ""))
+            column = typed_column(column, self._cells[name], self._table.types.get(name, ""))
         self._add(column, data)
 
     def _add(self, column: Column, data: Values | None) -> None:

@@ -11,7 +11,6 @@ from numpy.typing import NDArray
 from .....topology._support.time_zones import split_zone, utc_offset
 from ....metadata.dates import CLOCKS, DAY, EPOCH
 from ...errors import DatasetCorrupt
-from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 
 DAY_OR_MONTH_FIRST = (
     ("%d/%m/%Y", "%m/%d/%Y"),
@@ -60,14 +59,14 @@ def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
 
 
 def parse_dates(
-    texts: Sequence[Any], counts: NDArray[np.int64], rules: DataRules = ALL_DATA_RULES
+    texts: Sequence[Any], counts: NDArray[np.int64], *, detailed_kinds: bool = True
 ) -> dict[str, NDArray[np.float64]]:
     """Parses the texts of a column as dates, using the date format that fits nearly all of them.
 
     Arguments:
         texts: the distinct cells of a column.
         counts: the number of rows with each of these texts, or 0 for a text that marks a missing value.
-        rules: the reading rules that apply.
+        detailed_kinds: whether 05JAN2023 is a date, and the centuries of two-digit years are inferred.
 
     Returns:
         A dictionary from the date format to the parsed texts, in days since 1970. A text in another format becomes NaN.
@@ -91,10 +90,9 @@ def parse_dates(
         clock = "" if iso[1] is None else f"{iso[1]}%H:%M{':%S' if iso[2] else ''}{'Z' if iso[3] else ''}"
         days = _days(words, "ISO8601")
         return {f"%Y-%m-%d{clock}": days} if share(days) >= _NEARLY_ALL else {}
-    all_formats = DataRule.DATE_FORMATS in rules
-    for forms in (*_FORMS, *_SAS_AND_STATA_FORMS) if all_formats else _FORMS:
+    for forms in (*_FORMS, *_SAS_AND_STATA_FORMS) if detailed_kinds else _FORMS:
         if any(np.isfinite(_days(sample, form)).mean() > 1 / 4 for form in forms):
-            readings = [(form, _days(words, form, find_century=all_formats)) for form in forms]
+            readings = [(form, _days(words, form, find_century=detailed_kinds)) for form in forms]
             best = max(share(days) for _, days in readings)
             if best >= _NEARLY_ALL:
                 return {form: days for form, days in readings if share(days) == best}

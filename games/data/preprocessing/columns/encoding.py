@@ -14,7 +14,6 @@ from ....metadata.columns import Column
 from ....metadata.dates import date_text
 from ....variables.variable import Variable
 from ...errors import DatasetCorrupt, DatasetOptionError, abridged
-from ...reading_rules import DataRules
 from ...values import Values
 from ..schemas.schema import DeclaredColumn, unscaled_meaning
 from .columns import Table, Words, alike, listed
@@ -28,9 +27,7 @@ A column with zeros is shifted by its mean divided by this number.
 """
 
 
-def as_declared(
-    declared: DeclaredColumn, cells: Any, decimal: str | None, rules: DataRules
-) -> tuple[Column, Values | None, str]:
+def as_declared(declared: DeclaredColumn, cells: Any, decimal: str | None) -> tuple[Column, Values | None, str]:
     """Encodes the cells of a column as the schema declares it.
 
     Returns the column's metadata, its encoded values, and a note on the cells that were changed. The values are None if
@@ -39,7 +36,7 @@ def as_declared(
     column = declared.column
     if column.variable is None:
         return column, None, ""
-    values, missing, note = declared.encode(cells, decimal, rules)
+    values, missing, note = declared.encode(cells, decimal)
     categories = max(len(column.words), 2) if column.words else None
     variable = Variable(column.name, column.kind, categories=categories)  # type: ignore[arg-type]
     return column, Values(variable, values.astype(variable.dtype), missing), note

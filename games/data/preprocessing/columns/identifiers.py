@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 
 from .....topology._support.notes import Note, Remedy
 from ...free_texts import is_texts
-from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .columns import Words, words_of
 
 MOST_CATEGORIES = 1000
@@ -126,7 +125,7 @@ def is_saved_index(name: str, cells: Any) -> bool:
     )
 
 
-def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool, rules: DataRules) -> str:
+def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
     """Returns the reason why an integer column is an identifier, or an empty string if it is data.
 
     `different` is the number of distinct values, and `first` is whether the column is the first of its table.
@@ -143,15 +142,15 @@ def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int
     # People number rows from 1. Programs number them from 0, and put the number in the first column.
     if running and different > _FEW and not years and (first or low >= 1):
         return Note("it numbers the rows", keep)
-    may_be_sorted_ids = DataRule.ID_PATTERNS in rules and different > _FEW and not years
+    may_be_sorted_ids = different > _FEW and not years
     if may_be_sorted_ids and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
         title, dense = _in_words(name), (np.abs(steps) == 1).sum() >= _CONSECUTIVE
         if _PERHAPS_ID.fullmatch(title) or (first and dense and not _OF_AN_AXIS.search(title)):
             return Note(f"it holds {different:,} identifiers", keep)
-    return _why_name_identifies(name, len(numbers), different, rules)
+    return _why_name_identifies(name, len(numbers), different)
 
 
-def why_texts_identify(name: str, words: Words, rules: DataRules) -> str:
+def why_texts_identify(name: str, words: Words) -> str:
     """Returns the reason why a text column is an identifier, or an empty string if it is data."""
     filled, different = int((words.rows >= 0).sum()), len(words.words)
     are_names = _nearly_all([_is_name(word) for word in words.words])
@@ -178,13 +177,13 @@ def why_texts_identify(name: str, words: Words, rules: DataRules) -> str:
         map(str.isdecimal, "".join(words.words))
     ):  # a school subject, not a study participant
         return ""
-    return _why_name_identifies(name, filled, different, rules)
+    return _why_name_identifies(name, filled, different)
 
 
 def names_individuals(name: str, words: Words) -> bool:
     """Returns whether a column identifies people or other individuals, and is not merely a text with many values."""
     filled = int((words.rows >= 0).sum())
-    if _why_name_identifies(name, filled, len(words.words), ALL_DATA_RULES):
+    if _why_name_identifies(name, filled, len(words.words)):
         return True
     if len(words.words) <= _FEW or _ABOUT_THINGS.search(_in_words(name)):
         return False
@@ -204,14 +203,14 @@ def how_to_keep(column: str, kind: str = "categorical") -> str:
     return Note("; keep it with ", kind_setting(column, kind))
 
 
-def _why_name_identifies(name: str, filled: int, different: int, rules: DataRules) -> str:
+def _why_name_identifies(name: str, filled: int, different: int) -> str:
     """Returns the reason why a column with a name such as `patient_id` is an identifier, or an empty string."""
     title, few_rows = _in_words(name), filled <= _ROWS_OF_ONE * different
     if (
         (_ABOUT_PEOPLE.fullmatch(title) and different > 2)
         or (re.fullmatch(_PERSON, title) and different > _FEW)
         or ((_OF_IDENTIFIERS.fullmatch(name) or _PERHAPS_PEOPLE.fullmatch(title)) and different > _FEW and few_rows)
-        or (DataRule.ID_PATTERNS in rules and _COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
+        or (_COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
     ):
         keep = how_to_keep(name, "real" if different > MOST_CATEGORIES else "categorical")
         return Note(f"it holds {different:,} identifiers", keep)

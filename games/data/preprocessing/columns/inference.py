@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import Column
 from ...errors import DatasetCorrupt
-from ...reading_rules import DataRule
 from ...values import Values
 from .columns import Table, Words, left_out, word_of, words_of
 from .dates import coarsest_form, compact_dates
@@ -37,7 +36,7 @@ class UndeclaredColumn:
     """A column of `table` that no schema declares.
 
     Arguments:
-        reader: the parser of the column's cells, with the reading rules.
+        reader: the parser of the column's cells.
         kind: the kind that the user specified; None to infer it.
         asked: whether the user named the column, in which case it is never omitted as an identifier.
         standardise: whether real values are standardised.
@@ -61,7 +60,7 @@ class UndeclaredColumn:
             return self._from_words(words_of(self.reader.column))
         if self._holds_codes(numbers):
             return self._from_words(_code_words(self.reader.column))
-        if DataRule.DATE_FORMATS in self.reader.rules:
+        if self.reader.detailed_kinds:
             numbers = self._with_date_format(numbers)
         if np.isinf(numbers.present).any():
             raise DatasetCorrupt(f"column {self.name!r} of {self.table.name} holds an infinite number")
@@ -92,7 +91,7 @@ class UndeclaredColumn:
 
         A few distinct integers need not be read as texts, because they become categories anyway.
         """
-        if DataRule.NUMERIC_CODES not in self.reader.rules or not self._are_bare(numbers):
+        if not self.reader.detailed_kinds or not self._are_bare(numbers):
             return False
         different = len(np.unique(numbers.present))
         if different > MOST_CATEGORIES:
@@ -122,21 +121,21 @@ class UndeclaredColumn:
         rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
         words = Words(rows, tuple(map(word_of, different.tolist())), 0)
         column, data = as_words(self.table, self.name, words, numbers.strange)
-        if DataRule.CHECKED_UNITS in self.reader.rules:
+        if self.reader.detailed_kinds:
             column = replace(column, unit=numbers.unit, pattern=numbers.pattern)
         return column, data
 
     def _why_integers_identify(self, numbers: Numbers, different: int) -> str:
-        is_measurement = numbers.unit and DataRule.CHECKED_UNITS in self.reader.rules
+        is_measurement = numbers.unit and self.reader.detailed_kinds
         if self.asked or is_measurement:
             return ""
         is_first = self.name == str(self.table.frame.columns[0])
-        return why_numbers_identify(self.name, numbers.present, different, is_first, self.reader.rules)
+        return why_numbers_identify(self.name, numbers.present, different, is_first)
 
     def _from_words(self, words: Words) -> Inferred:
         if not words.words:
             return left_out(self.name, "empty", "it is empty"), None
-        if not self.asked and (why := why_texts_identify(self.name, words, self.reader.rules)):
+        if not self.asked and (why := why_texts_identify(self.name, words)):
             return self._as_identifier(why)
         return as_words(self.table, self.name, words, {})
 

@@ -12,7 +12,6 @@ from ....metadata.columns import Column, column_of, on_scale
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
-from ...reading_rules import DataRule
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
 from .columns import Table, clean, key_of, word_of
@@ -37,11 +36,9 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
     """
     how = reading_options(options)
     space = known.batch.space
-    frame = table.frame
-    if DataRule.CONVERTED_TIME_ZONES in how["rules"]:
-        frame = _in_known_zones(frame, known.columns)
+    frame = _in_known_zones(table.frame, known.columns)
     readers = {
-        v.name: NumberReader(frame[v.name], table.place, how["decimal"], how["rules"])
+        v.name: NumberReader(frame[v.name], table.place, how["decimal"], detailed_kinds=how["detailed_kinds"])
         for v in space
         if v.name in table.frame and v.gap_of is None
     }
@@ -56,7 +53,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
         if entry := declared.get(key_of(name)):
             # The game may have standardised a declared target, or reordered the categories.
             entry = replace(entry, column=replace(entry.column, mean=column.mean, deviation=column.deviation))
-            values, missing, changes = entry.encode(reader.column, how["decimal"], how["rules"])
+            values, missing, changes = entry.encode(reader.column, how["decimal"])
             if changes:
                 warn_misread(f"{table.name}: {changes}")
             if entry.column.words:
@@ -67,7 +64,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
             values = _codes(table, column, _spelled_like(column.words, reader), is_label=is_label)
         else:
             numbers = _numbers(table, column, reader, conventions, known.coding.decimal)
-            if column.kind == "count" and DataRule.FITTED_TEST_ROWS in reader.rules:
+            if column.kind == "count":
                 numbers = _whole(table, column, numbers)
             values = _scaled(table, column, numbers)
         missing = np.isnan(values)
@@ -128,7 +125,7 @@ def _numbers(
         numbers = None if days is None else Numbers(days, 0, date=column.date)
     if numbers is None:  # A short column, or one odd cell in it, hides its kind, so each cell is read alone.
         unscaled = DeclaredColumn(replace(column, kind="real", mean=0.0, deviation=1.0, offset=None))
-        values, missing, _ = unscaled.encode(reader.column, conventions.decimal or usual_decimal, reader.rules)
+        values, missing, _ = unscaled.encode(reader.column, conventions.decimal or usual_decimal)
         numbers = Numbers(np.where(missing, np.nan, values), 0, date=column.date)
     _report_unreadable(where, column, reader.column, numbers)
     if not numbers.present.size:
@@ -180,7 +177,7 @@ def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArr
 def _spelled_like(words: Sequence[str], reader: NumberReader) -> list[str]:
     """Returns the cells as texts. As with a schema, `TRUE` is the category `True` unless it is a category itself."""
     exact = set(words)  # The categories of arrays are not cleaned.
-    folded = {key_of(word): word for word in words if DataRule.FITTED_TEST_ROWS in reader.rules}
+    folded = {key_of(word): word for word in words}
     cells = zip(reader.column, _texts(reader.column), strict=True)
     texts = [cell if isinstance(cell, str) and cell in exact else text for cell, text in cells]
     return [text if text in exact else folded.get(key_of(text), text) for text in texts]

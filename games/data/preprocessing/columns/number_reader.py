@@ -11,7 +11,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...errors import DatasetCorrupt
-from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .columns import distinct_cells
 from .dates import DAY_OR_MONTH_FIRST, days_of, parse_dates, parse_zoned_dates
 from .number_cells import PLAIN_NUMBER, Spelled, decimals_of, is_gap, number_in_cell
@@ -91,11 +90,11 @@ class NumberReader:
         column: the cells as a pandas series. Empty cells are missing values in this series.
         place: a function that returns the location of a row for error messages.
         decimal: the decimal separator, if the user specifies it.
-        rules: the reading rules that apply.
+        detailed_kinds: see `dataset_of`.
     """
 
     def __init__(
-        self, column: Any, place: Callable[[int], str], decimal: str | None, rules: DataRules = ALL_DATA_RULES
+        self, column: Any, place: Callable[[int], str], decimal: str | None, *, detailed_kinds: bool = True
     ) -> None:
         import pandas as pd
 
@@ -103,7 +102,7 @@ class NumberReader:
         if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
             column = column.astype(object)
         self.column = column
-        self.rules = rules
+        self.detailed_kinds = detailed_kinds
         self._place = place
 
         # Numbers in plain notation are parsed first, in one vectorised step.
@@ -129,7 +128,7 @@ class NumberReader:
         self._spelled: dict[int, Spelled] = {}
         if sum(number_in_cell(text) is not None or is_gap(text) for text in sample) >= len(sample) / 2:
             self._spelled = {k: number for k, text in enumerate(self.texts) if (number := number_in_cell(text))}
-        if DataRule.CHECKED_UNITS in rules:
+        if detailed_kinds:
             self._spelled = self._without_false_units()
         units: Counter[str] = Counter()
         for k, number in self._spelled.items():
@@ -163,7 +162,7 @@ class NumberReader:
 
         The candidates and the result are indices into `texts`, the column's distinct texts.
         """
-        if DataRule.GAP_MARKERS not in self.rules:
+        if not self.detailed_kinds:
             return []
         repeated = [k for k in candidates if self._counts[k] >= _REPEATED]
         return sorted(repeated, key=lambda k: -self._counts[k])[:_MOST_MARKERS]
@@ -208,10 +207,8 @@ class NumberReader:
             counts[self._markers(words)] = 0
         if not counts.any():
             return {}
-        dates = parse_dates(self.texts, counts, self.rules)
-        if dates or DataRule.TIME_ZONES not in self.rules:
-            return dates
-        return parse_zoned_dates(self.texts, counts, str(self.column.name))
+        dates = parse_dates(self.texts, counts, detailed_kinds=self.detailed_kinds)
+        return dates or parse_zoned_dates(self.texts, counts, str(self.column.name))
 
     def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
         """Returns the column as numbers or dates if nearly all its cells parse that way, and None otherwise.
@@ -284,7 +281,7 @@ class NumberReader:
         values = np.full(len(self.column), np.nan)
         values[self._others] = days[self._codes]
         capitals = "%b" in form.lower() and str(self.texts[int(np.isfinite(days).argmax())]).isupper()
-        keeps_capitals = capitals and DataRule.DATE_FORMATS in self.rules
+        keeps_capitals = capitals and self.detailed_kinds
         return Numbers(values, 0, self._strange(days), date=form, capitals=keeps_capitals)
 
     def _require_one_unit(self) -> None:

@@ -8,7 +8,6 @@ from .....topology import require_name
 from .....topology._support.notes import as_note
 from ...errors import DatasetOptionError
 from ...readers.tables.column_names import require_few_columns
-from ...reading_rules import DataRule, DataRules
 from ..schemas.schema import DeclaredColumn, Schema
 from .columns import Table
 
@@ -51,7 +50,6 @@ def select_columns(
     drop: Sequence[str],
     schema: Mapping[str, Any] | None,
     numeric_label: bool,
-    rules: DataRules,
 ) -> Selection:
     """Finds the columns that the options of `dataset_of` name, and checks that the options agree with each other."""
     for kind in kinds.values():
@@ -66,7 +64,7 @@ def select_columns(
     target = None
     if label is not None:
         given = kinds.get(label, "real" if numeric_label else "categorical")
-        kinds[label] = _kind_of_label(label, given, declared.get(label), rules)
+        kinds[label] = _kind_of_label(label, given, declared.get(label))
         if kinds[label] != "categorical":
             target = label
 
@@ -85,11 +83,11 @@ def select_columns(
     return Selection(cells, None if target else label, target, player, parsed, declared, kinds, frozenset(asked))
 
 
-def _kind_of_label(label: str, kind: str, declared: DeclaredColumn | None, rules: DataRules) -> str:
+def _kind_of_label(label: str, kind: str, declared: DeclaredColumn | None) -> str:
     """Returns `categorical`, `count` or `real`, given the label's kind in the options and its entry in the schema."""
     if declared is not None:
         kind = declared.column.kind if declared.column.offset is None else "log"
-    if kind not in NUMERIC_KINDS or DataRule.NUMERIC_TARGETS not in rules:
+    if kind not in NUMERIC_KINDS:
         if declared is not None and kind != "categorical":
             raise DatasetOptionError(f"the label {label!r} is not categorical in the schema; declare its categories")
         return "categorical"

@@ -14,7 +14,6 @@ from typing import Any
 import numpy as np
 
 from ....metadata.columns import Column, has_plain_numbers
-from ...reading_rules import DataRule, DataRules
 from .columns import Table, word_of
 from .identifiers import MOST_CATEGORIES
 
@@ -28,24 +27,20 @@ _INFERRED = {
 _EXCEL_LIMIT = 10**15
 
 
-def with_types(table: Table, rules: DataRules, *, from_file: bool) -> Table:
+def with_types(table: Table, *, from_file: bool) -> Table:
     """Returns the table with the data type of each column recorded in `Table.types`.
 
     Float32 values and very large integers are converted so that a later conversion to float64 does not change their
-    digits.
+    digits. Repeated numbers in a column of the pandas type `category` are marked as codes.
 
     Arguments:
         table: the table, whose cells still have the data types of their source. Existing entries of its `types` are
             kept.
-        rules: the reading rules. Without `stored_types`, the table is returned as it is.
         from_file: whether the table comes from a typed file. The strings of such a file are kept as text even if they
             look like numbers.
     """
-    if DataRule.STORED_TYPES not in rules:
-        return table
-    if DataRule.CATEGORY_TYPES in rules:
-        declared = [name for name, dtype in table.source_dtypes.items() if dtype == "category"]
-        table = replace(table, codes=table.codes | {name for name in declared if _are_repeated(table.frame[name])})
+    declared = [name for name, dtype in table.source_dtypes.items() if dtype == "category"]
+    table = replace(table, codes=table.codes | {name for name in declared if _are_repeated(table.frame[name])})
     frame, types = table.frame.copy(deep=False), {}
     for name, cells in table.frame.items():
         types[name] = _type_of(cells, from_file=from_file)

@@ -16,7 +16,6 @@ from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column, on_scale
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, require_option
-from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from ..columns.columns import clean, key_of, left_out, listed, word_of, words_of
 from ..columns.identifiers import MOST_CATEGORIES
 from ..columns.number_cells import number_in
@@ -57,12 +56,10 @@ class DeclaredColumn:
         """Whether the column holds real values, counts or dates without declared bounds. They are not scaled."""
         return self.column.kind in ("real", "count") and self.column.most is None
 
-    def encode(
-        self, cells: Any, decimal: str | None, rules: DataRules = ALL_DATA_RULES
-    ) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
+    def encode(self, cells: Any, decimal: str | None) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
         """Encodes the cells of the column, which are given as a pandas series.
 
-        `decimal` is the decimal separator, or None if it is not declared. `rules` are the reading rules.
+        `decimal` is the decimal separator, or None if it is not declared.
 
         Returns:
             A tuple of three elements. The first is the values of the variable, `[n]`, with 0 in place of missing
@@ -70,7 +67,7 @@ class DeclaredColumn:
             how many cells were changed, and how. The note is empty if no cell was changed.
         """
         column, read = self.column, _reader(self.column, decimal)
-        if column.date and DataRule.TIME_ZONES in rules:
+        if column.date:
             read = _with_zones(read, column)
         filled = cells.notna().to_numpy()
         codes, texts = cells[filled].astype(object).map(_typed_text).factorize()

@@ -47,7 +47,6 @@ def dataset_of_arrays(
     binarize: float | None = None,
     channels_first: bool = True,
     rows: slice = _ALL,
-    signed: bool = True,
     signed_labels: bool = False,
     numeric_label: bool = False,
     orders: ColumnOrders = (),
@@ -58,7 +57,6 @@ def dataset_of_arrays(
         path: the origin of the arrays. It appears in errors, and its stem is the name of the data set.
         rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
             The array `player` covers only these rows, unless it is the label.
-        signed: whether integers may be negative.
         orders: see `Coding`.
     """
     _check_options(label, classes, binarize, channels_first)
@@ -82,8 +80,7 @@ def dataset_of_arrays(
     if binarize is not None:
         arrays = _binarized(path, arrays, label, binarize)
     encoded = [
-        _encode(path, name, array, rows, is_label=name == label, classes=classes, signed=signed)
-        for name, array in arrays.items()
+        _encode(path, name, array, rows, is_label=name == label, classes=classes) for name, array in arrays.items()
     ]
     batch, gaps = _batch_of(path, encoded)
     if owners is not None:
@@ -195,7 +192,7 @@ def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float)
 
 
 def _encode(
-    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None, signed: bool
+    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None
 ) -> _EncodedArray:
     """Infers a variable from a whole array, and returns it with the values of `rows`."""
     values, missing, words = _values(array)
@@ -209,7 +206,7 @@ def _encode(
         if values.dtype == bool or _are_whole_floats(values):  # only floats can mark a missing label
             values = values.astype(np.int32)
         variable = _label_of(path, name, values, classes)
-    elif signed and _has_negative_integers(values):
+    elif _has_negative_integers(values):
         variable = Variable(name, "real", values.shape[1:], units=INTEGERS)
     else:
         variable = _variable_of(path, name, values, categorical=words is not None)
@@ -369,7 +366,7 @@ def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) 
         return Variable(name, "categorical", categories=int(array.max()) + 1)
     if kind == "f" or _is_binary(array):
         return Variable(name, "real" if kind == "f" else "binary", shape)
-    if array.min() < 0 or array.max() > np.iinfo(np.int64).max:
+    if array.max() > np.iinfo(np.int64).max:
         raise DatasetCorrupt(
             f"{path}: array {name!r} holds {array.min()} to {array.max()}, expected counts 0, 1, …; save it as floats"
             " to read it as real values"

@@ -34,7 +34,7 @@ def dataset_of_items(
     """
     arrays = _stacked(items)
     label = "label" if label is None and "label" in arrays else label
-    if label in arrays and label in _unlabelled_columns(items):  # Stored runs depend on −1 in other variables.
+    if label in arrays and label in _unlabelled_columns(items):
         arrays[label] = _with_missing_labels(arrays[label])
     path = Path(type(items).__name__)
     numeric = label in arrays and classes is None and arrays[label].dtype.kind == "f" and has_fractions(arrays[label])

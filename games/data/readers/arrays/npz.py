@@ -16,7 +16,6 @@ from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
-from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules, check_rules
 from ..parsed_files import parsed
 from .conversion import dataset_of_arrays
 
@@ -45,7 +44,6 @@ def load_npz(
     signed_labels: bool = False,
     numeric_label: bool = False,
     channels_first: bool = False,
-    rules: DataRules = ALL_DATA_RULES,
 ) -> Dataset:
     """Loads a `.npz` file. Each array, `[n, *shape]`, becomes a variable with the array's name.
 
@@ -72,7 +70,6 @@ def load_npz(
         numeric_label: whether the label holds amounts, and becomes the real variable `Dataset.target`.
         channels_first: whether images with a channel axis in either position get the layout that all models accept:
             `[n, rows, columns]` for one channel, and `[n, 3, rows, columns]` for three. Experiments set this option.
-        rules: the set of reading rules. Without `array_parts`, parts are looked for only if `part` is given.
 
     Raises:
         DatasetOptionError: `classes` is given without a label or is too small, or `binarize` is invalid or finds no
@@ -82,15 +79,13 @@ def load_npz(
         DatasetCorrupt: the file is not a valid archive, or contains an array that cannot become a variable.
     """
     path = Path(file)
-    check_rules(rules)
     arrays = _selected(path, read_archive(path), columns, drop, [name for name in (label, player) if name])
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
-    options["signed"] = DataRule.INTEGER_ARRAYS in rules
     options["signed_labels"] = signed_labels
     options["numeric_label"] = numeric_label
     if path.with_suffix(COLUMN_ORDERS).is_file():
         options["orders"] = load_json(path.with_suffix(COLUMN_ORDERS), list)
-    parts = parts_in(arrays) if DataRule.ARRAY_PARTS in rules or part is not None else {}
+    parts = parts_in(arrays)
     if not parts:
         if part is not None:
             raise DatasetOptionError(

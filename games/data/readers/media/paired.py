@@ -19,19 +19,12 @@ from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values
 from ..arrays.conversion import dataset_of_arrays
-from ..tables.table import OF_FILES, cells_of
 from .images import check_image_options, medium_of_paths
 from .values import Medium, RawValues
 from .variables import converted
 
 _FILLER = "\x01filler"
 """The name of a constant column that stands in while the ordinary columns are read, as there may be none."""
-
-
-def load_paired_table(file: str | Path, label: str | None = None, **options: Any) -> Dataset:
-    """Loads a table whose columns may hold paths or texts; see `load_table` and `dataset_of_paired`."""
-    table = cells_of({"file": file, **options})
-    return dataset_of_paired(table, Path(file).parent, label, **without(options, *OF_FILES))
 
 
 def dataset_of_paired(

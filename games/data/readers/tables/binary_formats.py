@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 from ...errors import DatasetCorrupt, DatasetOptionError
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.columns.identifiers import is_saved_index
-from ...reading_rules import DataRule
 from .array_columns import split_array_columns
 from .column_names import distinct
 from .hugging_face import with_missing_labels
@@ -65,14 +64,14 @@ def read_parquet(file: TableFile) -> Table:
     parquet = pq.ParquetFile(io.BytesIO(file.data))
     file.require_width(len(parquet.schema_arrow))
     table, arrays = split_array_columns(parquet.read())
-    if DataRule.MISSING_CLASS_LABELS in file.rules:
+    if file.is_data_set:
         table = with_missing_labels(table)
     columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
     names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
     frame = frame.set_axis(names, axis=1)
     dtypes = _pandas_dtypes(table, frame)
-    if DataRule.STORED_TYPES not in file.rules:
+    if not file.detailed_kinds:
         return Table(file.name, frame, source_dtypes=dtypes, arrays=arrays)
     types = {}
     for name, column in zip(names, table.columns, strict=True):
@@ -101,7 +100,7 @@ def read_labelled(file: TableFile) -> Table:
     """Reads a file of Stata, SAS or SPSS, with its value labels."""
     raw, frame, notes = read_statistical(file)
     declared = {key_of(name): one.column for name, one in file.schema.columns.items()} if file.schema else {}
-    for name in frame.columns if DataRule.LABELLED_AMOUNTS in file.rules else ():
+    for name in frame.columns if file.is_data_set else ():
         if raw[name].dtype.kind in "iuf" and frame[name].dtype.kind == "O":
             frame[name], note = with_amounts(raw[name], frame[name], declared.get(key_of(name)))
             notes += (note,) if note else ()

@@ -18,7 +18,6 @@ from ...errors import (
 from ...preprocessing.columns.columns import Table, are_codes
 from ...preprocessing.columns.number_cells import number_in
 from ...preprocessing.columns.stored_types import with_types
-from ...reading_rules import DataRule
 from ..parsed_files import parsed
 from .binary_formats import read_labelled, read_parquet, read_workbook
 from .delimited import read_delimited
@@ -45,11 +44,11 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
     `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. For `wide`, `dropped`,
-    `schema`, `decimal` and `rules`, see `TableFile`.
+    `schema`, `decimal` and `detailed_kinds`, see `TableFile`.
     """
     where = Path(file)
     settings = TableFile(where.name, "", b"", **how)
-    key = repr(vars(settings) | {"wide": None, "dropped": None, "rules": sorted(settings.rules)})
+    key = repr(vars(settings) | {"wide": None, "dropped": None})
     table = parsed(("cells", where.absolute(), key), partial(_parsed_cells, where, how))
     settings.require_width(table.frame.shape[1])
     return table
@@ -81,7 +80,8 @@ def _parsed_cells(where: Path, how: Mapping[str, Any]) -> Table:
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
     if _READERS[suffix] is read_delimited:
         return table
-    return with_types(replace(table, codes=_codes(table.frame)), content.rules, from_file=True)
+    table = replace(table, codes=_codes(table.frame))
+    return with_types(table, from_file=True) if content.detailed_kinds else table
 
 
 def parse_cells(
@@ -103,8 +103,7 @@ def parse_cells(
     """
     suffix = Path(name.lower().removesuffix(".gz")).suffix
     read = _READERS.get(suffix, read_delimited)
-    # The other rules are not recorded for timetables and latency tables, so they would change stored runs.
-    file = TableFile(name, ".csv" if read is read_delimited else suffix, data, rules=frozenset({DataRule.STORED_TYPES}))
+    file = TableFile(name, ".csv" if read is read_delimited else suffix, data, is_data_set=False)
     try:
         return read(replace(file, is_header=is_header, separator=separator, comments=True))
     except DatasetError:

@@ -23,7 +23,6 @@ from ...errors import (
     abridged,
 )
 from ...preprocessing.columns.columns import Table
-from ...reading_rules import DataRule
 from .layout import (
     FEW_ROWS,
     FORMULA_GUARD,
@@ -75,7 +74,7 @@ def read_delimited(file: TableFile) -> Table:
     note = f"{file.name} is not UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")
     notes = [note] if guessed else []
-    if separator == _NONE and DataRule.NUMBER_PAIRS in file.rules and file.decimal is None and _may_be_pairs(start):
+    if separator == _NONE and file.is_data_set and file.decimal is None and _may_be_pairs(start):
         notes.append(
             f"{file.name} was read as one column with decimal commas; if it has two, set the option decimal to '.'"
         )
@@ -105,7 +104,7 @@ def _separator(file: TableFile, start: Sequence[str]) -> str:
     found = find_separator(start, ragged=False, prefer=prefer, blanks=file.suffix in (".txt", ".dat", ".data"))
     if found:
         return found
-    if DataRule.NUMBER_PAIRS in file.rules and _may_be_pairs(start) and _are_pairs(file, start[0]):
+    if file.is_data_set and _may_be_pairs(start) and _are_pairs(file, start[0]):
         return ","
     return _NONE
 

@@ -10,7 +10,6 @@ from .....topology._support.json_text import parse_json
 from .....topology._support.values.mappings import without
 from ...errors import DatasetCorrupt
 from ...preprocessing.columns.columns import Table
-from ...reading_rules import DataRule
 from .column_names import distinct
 from .layout import SAMPLE_ROWS
 from .table_file import TableFile
@@ -43,7 +42,7 @@ def read_json(file: TableFile) -> Table:
         file.require_width(len(record))
     nested = any(isinstance(value, dict) for record in records[:SAMPLE_ROWS] for value in record.values())
     frame = pd.json_normalize(records) if nested else pd.DataFrame(records)
-    for name in frame.select_dtypes("float").columns if DataRule.STORED_TYPES in file.rules else ():
+    for name in frame.select_dtypes("float").columns if file.detailed_kinds else ():
         # Missing values have turned long codes into floats.
         if name in records[0] and (frame[name].abs() >= 2**53).any():
             frame[name] = np.array([record.get(name) for record in records], object)

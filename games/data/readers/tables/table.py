@@ -15,7 +15,6 @@ from ...errors import DatasetCorrupt, DatasetOptionError, warn_misread
 from ...origin import Origin
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.schemas.schema import Schema
-from ...reading_rules import ALL_DATA_RULES
 from ..media.images import medium_of_paths
 from .cells import read_cells
 from .column_names import width_options
@@ -104,7 +103,7 @@ def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
         "keeps_empty_rows": blind and options.get("player") is None,  # A line without an owner is no one's row.
         "schema": None if schema is None else Schema.of(schema),
         "decimal": options.get("decimal"),
-        "rules": options.get("rules", ALL_DATA_RULES),
+        "detailed_kinds": options.get("detailed_kinds", True),
     }
 
 
@@ -113,10 +112,6 @@ def _common_options(files: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     options = [without(one, *OF_FILES, "label", "player", "blind") for one in files]
     if all(one == options[0] for one in options):
         return options[0]
-    rules = [set(one.pop("rules", ALL_DATA_RULES)) for one in options]
-    for one, own in zip(options, rules, strict=True):
-        if further := own - set.intersection(*rules):
-            one["rules"] = sorted(map(str, further))
     raise DatasetOptionError(
         "tables of several players are read as one, so that only file, label, player, header, encoding and sheet "
         f"may differ between them, but the other options are {options}"

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from .....topology._support.encodings import encoding_of
 from ...errors import DatasetOptionError
 from ...preprocessing.schemas.schema import Schema
-from ...reading_rules import ALL_DATA_RULES, DataRule, DataRules
 from .column_names import require_few_columns
 
 
@@ -25,7 +24,10 @@ class TableFile:
     schema: Schema | None = None
     """The declared schema. If there is one, no row may affect how other rows are decoded."""
     decimal: str | None = None
-    rules: DataRules = ALL_DATA_RULES
+    detailed_kinds: bool = True
+    is_data_set: bool = True
+    """Whether the rows are training data, and not events or latencies. Only then are labelled amounts, missing class
+    labels, pairs of integers and European alphabets recognised."""
     is_header: Callable[[Sequence[str]], bool] | None = None
     """A function that decides whether the first row is a header. If given, it replaces the automatic detection."""
     separator: str | None = None
@@ -52,7 +54,7 @@ class TableFile:
 
         The result is None if no encoding was specified and the content is not text.
         """
-        encoding = self.encoding or encoding_of(self.data, european_first=DataRule.EUROPEAN_ENCODINGS in self.rules)
+        encoding = self.encoding or encoding_of(self.data, european_first=self.is_data_set)
         is_guess = self.encoding is None and encoding is not None and not encoding.startswith("utf")
         if is_guess and self.usual_encoding is not None:
             return self.usual_encoding

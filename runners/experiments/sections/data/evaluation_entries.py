@@ -23,7 +23,7 @@ _TOLERATED_OVERLAPS = [
     ("train+val", "val"),
     ("train+val", "all"),
 ]
-"""Further pairs that share rows. They cause only a warning, because released versions play them."""
+"""Further pairs that share rows. They cause only a warning."""
 
 
 def entry_of_tests(experiment: Experiment, own: dict[str, Any]) -> dict[str, Any] | None:

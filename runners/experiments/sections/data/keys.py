@@ -236,7 +236,7 @@ class DataSection(_WithSchema):
     declared: bool | None = key(
         None,
         "Whether a built-in data set is read with its [declared schema](formats.md#built-in-data-sets) "
-        "(if a player has a privacy budget). Runs that were stored without this key keep `false`.",
+        "(if a player has a privacy budget).",
         NoEffect(
             lambda s, e: s.declared and s.sources.isdisjoint(DECLARABLE),
             f"only {', '.join(DECLARABLE)} have two forms",
@@ -246,9 +246,7 @@ class DataSection(_WithSchema):
     blind: bool | None = key(
         None,
         "Whether test rows, held-out rows and the variables of private players are chosen [without regard to the "
-        "rows' values](../explanation/privacy.md#your-own-data) (for your own data, if a player has a privacy budget). "
-        "Runs that were "
-        "stored without this key keep `false`.",
+        "rows' values](../explanation/privacy.md#your-own-data) (for your own data, if a player has a privacy budget).",
         NoEffect(lambda s, e: s.blind and s.source == "synthetic", "data.source is 'synthetic'", "name a data set"),
     )
     train_rows: _Size | list[_Size] | SizeRange | None = key(

@@ -85,7 +85,7 @@ def rows_to_deal(experiment: Experiment, players: Sequence[Hashable]) -> Dataset
     """Returns the rows of the first source without its test rows."""
     section = experiment.data
     if section.players and section.group is None and section.holdout != "test":
-        # Released versions took `data.source` as it is without the entries, and stored runs depend on that.
+        # The entries may give each player only a part of `data.source`, so it is read without them.
         return without_tests(load_data(experiment), spec_of_groups(experiment, [({}, ())]))
     prepared = prepared_data(experiment, players)
     dataset = prepared.datasets[0]

@@ -14,7 +14,6 @@ import numpy as np
 from .....games.data.errors import DataSpecError
 from .....games.data.pipeline import prepare_data
 from .....games.data.readers.parsed_files import parsed
-from .....games.data.reading_rules import DataRule
 from .....games.data.spec import OWN_FILES, DataSpec, PlayerData
 from .....games.data.streams import Purpose, spawned_rng
 from ...experiment import Experiment, ExperimentError, known_sites
@@ -33,7 +32,7 @@ def data_spec(experiment: Experiment, players: Sequence[Hashable]) -> DataSpec:
 def names_in(experiment: Experiment, players: Iterable[Hashable]) -> PlayerNames:
     """Returns the names by which the keys of an experiment refer to its players."""
     nodes = list(players)
-    if DataRule.SITE_NAMES not in experiment.data.rules or experiment.data.source == "synthetic":
+    if experiment.data.source == "synthetic":
         return PlayerNames(nodes)
     # Only the numbered nodes of a user's graph get their sites in order, and not by name.
     may_clash = experiment.topology._is_own and "0" in map(str, nodes)

@@ -7,9 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal
 
-from .....games._compat.rule_versions import with_named_rules
 from .....games.data.spec import OWN_FILES, DataSpec, Partitioning, Preprocessing, Source
-from ...._compat.data_rules import under_rules
 from ...experiment import Experiment, ExperimentError, inputs_of, stored_preprocessing
 from ..model.lookup import tags_in, takes_tokens
 from ..section import given
@@ -54,19 +52,14 @@ def spec_of_groups(experiment: Experiment, groups: Sequence[tuple[dict[str, Any]
         partitioning=_partitioning(experiment, sources),
         encoder_kinds=PRETRAINED,
     )
-    spec = under_rules(spec, section.rules)
     return replace(spec, preprocessing=stored_preprocessing(experiment) or spec.preprocessing)
 
 
 def _source(experiment: Experiment, own: Mapping[str, Any], key: str) -> Source:
     kind = "table" if is_table(experiment, own) else source_of(experiment, own)
     options = options_of(experiment, own)
-    rules = None
     if kind in OWN_FILES:
         options = {**inherited_options(experiment, own), **options}
-    if kind in ("table", "npz") and "rules_version" in options:
-        options = with_named_rules(options)
-        rules = options.pop("rules")
 
     variable = own.get("variable")
     if variable is not None and not (isinstance(variable, str) and variable):
@@ -78,7 +71,6 @@ def _source(experiment: Experiment, own: Mapping[str, Any], key: str) -> Source:
         unlabelled=None if own.get("unlabelled") is None else str(own["unlabelled"]),
         variable=variable,
         encoders=encoders_in(experiment, own),
-        rules=rules,
         noise_stream=_noise_stream(experiment, own),
         key=key,
     )
@@ -108,7 +100,6 @@ def _preprocessing(experiment: Experiment) -> Preprocessing:
     at_players = section.where == "players"
     only_lists_classes = bool(section.classes) and not section.model_copy(update={"classes": None}).separate
     return Preprocessing(
-        rules=section.rules,
         separate=separate,
         # Under a privacy budget, a scale that is taken from the rows would weaken the guarantee.
         joins_plain_tables=only_lists_classes and not (private or blind or at_players),
@@ -153,14 +144,13 @@ def _may_use_class_numbers(experiment: Experiment) -> bool:
 
 def _partitioning(experiment: Experiment, sources: Sequence[Source]) -> Partitioning:
     section = experiment.data
-    # With a schema or a budget, one row's class and missing values must not affect which others are held out.
+    # With a schema or a budget, one row's class must not affect which others are held out.
     stratified = not (is_blind(experiment) or has_schema(experiment))
     return Partitioning(
         split=section.split.kind,
         split_options=section.split.options,
         test_share=section.test_share,
         holdout=section.holdout,
-        holdout_gaps=section.holdout_gaps or not stratified,
         stratified=stratified,
         common_tests=section.sources.issubset(OWN_FILES) and _are_different_files(sources),
         group=section.group,

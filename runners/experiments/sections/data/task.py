@@ -5,7 +5,6 @@ from typing import Any
 
 from .....games.data.preprocessing.columns.identifiers import kind_setting
 from .....games.data.preprocessing.preprocessor import Preprocessor
-from .....games.data.reading_rules import DataRule
 from .....games.data.spec import OWN_FILES, DataSpec, InferredTargets, Task
 from .....topology import named
 from .....topology._support.notes import Note, Remedy
@@ -18,12 +17,12 @@ _KINDS: Mapping[Task, str] = {"classification": "categorical", "regression": "re
 
 
 def inferred_targets(experiment: Experiment) -> InferredTargets:
-    """Returns the labels that may become numeric targets, so that an experiment that classifies continues to do so.
+    """Returns the labels that may become numeric targets, given the models and the split of an experiment.
 
     A scikit-learn regressor takes all likely amounts. Otherwise, a model or a split that needs classes allows none.
     Another personal model of the user's, or a privacy budget, allows only fractions and at least 100 distinct integers.
     """
-    if DataRule.NUMERIC_TARGETS not in experiment.data.rules or experiment.data.sources.isdisjoint(OWN_FILES):
+    if experiment.data.sources.isdisjoint(OWN_FILES):
         return "likely"  # Nothing is inferred, so no model needs to be loaded.
     model = experiment.model
     entries = [own["personal"] for own in model.players.values() if isinstance(own.get("personal"), Mapping)]
@@ -45,7 +44,7 @@ def task_notes(spec: DataSpec) -> list[str]:
 
 
 def target_notice(preprocessors: Sequence[Preprocessor]) -> list[str]:
-    """Returns the note for a Python caller if regression was assumed, which released versions did not do."""
+    """Returns the note for a Python caller if regression was assumed."""
     assumed = [one.spec for one in preprocessors if one.template.target and one.spec.preprocessing.task_is_assumed]
     return task_notes(assumed[0]) if assumed else []
 

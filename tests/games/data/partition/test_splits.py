@@ -472,3 +472,14 @@ def test_a_capped_player_with_an_equal_share_gets_no_further_class(capped: bool)
 def test_capped_is_true_or_false() -> None:
     with pytest.raises(SplitError, match="capped is 600, expected true or false"):
         split_dirichlet([0, 1], 2, rng_of(), concentration=0.5, capped=600)
+
+
+@pytest.mark.parametrize("holdout_gaps", [False, True])
+def test_rows_with_missing_values_are_held_out_only_on_request(holdout_gaps: bool) -> None:
+    data = Dataset.of({"level": [k / 7 if k % 2 else None for k in range(40)], "ward": "a"})
+    rng = np.random.default_rng(0)
+    (shard,) = split_dataset(data, 1, rng, kind="iid", holdout_fraction=0.5, holdout_gaps=holdout_gaps)
+    assert data.gaps[shard.holdout_indices].any() == holdout_gaps
+    assert (shard.holdout_gaps is not None) == holdout_gaps
+    assert sorted([*shard.train_indices, *shard.holdout_indices]) == list(range(40))
+    np.testing.assert_array_equal(shard.gaps, data.gaps[shard.train_indices])

@@ -100,10 +100,9 @@ def test_parts_of_an_archive_have_one_space(tmp_path, form):
     np.testing.assert_array_equal(np.concatenate([train.batch["x"], test.batch["x"]]), PIXELS[..., 0] / 255)
 
 
-def test_earlier_rules_read_parts_as_variables(tmp_path):
+def test_parts_are_one_variable_even_if_none_is_requested(tmp_path):
     file = saved(tmp_path, x_train=[0.5, 1.5], x_test=[2.5, 3.5])
     assert load_npz(file).batch.space.names == ("x",)
-    assert load_npz(file, rules_version=2).batch.space.names == ("x_train", "x_test")
 
 
 @pytest.mark.parametrize(
@@ -165,11 +164,10 @@ def test_a_federated_file_is_not_taken_for_a_table(tmp_path, content):
     assert "0.125" not in str(caught.value)
 
 
-def test_a_column_of_lists_is_left_out_unless_named_or_stored():
+def test_a_column_of_lists_is_left_out_unless_named():
     rows = {"tags": [["a"], ["b"]] * 5, "level": np.arange(10) / 3}
     assert Dataset.of(rows).notes[0].startswith("tags: left out, as it holds lists")
     assert "tags" in Dataset.of(rows, columns=list(rows)).batch.space
-    assert "tags" in Dataset.of(rows, rules_version=2).batch.space
 
 
 # --- the protocol of torch's Dataset

@@ -10,8 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
-from nashgossip.games.data.readers.texts import is_text, load_python_texts, load_texts
+from nashgossip.games.data.readers.texts import load_python_texts, load_texts
 from nashgossip.games.metadata.texts import decode_texts, encode_texts, text_variable
+from nashgossip.games.variables.variable import is_text
 from nashgossip.topology import UnknownNameError
 
 LETTERS = st.characters(exclude_characters="\0", exclude_categories=["Cs"])

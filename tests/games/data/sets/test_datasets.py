@@ -527,12 +527,13 @@ def test_npz_arrays_that_are_no_variables(
     assert str(path) in str(caught.value)
 
 
-def test_negative_integers_are_refused_only_under_the_released_rules(tmp_path: Path) -> None:
+def test_negative_integers_are_read_and_huge_ones_refused(tmp_path: Path) -> None:
     path = tmp_path / "own.npz"
     np.savez(path, x=np.array([1, -3]))
     assert load_npz(path).notes == ("x: integers from -3 to 1",)
-    with pytest.raises(DatasetCorrupt, match="'x' holds -3 to 1, expected counts 0, 1, …; save it as floats"):
-        load_npz(path, rules=frozenset())
+    np.savez(path, x=np.array([1, 2**63], np.uint64))
+    with pytest.raises(DatasetCorrupt, match=r"'x' holds 1 to \d+, expected counts 0, 1, …; save it as floats"):
+        load_npz(path)
 
 
 def test_npz_labels_may_have_classes_that_these_rows_lack(tmp_path: Path) -> None:

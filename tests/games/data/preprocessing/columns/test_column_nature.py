@@ -5,7 +5,6 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
-from nashgossip.games.data.errors import DatasetOptionError
 from nashgossip.games.data.preprocessing.columns.stored_types import typed_frame
 from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.metadata.columns import Column
@@ -99,11 +98,6 @@ def test_a_constant_is_exact_whatever_a_model_generates(value, generated):
         ("Unnamed: 0", [str(k * 37 % 101) for k in range(30)], "real"),
     ],
 )
-def test_version_1_of_the_rules_reads_as_earlier_releases_did(tmp_path, name, cells, kind):
-    assert read(tmp_path, cells, name, rules_version=1).views[0].kind == kind
+def test_some_kinds_are_recognised_only_with_detailed_kinds(tmp_path, name, cells, kind):
+    assert read(tmp_path, cells, name, detailed_kinds=False).views[0].kind == kind
     assert read(tmp_path, cells, name).views[0].kind != kind
-
-
-def test_an_unknown_version_of_the_rules_is_refused():
-    with pytest.raises(DatasetOptionError, match="rules_version is 4, expected 1, 2 or 3"):
-        Dataset.of({"x": np.arange(3.0)}, rules_version=4)

@@ -5,11 +5,9 @@ from datetime import date, time
 
 import numpy as np
 import pandas as pd
-import pytest
 
 from nashgossip.games.data.preprocessing.columns.source_types import source_frame
 from nashgossip.games.data.readers.tables.table import load_table
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.games.metadata.columns import Column
 
 K = np.arange(48) % 12
@@ -51,9 +49,6 @@ def test_a_csv_file_gets_the_types_with_which_pandas_reads_it(tmp_path):
     pd.testing.assert_frame_equal(restored(tmp_path / "t.csv"), pd.read_csv(tmp_path / "t.csv"))
 
 
-@pytest.mark.parametrize(
-    ("rules", "kind"), [(ALL_DATA_RULES, "categorical"), (ALL_DATA_RULES - {DataRule.CATEGORY_TYPES}, "real")]
-)
-def test_numbers_of_the_type_category_are_categories_unless_a_run_began_without_that_rule(tmp_path, rules, kind):
+def test_repeated_numbers_of_the_type_category_are_categories(tmp_path):
     TABLE[["area"]].assign(size=pd.Categorical(np.arange(48) / 7)).to_parquet(tmp_path / "t.parquet")
-    assert [column.kind for column in load_table(tmp_path / "t.parquet", rules=rules).columns] == [kind, "real"]
+    assert [column.kind for column in load_table(tmp_path / "t.parquet").columns] == ["categorical", "real"]

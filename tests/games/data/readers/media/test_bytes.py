@@ -17,9 +17,10 @@ from nashgossip.games.data.preprocessing.matching import coded_like, with_same_k
 from nashgossip.games.data.readers.arrays.npz import load_npz
 from nashgossip.games.data.readers.media.folders import load_folder
 from nashgossip.games.data.readers.media.images import load_images
-from nashgossip.games.data.readers.media.paired import load_paired_table
+from nashgossip.games.data.readers.media.paired import dataset_of_paired
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.media.variables import with_encoders
+from nashgossip.games.data.readers.tables.cells import read_cells
 from nashgossip.games.data.values import batch_with_gaps
 from nashgossip.games.space import batch_with_pixels
 from nashgossip.games.variables.pixels import Pixels
@@ -61,7 +62,7 @@ def loaded(container, folder):
     paths = write_folder(folder / "images")
     if container == "paths":
         pd.DataFrame({"x": paths, "label": LABELS}).to_csv(folder / "d.csv", index=False)
-        return load_paired_table(folder / "d.csv", "label")
+        return dataset_of_paired(read_cells(folder / "d.csv"), folder, "label")
     return load_images(folder / "images") if container == "classes" else load_folder("image", folder / "images")
 
 
@@ -123,7 +124,7 @@ def test_one_image_with_16_bits_keeps_its_precision_among_bytes(tmp_path):
 def test_a_missing_path_leaves_the_other_images_as_bytes(tmp_path):
     paths = write_folder(tmp_path / "images")
     pd.DataFrame({"x": [None, *paths[1:]], "label": LABELS}).to_csv(tmp_path / "d.csv", index=False)
-    data = load_paired_table(tmp_path / "d.csv", "label")
+    data = dataset_of_paired(read_cells(tmp_path / "d.csv"), tmp_path, "label")
     np.testing.assert_array_equal(data.batch.compact["x"].levels, [0 * IMAGES[0], *IMAGES[1:]])
     features = with_encoders(data, {"x": load_encoder("patches")}).batch["x"]
     np.testing.assert_array_equal(features[1:], load_encoder("patches").function(IMAGES[1:] / 255))

@@ -16,10 +16,8 @@ from nashgossip.games.data.readers.media.parquet_images import load_parquet_imag
 from nashgossip.games.data.readers.tables.cells import read_cells
 from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.data.readers.texts import load_texts
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 
 LABELS = [2, -1, 0, 1, -1, 2]
-EARLIER = ALL_DATA_RULES - {DataRule.MISSING_CLASS_LABELS}
 
 
 def rows(labels=LABELS, **columns):
@@ -65,9 +63,7 @@ def test_texts_without_a_class_are_left_out(tmp_path):
     assert data.labels.tolist() == [2, 0, 1, 2]
 
 
-def test_minus_one_stays_a_class_without_the_rule_or_the_metadata(tmp_path):
-    assert load_table(saved(rows(), tmp_path), "label", rules=EARLIER).classes == 4
-    assert Dataset.of(rows(), "label", rules=EARLIER).classes == 4
+def test_minus_one_stays_a_class_without_the_metadata(tmp_path):
     rows().to_pandas().to_parquet(tmp_path / "plain.parquet")
     assert load_table(tmp_path / "plain.parquet", "label").classes == 4
 

@@ -289,7 +289,7 @@ def test_a_column_of_kind_log_stays_above_0_and_keeps_its_shape() -> None:
 
 def test_a_frequent_word_among_numbers_of_one_unit_is_no_second_unit(tmp_path: Path) -> None:
     text = "\n".join(["ill,weight", *(f"flu,{60 + k} kg" for k in range(20)), *["cold,refused"] * 30])
-    assert read(tmp_path, text, rules_version=1).columns[1].kind == "categorical"
+    assert read(tmp_path, text, detailed_kinds=False).columns[1].kind == "categorical"
     weight = read(tmp_path, text).columns[1]
     assert (weight.kind, weight.unit, weight.gaps) == ("real", "kg", 30)
 

@@ -5,7 +5,6 @@ import pandas as pd
 import pytest
 
 from nashgossip.games.data.errors import DatasetOptionError
-from nashgossip.games.data.readers.media.paired import load_paired_table
 from nashgossip.games.data.readers.tables import column_names
 from nashgossip.games.data.readers.tables.table import load_table
 
@@ -45,6 +44,6 @@ def test_the_width_is_refused_before_damaged_rows_are_found(tmp_path, suffix, op
     WRITERS[suffix](file := tmp_path / f"t.{suffix}")
     content = file.read_bytes()
     file.write_bytes(content[:4] + bytes(40) + content[44:] if suffix == "parquet" else content + b"1," * 20 + b"\n")
-    for load in (load_table, load_paired_table, lambda file, **given: load_tables([{"file": file, **given}])):
+    for load in (load_table, lambda file, **given: load_tables([{"file": file, **given}])):
         with pytest.raises(DatasetOptionError, match="8 columns"):
             load(file, **options)

@@ -17,7 +17,6 @@ EXPERIMENT = {
     "play": {"runner": "rounds", "moves": 1, "samples": 100, "measure": 20},
 }
 TESTED = {"data.test": {"file": "test.npz"}}
-RELEASED = {"data.rules_version": 3}
 
 
 @pytest.fixture(autouse=True)
@@ -65,10 +64,8 @@ def test_files_may_differ_in_their_number_types(other, settings):
     assert not outcome_of(prepared(NUMBERS, settings)).players[0].rejected
 
 
-def test_models_of_counts_and_stored_runs_keep_counts():
+def test_models_of_counts_keep_counts():
     assert prepared(NUMBERS, {"model.kind": "naive-bayes"}).game.space(0)["x"].kind == "count"
-    with pytest.raises(ValueError, match=r"x \(count\)"):
-        prepared(NUMBERS, RELEASED)
     with pytest.raises(ExperimentError, match="has negative integers, expected counts for this model"):
         prepared(NUMBERS - 9, {"model.kind": "naive-bayes", "privacy.epsilon": 1.0})
 
@@ -87,13 +84,12 @@ def test_missing_cells_get_the_median_of_the_players_own_training_rows(settings)
             np.testing.assert_array_equal(rows["x"], np.nan_to_num(in_file, nan=median))
 
 
-def test_rows_lack_an_array_only_without_any_cell_except_in_stored_runs():
+def test_rows_lack_an_array_only_without_any_cell():
     x = NUMBERS.astype(float)
     x[:10] = np.nan
     x[10:30, 0] = np.nan
-    for settings, expected in (({}, 10), (RELEASED, 30)):
-        specs = prepared(x, settings | {"data.holdout": 0}).game.specs.values()
-        assert sum(len(part) for spec in specs for part in spec.parts if "x" not in part.space) == expected
+    specs = prepared(x, {"data.holdout": 0}).game.specs.values()
+    assert sum(len(part) for spec in specs for part in spec.parts if "x" not in part.space) == 10
 
 
 def test_an_empty_column_is_reported(caplog):

@@ -138,13 +138,12 @@ def test_a_table_gives_the_same_game_from_each_format_and_from_a_column_of_owner
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("save", [archive, paths, table, texts])
-def test_sites_share_their_test_rows_except_in_older_runs(save):
+def test_sites_share_their_test_rows(save):
     def labels(data):
         experiment = plan(data, model={"kind": "naive-bayes"})
         return [tests.labels.tolist() for tests in load_tests(experiment, ["north", "south"])]
 
     assert labels(sites(save, CLASSES)) == [[0, 0, 1, 1, 2, 2]] * 2
-    assert labels(sites(save, CLASSES) | {"rules_version": 3}) == [[0, 0, 1], [1, 2, 2]]
     assert labels(with_test_file(save, CLASSES)) == [CLASSES[9::2].tolist()] * 2
 
 
@@ -228,7 +227,6 @@ def test_labels_are_collected_only_where_that_is_allowed():
     signed = archive("signed", 10 * CLASSES - 10)
     budget = {"epsilon": 1}
     assert words_of(load_data(plan(sparse))) == ("10", "20", "30")
-    assert words_of(load_data(plan(sparse | {"rules_version": 3}))) == 31
     assert words_of(load_data(plan(sparse | {"options": {"classes": 40}}))) == 40
     assert words_of(load_data(plan(sparse, privacy=budget))) == 31
     listed = load_data(plan(signed | {"classes": [10, 5, 0, -10]}, privacy=budget))

@@ -47,8 +47,6 @@ def test_a_client_may_lack_the_highest_class():
     game = prepared("naive-bayes", **data).game
     assert game.space(0) == game.space(1)
     assert (game.space(0)["y"].categories, game.space(0)["visits"].kind) == (4, "count")
-    with pytest.raises(ValueError, match="or set data.options.classes"):
-        prepared({"kind": "naive-bayes", "options": {"variables": ["x", "y"]}}, **data, rules_version=2)
 
 
 def test_hvae_takes_a_channel_axis_and_names_the_shape_that_it_refuses():
@@ -58,16 +56,6 @@ def test_hvae_takes_a_channel_axis_and_names_the_shape_that_it_refuses():
     assert prepared(model, source="npz", file="a.npz", label="y").game.space(0)["x"].shape == (8, 8)
     with pytest.raises(ExperimentError, match=r"of shape \(rows, columns\), the data has x \(1×8×8\)"):
         prepared(model, source="npz", file="a.npz", label="y", options={"channels_first": False})
-
-
-def test_a_stored_run_keeps_its_channel_axis():
-    np.savez("a.npz", x=X.reshape(20, 1, 4, 3), y=Y[:20])
-    Path("run").mkdir()
-    Path("run/about.json").write_text('{"format": 4}')
-    for file in ("new.yaml", "run/experiment.yaml"):
-        Path(file).write_text(yaml.safe_dump(content(source="npz", file="a.npz", label="y", holdout_gaps=True)))
-    assert load_data(load_experiment("new.yaml")).batch["x"].shape == (20, 4, 3)
-    assert load_data(load_stored(Path("run"))).batch["x"].shape == (20, 1, 4, 3)
 
 
 def test_one_archive_holds_owners_and_test_rows():

@@ -152,7 +152,7 @@ def test_floats_on_the_right_scale_are_kept(first, second):
 
 @pytest.mark.parametrize(
     ("keys", "sections"),
-    [({"rules_version": 3}, {}), ({}, BUDGET), ({"noise": 1e-9}, {}), ({"encoders": {"x": "own_sets:flat"}}, {})],
+    [({}, BUDGET), ({"noise": 1e-9}, {}), ({"encoders": {"x": "own_sets:flat"}}, {})],
 )
 def test_pixels_that_must_not_be_rescaled_give_a_warning(keys, sections):
     with pytest.warns(DatasetWarning, match=r"x has values from 2 to 219 in float32, but pixels that were scaled to"):
@@ -213,13 +213,10 @@ def test_classes_of_players_match_by_name(first, second, keys, sections):
         assert dataset.classes == 4
 
 
-@pytest.mark.parametrize(
-    ("names", "keys", "sections"),
-    [(["Ash", "Elm"], {}, {}), (["ash", "oak"], {"rules_version": 3}, {}), (["ash", "oak"], {}, BUDGET)],
-)
-def test_classes_that_must_not_be_renumbered_give_a_warning(names, keys, sections):
+@pytest.mark.parametrize(("names", "sections"), [(["Ash", "Elm"], {}), (["ash", "oak"], BUDGET)])
+def test_classes_that_must_not_be_renumbered_give_a_warning(names, sections):
     with pytest.warns(DatasetWarning, match=r"number their classes differently: .* list all names in data\.classes"):
-        assert private_sets(two_sets(TREES, names) | keys, **sections)[1].labels.tolist() == [0, 1]
+        assert private_sets(two_sets(TREES, names), **sections)[1].labels.tolist() == [0, 1]
 
 
 def test_an_unknown_class_of_the_test_rows_gives_a_warning():
@@ -264,9 +261,14 @@ def test_only_the_training_part_of_a_folder_is_read(tmp_path, source, train, tes
         assert (len(dataset), dataset.columns[0].words) == (2, ("ash", "elm"))
     advised = {"source": source, "file": str(tmp_path / train), "test": {"file": str(tmp_path / test)}}
     assert evaluation_set({"players": {"default": advised}}).labels.tolist() == [0, 1]
+
+
+@pytest.mark.parametrize("source", ["images", "audio", "text"])
+def test_parts_without_classes_are_read_as_classes_with_a_warning(tmp_path, source):
+    entry = fill(tmp_path, source, ["train", "test"])
     with pytest.warns(DatasetWarning, match="are all read, like folders of classes"):
-        [stored] = private_sets({"players": {"default": entry}, "rules_version": 3})
-    assert set(stored.columns[0].words) == {train, test}
+        [dataset] = private_sets({"players": {"default": entry}})
+    assert dataset.columns[0].words == ("test", "train")
 
 
 @pytest.mark.parametrize("source", ["images", "audio", "text"])

@@ -14,7 +14,6 @@ from nashgossip import runners, topology
 from nashgossip.games import Dataset
 from nashgossip.games.data.checks.findings import findings_of
 from nashgossip.games.data.errors import DatasetOptionError
-from nashgossip.games.data.reading_rules import DataRule
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
@@ -144,19 +143,6 @@ def test_an_inferred_task_is_recorded_and_a_schema_declares_it():
 def test_a_python_caller_is_told_of_an_assumed_regression(caplog):
     runners.build_game(plan_of(saved("table", "rows", prices(40), "rent") | {"label": "rent"}))
     assert "regression of 'rent' is assumed" in caplog.text
-
-
-def test_old_parsing_rules_give_classes_and_claim_no_regression():
-    data = saved("table", "rows", prices(40).round()) | {"options": {"rules_version": 3}}
-    found = prepared(data)
-    assert (found.datasets[0].label, found.spec.preprocessing.task) == ("price", "classification")
-
-
-def test_a_stored_run_keeps_its_classes():
-    rules = [str(rule) for rule in DataRule if rule is not DataRule.NUMERIC_TARGETS]
-    data = saved("table", "rows", prices(40).round()) | {"reading_rules": rules}
-    for kinds in ({}, {"price": "real"}, {"price": "count"}):
-        assert prepared(data | {"options": {"kinds": kinds}}).datasets[0].label == "price"
 
 
 @pytest.mark.parametrize(

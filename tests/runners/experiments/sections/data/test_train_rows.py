@@ -65,13 +65,6 @@ def test_a_players_rows_do_not_depend_on_which_players_are_loaded(plan):
     assert shards(experiment, [2])[0].train == shards(experiment)[2].train
 
 
-def test_surplus_rows_with_gaps_are_not_held_out_if_that_is_turned_off(plan):
-    for shard in shards(plan("data.train_rows=5", "data.holdout_gaps=false")):
-        assert shard.holdout_gaps is None
-        assert (shard.holdout["x"] % 5 > 0).all()
-        assert len(shard.holdout) + (shard.train["x"] % 5 > 0).sum() == 40
-
-
 @pytest.mark.parametrize("value", ["0", "2.5", "many", "[3, 0, 3]", "{min: 9, max: 2}", "{from: 2}"])
 def test_a_bad_limit_gets_one_message_with_all_forms(plan, value):
     with pytest.raises(ExperimentError, match=r"^sites: data\.train_rows: expected a whole number .*\(got: [^;]*$"):

@@ -1,4 +1,4 @@
-"""Value labels, pairs of integers, identifiers, time zones and ligatures, under the current and the earlier rules."""
+"""Value labels, pairs of integers, identifiers, time zones and ligatures in tables."""
 
 import numpy as np
 import pandas as pd
@@ -45,10 +45,9 @@ def test_labelled_amounts_stay_numbers(tmp_path, name, labels, plain, expected):
     assert data.table()["n"].tolist()[: len(labels)] == expected
 
 
-def test_labelled_amounts_under_a_schema_and_under_earlier_rules(tmp_path):
+def test_labelled_amounts_under_a_schema(tmp_path):
     file = labelled_file(tmp_path / "t.dta", [0, *AMOUNTS], {0: "None"})
     assert load_table(file).notes[-1].endswith("read as numbers too: 0 for 'None'")
-    assert load_table(file, rules_version=2).columns[0].gaps == 3
     real, words = {"kind": "real", "bounds": [0, 50], "decimals": 0}, {"kind": "categorical", "categories": [1, "None"]}
     assert [load_table(file, schema={"columns": {"n": n}}).table()["n"][0] for n in (real, words)] == [0, "None"]
 
@@ -64,7 +63,6 @@ def test_labelled_amounts_under_a_schema_and_under_earlier_rules(tmp_path):
         ("weight, kg", {}, [34.2], True),
         ("weight", {}, [34.2], False),
         ("weight,net", {"decimal": ","}, [34.2], False),
-        ("age,visits", {"rules_version": 2}, [34.2], False),
     ],
 )
 def test_the_header_decides_between_two_columns_and_a_decimal_comma(tmp_path, header, options, row, noted):
@@ -86,7 +84,6 @@ def test_identifiers_are_recognised_by_name_or_by_their_lack_of_ties():
     assert not any(omitted(name, dense * 17) for name in ("income", "amount_paid", "idle"))
     assert not omitted("day", dense)
     assert not omitted("idcode", dense, columns=["idcode"])
-    assert not omitted("idcode", dense, rules_version=2)
 
 
 @pytest.mark.slow_after(3)
@@ -107,7 +104,6 @@ def test_times_in_several_zones_are_converted_to_utc(zone):
     schema = {"columns": {"seen": {"kind": "date", "bounds": ["2024-01-01", "2025-01-01"], "format": form}}}
     for options in ({}, {"schema": schema}):
         assert Dataset.of(rows, **options).table()["seen"].tolist() == list(STAMPS.strftime(form))
-    assert Dataset.of(rows, rules_version=2).columns[0].kind == "identifier"
 
 
 def test_an_ambiguous_zone_among_others_is_rejected():
@@ -115,10 +111,9 @@ def test_an_ambiguous_zone_among_others_is_rejected():
         Dataset.of({"seen": ["2024-03-05 08:32 Asia/Tokyo", "2024-03-05 08:32 IST"]})
 
 
-@pytest.mark.parametrize("version", [2, 3])
-def test_the_french_ligature_is_read_from_version_3(tmp_path, version):
+def test_the_french_ligature_is_read(tmp_path):
     file = tmp_path / "t.csv"
     file.write_text("âge,signe\n" + "31,fièvre\n45,œdème\n" * 30, "cp1252")
-    texts = decode_texts(load_texts(file, column="signe", rules_version=version).batch["text"])
-    for words in (load_table(file, rules_version=version).columns[1].words, texts):
-        assert (set(words) == {"fièvre", "œdème"}) == (version == 3)
+    texts = decode_texts(load_texts(file, column="signe").batch["text"])
+    for words in (load_table(file).columns[1].words, texts):
+        assert set(words) == {"fièvre", "œdème"}

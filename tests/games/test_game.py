@@ -14,6 +14,7 @@ from nashgossip.games import (
     BatchError,
     Bernoulli,
     BoundaryError,
+    Categorical,
     Game,
     GameError,
     Gaussian,
@@ -215,6 +216,13 @@ def test_a_sender_may_know_more_than_the_listener_but_not_less() -> None:
     G = nx.relabel_nodes(G, {"rich": "poor", "poor": "rich"})
     with pytest.raises(GameError, match="edge poor -> rich does not carry n, which the model of player rich needs"):
         Game(G, specs)
+
+
+def test_other_numbers_of_categories_suggest_the_option_classes() -> None:
+    families = Categorical(3), Categorical(4)
+    specs = {k: PlayerSpec(one, data=one.space.batch({"x": list(range(3 + k))})) for k, one in enumerate(families)}
+    with pytest.raises(SpaceError, match="or set data.options.classes"):
+        Game(pair(), specs)
 
 
 def test_one_name_for_different_variables_is_refused() -> None:

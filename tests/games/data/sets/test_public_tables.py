@@ -13,11 +13,10 @@ from nashgossip.games.data import (
     DatasetCorrupt,
     DatasetNotFound,
     DatasetOptionError,
-    census,
-    heart_disease,
     load_census,
     load_heart_disease,
 )
+from nashgossip.games.data.sets import census, heart_disease
 from nashgossip.topology import UnknownNameError
 
 PEOPLE = "PUMA,AGEP,SEX,NOC\n01-01301,18,2,N\n01-01301,47,1,0\n06-07502,33,1,12\n"

@@ -5,7 +5,7 @@ from ...agents._compat.rounded_buffers import loads_rounded_buffers
 from ...topology._compat.adapters import Adapter, old_members, takes_old
 from ...topology._compat.fields import old_dataclass, old_field
 from .averaging import loads_averaged_models
-from .old_objects import takes_rules_version, unpickles_old_run, unpickles_without_new_keys
+from .old_objects import unpickles_old_run, unpickles_without_new_keys
 from .run_writing import with_writing_methods
 from .simulation_state import loads_earlier_states
 from .trace_files import reads_trace_file
@@ -488,25 +488,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         "PlayerOutcome": [old_field("held_out", "figures", "runners._compat.released.player_figures")],
     },
     "runners.experiments.remote_rows": {"build_lean_game": [takes_old(ask="read")]},
-    "runners.experiments.sections.data.keys": {
-        "DataSection": [
-            takes_rules_version("data"),
-            old_members(called=True, rules_version="runners._compat.rule_versions.data_version"),
-        ]
-    },
-    "runners.experiments.sections.model.keys": {
-        "ModelSection": [
-            takes_rules_version("model"),
-            old_members(called=True, rules_version="runners._compat.rule_versions.model_version"),
-        ]
-    },
     "runners.experiments.sections.section": {"Section": [unpickles_without_new_keys]},
-    "runners.experiments.sections.topology.keys": {
-        "TopologySection": [
-            takes_rules_version("topology"),
-            old_members(called=True, rules_version="runners._compat.rule_versions.topology_version"),
-        ]
-    },
     "runners.network.durations": {"Duration.__post_init__": [reads_trace_file]},
     "runners.playing": {
         "Playthrough": [takes_old(looked="earlier_measurements")],

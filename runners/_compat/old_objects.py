@@ -1,36 +1,8 @@
 """Accepts sections and runs that a program builds, copies or unpickles as it did with a released version."""
 
-from collections.abc import Mapping
 from typing import Any
 
-from ...topology._compat.adapters import Adapter, released
-
-
-def takes_rules_version(name: str) -> Adapter:
-    """Returns a decorator with which the class of the section `name` translates `rules_version`."""
-
-    def current(values: Mapping[str, Any]) -> Any:
-        return released("runners._compat.rule_versions.without_versions")({name: dict(values)})[name]
-
-    def decorate(section: Any) -> Any:
-        base = section.__mro__[1]
-
-        def init(self: Any, /, **values: Any) -> None:
-            base.__init__(self, **current(values))
-
-        def model_copy(self: Any, *, update: Mapping[str, Any] | None = None, deep: bool = False) -> Any:
-            return base.model_copy(self, update=current(update or {}), deep=deep)
-
-        def setstate(self: Any, state: dict[str, Any]) -> None:
-            base.__setstate__(self, {**state, "__dict__": current(state["__dict__"])})
-
-        init.__pydantic_base_init__ = True  # type: ignore[attr-defined]  # Validation need not call it.
-        section.__init__ = init
-        section.model_copy = model_copy
-        section.__setstate__ = setstate
-        return section
-
-    return decorate
+from ...topology._compat.adapters import released
 
 
 def unpickles_without_new_keys(section: Any) -> Any:

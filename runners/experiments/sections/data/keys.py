@@ -10,14 +10,12 @@ from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games import fleet
 from .....games.data.preprocessing.schemas.schema import Schema
-from .....games.data.reading_rules import DataRule, DataRules
 from .....games.data.sets.registry import DECLARABLE
 from .....games.data.spec import OWN_FILES
 from .....games.player_spec import Stream
 from .....topology._support.plugins import split_reference
 from .....topology._support.values.mappings import without
 from ...files.plain_yaml import read_yaml
-from ..rule_names import DataRuleNames, names_of
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
 
 _FILE_KEYS = ("file", "label", "player", "columns", "drop")
@@ -228,11 +226,6 @@ class DataSection(_WithSchema):
         ),
         label="held-out fraction of the rows",
     )
-    holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
-    reading_rules: DataRuleNames = key(
-        names_of(DataRule),
-        "The names of the rules by which tables, texts, arrays and folders are read (all). A stored run keeps its own.",
-    )
     declared: bool | None = key(
         None,
         "Whether a built-in data set is read with its [declared schema](formats.md#built-in-data-sets) "
@@ -406,11 +399,6 @@ class DataSection(_WithSchema):
         """Whether the section uses keys with which each player's data is read on its own, and matched afterwards."""
         entries = any(own.keys() & PLAYER_KEYS for own in self.players.values())
         return entries or bool(self.encoders) or self.classes is not None or self.source in ("audio", "mixed")
-
-    @property
-    def rules(self) -> DataRules:
-        """The rules that `reading_rules` names."""
-        return frozenset(map(DataRule, self.reading_rules))
 
     @property
     def holdout_share(self) -> float:

@@ -1,4 +1,4 @@
-"""Writes small, seeded files of every data source. Their cells and layouts exercise the special cases of the readers."""
+"""Writes small, seeded files of every data source, with cells and layouts that are hard to read."""
 
 import io
 import wave

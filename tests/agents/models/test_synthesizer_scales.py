@@ -8,7 +8,6 @@ import pytest
 import nashgossip as ng
 from nashgossip.agents import Source, SynthesizerModel, check_model
 from nashgossip.games import Space, Variable
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.games.variables.variable import COUNTS, Units
 from nashgossip.runners import build_game
 
@@ -157,14 +156,12 @@ def test_a_pickle_of_a_released_version_generates():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [{"kind": Normal}, {"kind": "synthesizer", "options": {"make": Normal}}])
-@pytest.mark.parametrize("left_out", [set(), {DataRule.STANDARDISED_COUNTS}])
-def test_an_experiment_of_a_released_version_keeps_unscaled_counts(model, left_out):
-    rules = sorted(map(str, ALL_DATA_RULES - left_out))
+def test_an_experiment_gives_a_synthesizer_standardised_counts(model):
     data = {"source": pd.DataFrame({"age": patients()["age"], "y": patients()["ill"]}), "label": "y"}
-    keys = {"data": {**data, "reading_rules": rules}, "topology": nx.path_graph(2), "model": model}
+    keys = {"data": data, "topology": nx.path_graph(2), "model": model}
     spec = build_game(ng.runners.load_experiment(keys)).specs[0]
     spec.model().learn([Source(spec.parts[0], 1.0, own=True)], np.random.default_rng(0))
-    assert (Normal.seen["age"].min() > 0) == bool(left_out)
+    assert Normal.seen["age"].min() < 0
 
 
 def test_labels_of_arrays_come_back_among_those_of_the_training_rows():

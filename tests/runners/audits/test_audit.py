@@ -325,7 +325,7 @@ def test_players_that_cannot_be_attacked_are_named():
     assert {f.player for f in found.players} == {0, 1}
     assert audit_lines(found)[:2] == [
         "PARTLY TESTED: 1 of 3 players were not tested, or not on all rows",
-        "player 2: no held-out rows; set data.holdout above 0 and, for incomplete rows, data.holdout_gaps=true",
+        "player 2: no held-out rows; set data.holdout above 0",
     ]
     assert (found.verdict, found.leak) == ("partly tested: leak", True)
     assert found.notes[0].startswith("The likelihood-ratio attack was left out")

@@ -169,23 +169,6 @@ def test_a_player_with_a_gap_in_every_row_is_attacked(plan, tmp_path):
     assert (sizes, found.untested) == ({0: (70, 30), 1: (70, 30)}, {})
 
 
-@pytest.mark.slow
-def test_a_run_stored_without_the_key_keeps_its_training_rows(plan, tmp_path):
-    run = run_experiment(plan, ["data.holdout_gaps=false"], out=str(tmp_path / "run"), progress=False)
-    file = run.path / "experiment.yaml"
-    file.write_text(file.read_text().replace("  holdout_gaps: false\n", ""))
-    assert "holdout_gaps" not in file.read_text()
-    specs = build_game(load_experiment(file)).specs
-    assert specs[1].rows == 100
-    found = audit_run(run.path, shadows=0)
-    assert {f.player for f in found.players} == {0}
-    nearest = found.players[0].attacks["nearest"]
-    assert nearest.members + nearest.others == 50  # the complete rows
-    assert found.untested[0] == "incomplete rows were not attacked, as none was held out; set data.holdout_gaps=true"
-    assert found.untested[1].startswith("no held-out rows")
-    assert found.verdict.startswith("partly tested: ")
-
-
 def test_a_constant_column_does_not_hide_copies():
     """Some sites code a missing measurement as a constant."""
     rng = np.random.default_rng(0)

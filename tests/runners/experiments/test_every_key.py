@@ -121,8 +121,6 @@ PROBES = {
     "data.split.kind": ("whole", *FAMILY),
     "data.split.options": ("{concentration: 50}", *FAMILY, "data.split={kind: quantity, options: {concentration: 5}}"),
     "data.holdout": ("0.5",),
-    "data.holdout_gaps": ("false", "data={source: table, file: gaps.csv, label: c}", "model={kind: naive-bayes}"),
-    "data.reading_rules": ("[]", "data={source: table, file: ids.csv, label: c}", "model={kind: naive-bayes}"),
     "data.blind": ("true", "data={source: breast-cancer}", "model={kind: naive-bayes}"),
     "data.declared": ("true", "data={source: breast-cancer}", "model={kind: naive-bayes}"),
     "data.train_rows.min": ("data.train_rows={min: 2, max: 8}", *FAMILY, "data.train_rows={min: 5, max: 8}"),
@@ -322,8 +320,6 @@ LISTED = {
     "model.all_variables": ("applies only to black boxes, and is set for runs of released versions",),
     "privacy.recipe": ("is quiet without a budget, so that studies can vary ε; test_epsilon.py tests it",),
     "alpha.anchored": ("permits a graph without anchors, and changes no other",),
-    "data.holdout_gaps": ("applies only to rows with gaps, and is set by itself for runs of released versions",),
-    "data.reading_rules": ("applies only to files that earlier versions misread, and is set for their runs",),
     "network.compute.kind": ("a fleet has exponential compute times anyway", "fleet", "fleet on arrays"),
     "network.compute.mean": ("is the unit of virtual time, which matters only beside other times", "virtual"),
     "network.in_seconds": ("labels simulated time; tests/runners/experiments/files/test_units.py tests it",),
@@ -404,8 +400,6 @@ def write_files(folder):
     for name in ("rows", "more", "groups"):
         rows = pd.DataFrame({"x": rng.normal(size=48), "y": rng.normal(size=48), "c": rng.choice(["a", "b"], 48)})
         (rows.assign(g=np.arange(48) % 4) if name == "groups" else rows).to_csv(folder / f"{name}.csv", index=False)
-    rows.assign(x=rows["x"].mask(rows.index % 2 == 0)).to_csv(folder / "gaps.csv", index=False)
-    rows.assign(idcode=np.arange(48) ** 2).to_csv(folder / "ids.csv", index=False)
     texts = {
         "edges.csv": "source,target\n0,1\n1,2\n2,0\n2,3\n",
         "other.csv": "source,target\n0,1\n1,2\n2,3\n",

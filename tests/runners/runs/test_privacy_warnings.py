@@ -8,7 +8,6 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from nashgossip.runners import read_study, study
 from nashgossip.runners.cli.main import app
 
 from ..cli.pictures import no_layout as no_layout
@@ -85,28 +84,3 @@ def test_a_run_that_generated_no_rows_says_that_it_was_not_checked(tmp_path, exp
     shown, _, page = run(tmp_path, experiment | {"play": {"moves": 2, "measure": 0}})
     assert "not checked for copies of the private rows of players 0, 1" in shown
     assert "not checked for copies of the private rows of players 0, 1" in page
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("by_directory", [False, True])
-def test_a_study_of_a_released_version_keeps_its_held_out_rows(tmp_path, experiment, by_directory):
-    source = {"name": "old", "experiment": experiment, "seeds": 1}
-    study(source, out="study", jobs=1)
-    file = tmp_path / "study" / "study.yaml"
-    stored = yaml.safe_load(file.read_text("utf-8"))
-    del stored["experiment"]["data"]["holdout_gaps"]
-    file.write_text(yaml.safe_dump(stored))
-    study("study" if by_directory else source, out="study", jobs=1)
-    assert read_study("study").file.base()["data"]["holdout_gaps"] is False
-
-
-@pytest.mark.slow
-def test_a_study_of_a_released_version_keeps_its_default_model(tmp_path, experiment):
-    unnamed = {key: value for key, value in experiment.items() if key != "model"}
-    study({"name": "old", "experiment": unnamed | {"model": {"kind": "naive-bayes"}}, "seeds": 1}, out="study", jobs=1)
-    file = tmp_path / "study" / "study.yaml"
-    stored = yaml.safe_load(file.read_text("utf-8"))
-    del stored["experiment"]["data"]["holdout_gaps"]
-    file.write_text(yaml.safe_dump(stored))
-    study({"name": "old", "experiment": unnamed, "seeds": 1}, out="study", jobs=1)
-    assert read_study("study").file.base()["model"]["kind"] == "naive-bayes"

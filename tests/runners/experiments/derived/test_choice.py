@@ -17,7 +17,6 @@ from nashgossip.runners.experiments.remote_rows import answer_here, spec_sources
 from nashgossip.runners.runs.leaks.notice import leak_notes
 from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
-from nashgossip.runners.studies.reuse.revisions import continued, revised_keys
 
 from ...cli.pictures import no_pictures as no_pictures
 
@@ -104,7 +103,6 @@ def test_class_of_one_player_still_crosses_the_whole_graph():
         (("model={family: class-conditional-gaussian, smoothing: 1}",), GENERAL),
         (("model.players={'0': {kind: naive-bayes}}",), GENERAL),
         (("model.options.generator={kind: naive-bayes}",), GENERAL),
-        (("data.rules_version=3",), GENERAL),
         (("gossip.memory={budget: 150}",), GENERAL),
         (("defence.trust={}",), (SHORT, ROWS, True, "compact-32")),
         (("model.publish=[x]",), (SHORT, ROWS, False, "compact-32")),
@@ -226,20 +224,6 @@ def test_stored_study_derives_for_each_trial():
     assert prepare(experiment_of(base, settings=["model.kind=low-rank-mixture"])).experiment.model.options == {}
 
 
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("experiment", [RING, RING | {"data": {}, "model": {"family": "gaussian"}}])
-def test_study_of_an_earlier_version_keeps_the_general_defaults(experiment):
-    source = {"name": "s", "experiment": experiment, "set": {"play": {"measure": 0}}, "seeds": 1}
-    written = yaml.safe_load(dump_experiment(load_experiment(experiment)))
-    del written["data"]["reading_rules"]
-    Path("study.yaml").write_text(yaml.safe_dump(source | {"experiment": written}))
-    Path("about.json").write_text("{}")
-    file = continued(parse_study(source).whole(), ".")
-    assert revised_keys(".", file) == []
-    [trial] = plan_trials(file, file.base())
-    assert prepare(experiment_of(file.base(), settings=trial.settings)).derived.notes() == []
-
-
 @pytest.mark.slow
 def test_study_does_not_reuse_a_derived_trial_for_the_general_default():
     source = {"name": "s", "experiment": RING, "set": {"play.moves": 1, "play.measure": 0}, "seeds": 1}
@@ -300,6 +284,5 @@ def test_only_pretrained_weights_get_the_lower_learning_rate():
     Path("texts.txt").write_text("\n\n".join(f"This is the text with the number {k}." for k in range(40)))
     assert rates() == [5e-5] * 4
     assert rates("model.options.rate=0.001") == [0.001] * 4
-    assert rates("data.rules_version=3") == [None] * 4
     others = "'1': {options: {lora: 4}}, '2': {options: {model: tiny}}, '3': {options: {model: {model_type: gpt2}}}"
     assert rates(f"model.players={{{others}}}") == [5e-5, None, None, None]

@@ -2,7 +2,6 @@
 
 import pytest
 
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import study
 from nashgossip.runners.experiments.derived.curves import with_curve
 from nashgossip.runners.experiments.files.loading import open_content
@@ -11,7 +10,6 @@ from nashgossip.runners.experiments.prepare import prepare
 from ...cli.pictures import no_pictures as no_pictures
 from .test_table_options import HALVES, experiment
 
-RELEASED = f"data.reading_rules=[{', '.join(sorted(ALL_DATA_RULES - {DataRule.DERIVED_CURVES}))}]"
 SMALL = ("data.test_share=0.8", "play.runner=rounds", "play.samples=100")
 
 
@@ -25,7 +23,6 @@ SMALL = ("data.test_share=0.8", "play.runner=rounds", "play.samples=100")
         ("model.personal.curve=false", (3, False)),
         ("model.kind=trees", (2, False)),
         ("data.test_share=0", (2, False)),
-        (RELEASED, (2, False)),
     ],
 )
 def test_only_a_trial_that_leaves_them_open_gets_more_measurements(setting, expected, tmp_path):

@@ -8,7 +8,6 @@ import pytest
 from nashgossip.agents import SynthesizerModel
 from nashgossip.agents.models.describing.description import Cost, Description, Recommendation
 from nashgossip.games import ModelTags
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import ExperimentError, predict, run_data
 from nashgossip.runners.experiments.default_models import DEFAULTS, Default
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
@@ -19,8 +18,6 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.model.kinds import _KINDS
 
 from .test_table_options import HALVES, experiment
-
-RELEASED = f"data.reading_rules=[{', '.join(sorted(ALL_DATA_RULES - {DataRule.DERIVED_FROM_DESCRIPTIONS}))}]"
 
 
 class Jitter:
@@ -103,7 +100,6 @@ def test_a_new_default_gets_scores_a_gain_and_a_report(new_default, tmp_path):
         ({"model.kind": "naive-bayes"}, (), [None] * 4),
         ({"model.kind": "gaussian-mixture"}, (), [None] * 4),
         ({"model.kind": Jitter, "model.personal.kind": None}, (), [None] * 4),
-        ({"model.kind": Jitter}, (RELEASED,), [None] * 4),
     ],
 )
 def test_a_generator_that_models_the_label_but_does_not_classify_gets_the_predictor(keys, settings, kinds, tmp_path):
@@ -113,10 +109,9 @@ def test_a_generator_that_models_the_label_but_does_not_classify_gets_the_predic
         assert [spec.personal and spec.personal.kind for spec in game.specs.values()] == kinds
 
 
-@pytest.mark.parametrize(("settings", "length"), [((), (3, 2000)), ((RELEASED,), (200, 100))])
-def test_support_of_dp_sgd_does_not_lengthen_a_run_without_a_budget(settings, length, tmp_path):
-    play = prepared(tmp_path, {"model.kind": WithSteps}, *settings).experiment.play
-    assert (play.moves, play.samples) == length
+def test_support_of_dp_sgd_does_not_lengthen_a_run_without_a_budget(tmp_path):
+    play = prepared(tmp_path, {"model.kind": WithSteps}).experiment.play
+    assert (play.moves, play.samples) == (3, 2000)
 
 
 def test_the_arguments_of_a_partial_class_become_its_options(tmp_path):

@@ -5,11 +5,9 @@ from functools import partial
 import networkx as nx
 import numpy as np
 import pytest
-import yaml
 
 from nashgossip.agents import NaiveBayesModel, Source, TreeModel
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
-from nashgossip.runners import ExperimentError, load_experiment, run_experiment, study
+from nashgossip.runners import ExperimentError, load_experiment
 from nashgossip.runners.experiments.derived.notice import WITHHELD_NOTE
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.experiment import derives_per_player
@@ -25,7 +23,6 @@ from .test_table_options import HALVES, experiment
 
 BAYES = "model.players={'0': {kind: naive-bayes}}"
 UNLABELLED = "model.players={'0': {kind: gaussian-mixture}}"
-RELEASED = f"data.reading_rules=[{', '.join(sorted(ALL_DATA_RULES - {DataRule.DERIVED_PER_PLAYER}))}]"
 DEFAULT = "model.kind=default"
 RING = {"generator": "ring", "arguments": {"n": 4}}
 OTHERS = ["ensemble"] * 3
@@ -75,7 +72,6 @@ def personal_models(ready):
         (("model.players={'0': {personal: {kind: same}}}",), ["same", *OTHERS]),
         (("model.players={'0': {personal: null}}",), [None] * 4),
         ((BAYES, "model.kind=trees"), [None] * 4),
-        ((BAYES, RELEASED), [None] * 4),
     ],
 )
 def test_the_predictor_is_derived_for_each_player_and_stored(settings, kinds, tmp_path):
@@ -163,10 +159,9 @@ def test_only_a_class_with_fit_and_sample_implies_default(kind, implied, tmp_pat
     assert derives_per_player(experiment_of(base, settings=["model={}", BAYES])) == implied
 
 
-def test_an_old_script_keeps_its_messages_and_gets_the_predictor(tmp_path):
+def test_without_a_shared_kind_only_the_predictor_is_derived(tmp_path):
     keys = content(tmp_path, model={"players": {"0": {"kind": NaiveBayesModel}}})
-    now, released = (prepare(load_experiment(keys, settings), examined=False) for settings in ([], [RELEASED]))
-    assert senders(now) == senders(released)
+    now = prepare(load_experiment(keys), examined=False)
     assert [samples for samples, _, _ in senders(now)] == [100] * 4
     assert [spec.personal.name for spec in now.game.specs.values()] == ["ensemble", *OTHERS]
     assert WITHHELD_NOTE in now.derived.notes()
@@ -177,49 +172,6 @@ def test_drafts_say_default(tmp_path):
     arguments = (tmp_path / "own.csv", ["data.label=y", BAYES])
     assert derives_per_player(load_experiment(draft_experiment(*arguments).save(tmp_path)))
     assert derives_per_player(experiment_of(parse_study(draft_study(*arguments).content).base()))
-
-
-@pytest.mark.slow
-def test_an_old_file_sends_the_same_messages_and_is_warned(tmp_path):
-    file = tmp_path / "old.yaml"
-    file.write_text(yaml.safe_dump(content(tmp_path, play={"moves": 2})))
-
-    def played(*settings):
-        ready = prepare(load_experiment(file, settings), examined=False)
-        steps = ready.playthrough(keep_states=True)
-        list(steps)
-        return ready, [state["mailbox"] for state in steps.outcome().states.values()]
-
-    now, messages = played()
-    _, released = played(RELEASED)
-    np.testing.assert_equal(messages, released)
-    assert [samples for samples, _, _ in senders(now)] == [100] * 4
-    assert WITHHELD_NOTE in now.derived.notes()
-    with pytest.raises(AssertionError):
-        np.testing.assert_equal(played(DEFAULT)[1], released)
-
-
-@pytest.mark.slow
-def test_an_earlier_study_keeps_its_trials_and_its_messages(tmp_path):
-    keys = content(tmp_path, topology=nx.cycle_graph(4), play={"moves": 1})
-    begun = study({"experiment": load_experiment(keys, [RELEASED]), "seeds": [0]}, out=tmp_path / "s", jobs=1).frame()
-    extended = study({"experiment": keys, "seeds": [0, 1]}, out=tmp_path / "s", jobs=1).frame()
-    assert extended["seconds"][0] == begun["seconds"][0]
-    assert set(extended["bytes"]) == set(begun["bytes"])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("players", [BAYES, UNLABELLED])
-def test_the_generators_and_their_scores_are_those_of_released_versions(players, tmp_path):
-    def played(name, *settings):
-        plan = experiment(tmp_path, HALVES, players, "play.moves=2", "data.test_share=0.8", *settings)
-        return run_experiment(plan, out=tmp_path / name).frame("outcome")
-
-    now = played("now")
-    released = played("released", RELEASED)
-    assert now["log_density"].tolist() == released["log_density"].tolist()
-    lost = released.notna() & now.reindex(columns=released.columns).isna()
-    assert set(lost.columns[lost.any()]) <= {"constant_answer"}  # It is the reference of an accuracy.
 
 
 @pytest.mark.parametrize(("make", "value"), [(Constant, 0), (partial(Constant, value=1), 1)])

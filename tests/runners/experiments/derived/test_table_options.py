@@ -41,7 +41,6 @@ def experiment(folder, y, *settings, skewed=True):
         (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal", "resample": True}),
         (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {}),
         (HALVES, ("model.personal.kind=same",), {}),
-        (HALVES, ("data.rules_version=3",), {}),
     ],
 )
 def test_options_under_label_skew_are_derived_and_stored(y, settings, options, tmp_path):
@@ -61,7 +60,6 @@ def test_no_prior_is_derived_without_label_skew(tmp_path):
         ("data.where=players", "ensemble"),
         ("model.personal.kind=null", None),
         ("model.kind=trees", None),
-        ("data.rules_version=3", None),
     ],
 )
 def test_only_the_default_model_gets_the_predictor(setting, kind, tmp_path):

@@ -9,7 +9,6 @@ import pytest
 from typer.testing import CliRunner
 
 import nashgossip as ng
-from nashgossip.games.data.reading_rules import DataRule
 from nashgossip.runners import ExperimentError, build_game, load_experiment, load_personal
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import written_content
@@ -180,12 +179,6 @@ def test_a_repeated_or_unknown_player_is_refused(names, message):
 def test_an_ambiguous_number_is_reported_once(graph, sites, warnings, caplog):
     prepare(experiment_on(graph, SITES[sites], {"privacy.players.1.epsilon": 8}), examined=False)
     assert caplog.text.count("in privacy.players, 1 is site 1 at node 0") == caplog.text.count("ambiguous") == warnings
-
-
-def test_the_budget_of_an_earlier_run_stays_at_its_node():
-    rules = [str(rule) for rule in DataRule if rule != DataRule.SITE_NAMES]
-    stored = experiment_on("networkx", FROM_1, {"privacy.players.1.epsilon": 8, "data.reading_rules": rules})
-    assert sites_with(build_game(stored), lambda spec: spec.privacy) == ["2"]
 
 
 @pytest.mark.parametrize("name", ["0", "1", "2"])

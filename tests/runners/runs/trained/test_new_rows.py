@@ -12,7 +12,6 @@ from PIL import Image
 from nashgossip.games.data.dataset import values_of
 from nashgossip.games.data.errors import DatasetError, DatasetWarning
 from nashgossip.games.data.evaluation_rows import source_tests
-from nashgossip.games.data.reading_rules import DataRule
 from nashgossip.runners import load_experiment, predict, run_experiment
 from nashgossip.runners.experiments.files.object_files import table_file
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
@@ -228,12 +227,10 @@ def test_a_frame_may_stand_for_one_array():
         predict(run, 1000 * x, player=0)
 
 
-def test_a_stored_run_keeps_its_test_rows():
+def test_test_rows_without_gaps_get_the_indicator_of_missing_values():
     HOUSES[HOUSES["radon"] != "<5"].to_csv("new.csv", index=False)
     data = houses("separate with a schema")
-    earlier = [str(rule) for rule in DataRule if rule is not DataRule.FITTED_TEST_ROWS]
     assert "radon (gap)" in as_test_rows(data, file="new.csv").batch.space
-    assert "radon (gap)" not in as_test_rows(data | {"reading_rules": earlier}, file="new.csv").batch.space
 
 
 def test_a_frame_that_names_variables_is_not_taken_for_an_array_of_its_width():

@@ -45,22 +45,11 @@ def test_generated_parquet_has_the_original_types_also_if_it_is_streamed(folder,
     assert pq.read_table(replace(whole, batches=rows).write(tmp_path / "streamed.parquet")).equals(at_once)
 
 
-def test_a_run_of_an_earlier_release_keeps_its_reading_rules(folder, tmp_path):
-    stored = yaml.safe_load((folder / "run" / "experiment.yaml").read_text())
-    del stored["data"]["holdout_gaps"]  # no earlier release had this key
-    (tmp_path / "experiment.yaml").write_text(yaml.safe_dump(stored))
-    (tmp_path / "about.json").write_bytes((folder / "run" / "about.json").read_bytes())
-    for run, kind in ((folder / "run", "categorical"), (tmp_path, "real")):
-        assert load_data(load_experiment(run / "experiment.yaml")).batch.space["zip_code"].kind == kind
-
-
 @pytest.mark.parametrize("model", [{"kind": "trees"}, {"kind": "kernel-density"}])
-def test_corrections_apply_to_all_models_but_not_to_runs_that_began_without_them(folder, tmp_path, model):
+def test_pairs_of_integers_are_two_columns_for_all_models(folder, tmp_path, model):
     (tmp_path / "t.csv").write_text("age,visits\n" + "".join(f"{k * 7 % 31},{k % 15}\n" for k in range(60)))
     (tmp_path / "about.json").write_text("{}")
     stored = yaml.safe_load((folder / "run" / "experiment.yaml").read_text()) | {"model": model}
     stored["data"]["file"] = str(tmp_path / "t.csv")
-    for names in (("age", "visits"), ("age,visits",)):
-        (tmp_path / "experiment.yaml").write_text(yaml.safe_dump(stored))
-        assert load_data(load_experiment(tmp_path / "experiment.yaml")).batch.space.names == names
-        stored["data"].pop("reading_rules", None)
+    (tmp_path / "experiment.yaml").write_text(yaml.safe_dump(stored))
+    assert load_data(load_experiment(tmp_path / "experiment.yaml")).batch.space.names == ("age", "visits")

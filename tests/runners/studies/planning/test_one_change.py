@@ -3,17 +3,12 @@
 import networkx as nx
 import numpy as np
 import pytest
-import yaml
-from typer.testing import CliRunner
 
 from nashgossip import study_data
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import generate, load_experiment, read_study, run_experiment, study
-from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies import render_study
 
-RELEASED = sorted(map(str, ALL_DATA_RULES - {DataRule.DERIVED_WITHOUT_RULES}))
 DIFFER = "erived settings differ between the compared settings"
 IDLE_VERIFIER = {"verifier.kind": "near", "verifier.keep": 1.0}
 PARTS = [{"alpha.rule": "learned"}, {"defence.screen": {}}, {"defence.trust": {}}, IDLE_VERIFIER]
@@ -50,13 +45,6 @@ def test_a_part_changes_no_derived_setting(experiment, part):
     assert derived(experiment, part) == plain
 
 
-@pytest.mark.parametrize("part", PARTS)
-def test_the_rules_of_a_release_keep_the_long_run(experiment, part):
-    found = derived(experiment, part | {"data.reading_rules": RELEASED})
-    assert found.play == {"samples": 500}
-    assert "balanced" not in found.gossip
-
-
 def test_idle_parts_give_the_models_of_the_plain_run(experiment, tmp_path):
     parts = [{}, {"alpha.rule": same}, IDLE_VERIFIER, {"defence.clip": 1.0}]
     runs = [run_experiment(experiment, part, out=tmp_path / str(k), progress=False) for k, part in enumerate(parts)]
@@ -90,20 +78,3 @@ def test_an_option_that_a_variant_gives_may_differ(experiment, tmp_path, caplog)
     found = study(content, out=tmp_path, jobs=1)
     assert "rows_per_cluster" in found.frame()["derived_settings"][0]
     assert DIFFER not in caplog.text + found.answer
-
-
-@pytest.mark.slow
-def test_a_stored_study_of_a_release_keeps_its_settings_and_warns_first(experiment, tmp_path, caplog):
-    content = {"experiment": experiment, "seeds": 1, "vary": {"defence.trust": [None, {}]}}
-    released = {**experiment, "data": {**experiment["data"], "reading_rules": RELEASED}}
-    out, file = tmp_path / "study", tmp_path / "study.yaml"
-    first = study(content | {"experiment": released}, out=out, jobs=1)
-    file.write_text(yaml.safe_dump(content | {"seeds": 2}))
-    caplog.clear()
-    played = CliRunner().invoke(app, ["study", str(file), "--out", str(out), "--jobs", "1"])
-    assert played.exit_code == 0, played.output
-    assert caplog.text.index(DIFFER) < caplog.text.index("are reused")
-    assert f"D{DIFFER}" in " ".join(played.output.split())
-    table = read_study(out).frame()
-    assert table["planned_moves"].tolist() == [2, 2, 200, 200]
-    assert table["seconds"][::2].tolist() == first.frame()["seconds"].tolist()

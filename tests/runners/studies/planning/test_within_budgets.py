@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import read_study, study
 from nashgossip.runners.experiments.derived.messages import USUAL_ROWS
 from nashgossip.runners.studies.definition.study_file import parse_study
@@ -29,7 +28,6 @@ ROUNDS = {"play.runner": "virtual", "play.mode": "synchronous", "network.compute
 SLOW_LINKS = ROUNDS | {"network.uplink": "100 kbit/s", "network.latency": "50 ms"}
 IRREGULAR = {"play.runner": "virtual", "network": {"compute": "exponential", "latency": 0.5, "loss": 0.2}}
 NETWORK = {"kind": "mlp", "options": {"steps": 60}}
-RULES_OF_0_6 = sorted(map(str, ALL_DATA_RULES - {DataRule.DERIVED_WITHIN_BUDGETS}))
 
 
 @pytest.fixture(autouse=True)
@@ -80,7 +78,6 @@ def rows_for(size, moves):
         ({"a": {"bytes": "1 GB"}, "b": {"bytes": 10_000}, "c": {"bytes": 100}}, {}, (HOPS, rows_for(10_000, HOPS))),
         ({"a": {"bytes": "1 GB"}, "b": {"bytes": 1500}}, {}, (HOPS + 1, USUAL_ROWS)),
         ({"a": {"bytes": "1 GB"}, "b": {"bytes": 1500}}, {"play.measurements": 4}, (HOPS + 1, 100)),
-        ({"bytes": 10_000}, {"data.reading_rules": RULES_OF_0_6}, (HOPS + 1, USUAL_ROWS)),
         ({"bytes": 10_000}, {"play.runner": "ray", "play.mode": "synchronous"}, (HOPS, rows_for(10_000, HOPS))),
     ],
     ids=str,
@@ -174,16 +171,3 @@ def test_another_budget_replays_only_the_trials_whose_settings_change():
     assert play(30_001) == []
     assert play(15_000) == [0]
     assert play(30_000) == []
-
-
-@pytest.mark.slow
-def test_a_study_of_0_6_0_continues_with_its_settings_and_names_them_as_the_cause(tmp_path):
-    source = content({"bytes": 10_000}, {"play.moves": 1}, seeds=2)
-    begun = EXPERIMENT | {"data": EXPERIMENT["data"] | {"reading_rules": RULES_OF_0_6}}
-    study(source | {"experiment": begun}, out="s", jobs=1)
-    (tmp_path / "s" / "trials" / "000001.json").unlink()
-    played = []
-    found = study(source | {"budget": {"bytes": 20_000}}, out="s", jobs=1, on_trial=played.append)
-    assert [row["trial"] for row in played] == [1]
-    assert all(f"play.samples={USUAL_ROWS}," in text for text in found.table["derived_settings"].to_pylist())
-    assert "a play.samples that was not derived for this budget" in found.notes[0]

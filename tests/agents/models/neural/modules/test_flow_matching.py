@@ -10,7 +10,6 @@ import nashgossip as ng
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import FlowMatching, ModuleModel
 from nashgossip.games import Space, Variable
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 
 from .....stored_states import through_store
 
@@ -87,7 +86,6 @@ def test_a_loaded_state_dict_is_calibrated_anew():
         (800, {"data.label": None}, 10),
         (8000, {}, 25),
         (800, {"model.options.clusters": 3}, 3),
-        (800, {"data.reading_rules": sorted(map(str, ALL_DATA_RULES - {DataRule.MODULE_TRAINING}))}, 1),
     ],
 )
 def test_the_number_of_clusters_follows_from_the_training_rows(rows, settings, clusters):

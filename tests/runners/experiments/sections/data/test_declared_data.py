@@ -5,7 +5,6 @@ import warnings
 import numpy as np
 import pandas as pd
 import pytest
-import yaml
 
 from nashgossip.games import load_dataset
 from nashgossip.games.checks.privacy_caveats import inferred_columns, privacy_caveats
@@ -81,14 +80,10 @@ def test_an_own_census_file_is_private_and_only_the_code_books_columns_are_decla
     assert "the rule 'NOC < NPF' is broken in 1 of 200 rows, first in line 2 of own.csv" in notes
 
 
-def test_a_run_that_was_stored_without_the_key_keeps_its_categories(tmp_path):
+def test_a_stored_run_keeps_its_declared_categories(tmp_path):
     run_experiment(experiment_of(PLAN, settings=[FAMILY]), out="run", progress=False)
     file = tmp_path / "run" / "experiment.yaml"
     assert categories(build_game(load_experiment(file))) == 21
-    content = yaml.safe_load(file.read_text())
-    del content["data"]["declared"]
-    file.write_text(yaml.safe_dump(content))
-    assert categories(build_game(load_experiment(file))) == 4
 
 
 @pytest.mark.slow_after(1)

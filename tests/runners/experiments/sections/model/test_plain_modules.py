@@ -9,7 +9,6 @@ from sklearn.datasets import load_digits
 
 import nashgossip as ng
 from nashgossip.agents import ModelError, Source
-from nashgossip.games.data.reading_rules import ALL_DATA_RULES, DataRule
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.scoring.pooled_training import pooling_obstacle
@@ -72,24 +71,21 @@ def test_options_go_to_the_constructor_or_to_the_training():
         prepared({"kind": Autoencoder, "options": {"latnet": 3}})
 
 
-@pytest.mark.parametrize(("left_out", "rate"), [(set(), 0.003), ({DataRule.MODULE_TRAINING}, 0.001)])
-def test_an_experiment_of_a_released_version_keeps_its_schedule(left_out, rate):
-    data = {"source": "digits", "reading_rules": sorted(map(str, ALL_DATA_RULES - left_out))}
+def test_short_moves_of_an_experiment_share_a_schedule():
+    data = {"source": "digits"}
     spec = prepared({"kind": ClassMeans, "options": {"steps": 1, "rate": 0.01}}, data=data).game.specs[0]
     model = spec.model()
     for move in range(3):
         model.learn([Source(spec.parts[0], 1.0)], np.random.default_rng(move))
-    assert model._optimizer.param_groups[0]["lr"] == pytest.approx(rate)
+    assert model._optimizer.param_groups[0]["lr"] == pytest.approx(0.003)
 
 
-@pytest.mark.parametrize("left_out", [set(), {DataRule.MODULE_TRAINING}])
-def test_an_experiment_of_a_released_version_keeps_one_range_for_all_channels(left_out):
+def test_an_experiment_gives_each_channel_its_own_range():
     signals = np.random.default_rng(0).random((80, 12, 2)) * [1, 1000]
-    rules = sorted(map(str, ALL_DATA_RULES - left_out))
-    data = {"source": {"x": signals, "y": np.arange(80) % 2}, "label": "y", "reading_rules": rules}
+    data = {"source": {"x": signals, "y": np.arange(80) % 2}, "label": "y"}
     spec = prepared({"kind": Spy, "options": {"steps": 1}}, data=data).game.specs[0]
     spec.model().learn([Source(spec.parts[0], 1.0)], np.random.default_rng(0))
-    assert (SEEN[-1][0][..., 0].max() < 0.01) == bool(left_out)
+    assert SEEN[-1][0][..., 0].max() > 0.01
 
 
 def test_a_class_of_a_script_gets_no_advice_to_trust_main_on_the_command_line():

@@ -213,11 +213,6 @@ def test_a_subclass_that_was_written_without_the_label_still_plays(model, experi
     assert play(game, Rounds(), moves=1, measure=5).after[0].space.names == ("x",)
 
 
-@pytest.mark.parametrize("model", [Empty, Classifies, OwnConstructor])
-def test_an_experiment_that_a_released_version_stored_keeps_its_variables(model, experiment):
-    assert build_game(experiment(model, rules_version=3)).specs[0].variables.names == ("x",)
-
-
 @pytest.mark.parametrize(
     ("model", "message"),
     [

@@ -93,9 +93,8 @@ def test_listed_variables_do_not_mislead_players_without_labels(bridge):
     assert accuracies(bridge(LISTED)) == (1, 1, 1)
 
 
-@pytest.mark.parametrize("setting", ["model.publish=observed", "data.rules_version=3"])
-def test_only_observed_variables_are_sent_on_request_and_in_stored_runs(bridge, setting):
-    game = bridge(LISTED, LABELLED, setting).game
+def test_only_observed_variables_are_sent_on_request(bridge):
+    game = bridge(LISTED, LABELLED, "model.publish=observed").game
     assert set(game.edge_space("ear", "both").names) == {"sound", "label"}
 
 

@@ -386,7 +386,7 @@ def test_a_replaced_row_changes_no_owner_and_no_message(answers, source, rows, s
     "settings",
     [
         {"data.split": {"kind": "indices", "options": {"indices": [list(range(50)), list(range(50, N))]}}},
-        {"data.holdout_gaps": False, "data.holdout": 0.5},
+        {"data.holdout": 0.5},
         {"alpha.self_weight": 0.37, **BAYES, **ALL_ROWS},
         {"data.split": {"kind": "quantity", "options": {"concentration": 5.0}}},
         {"data.train_rows": 30},

@@ -48,7 +48,6 @@ def generated(run):
         (None, {"model.options.bounds": {"weight": [30, 200]}}, None),
         (None, {"model.options.bounds": {"weight": [0, 200]}, "data.options.kinds": {"weight": "log"}}, None),
         (None, {"model.options.bounds": {"weight": [-4, 5]}}, "so they are read as standard deviations"),
-        ("real", {"model.options.bounds": {"weight": [-1, 1]}, "data.rules_version": 3}, None),
     ],
 )
 def test_generated_patients_have_the_weight_of_real_ones_however_it_is_bounded(kind, settings, warning):

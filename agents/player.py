@@ -346,7 +346,7 @@ class Player:
         for key, metric in self.metrics.items():
             metric.load(state["metrics"][key], self.name, self.moves)
         if self.embedder is not None:
-            self.embedder.load(state.get("embedding", {}))  # Released checkpoints lack it.
+            self.embedder.load(state.get("embedding", {}))
         self.previous_weights = None
         if "previous_weights" in state:
             self_weight, *weights = state["previous_weights"]

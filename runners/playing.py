@@ -8,7 +8,7 @@ from typing import Any, final, get_args
 
 from ..agents.metrics.finishing import CopySearch
 from ..agents.metrics.gains import CaresAbout
-from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
+from ..games import Batch, FleetGame, Game, Prediction
 from ..games.checks.rounding_warning import warn_of_rounding
 from ..games.game import sampling_warning
 from ..games.phases import Change, Phases
@@ -326,10 +326,6 @@ class Playthrough:
         if copies := state.get("copies"):
             names = [player for player in self._game.players if str(player) in copies]
             self._first_searches = {p: [CopySearch(*one) for one in copies[str(p)]] for p in names}
-        elif before := state.get("before"):  # Released versions saved the rows instead.
-            rows = {p: _batch(**before[str(p)]) for p in self._game.players if str(p) in before}
-            first = Observation(0.0, 0.0, 0, 0, (), samples=rows)
-            self._first_searches = parts.own_searches(self._game, first, first=True)
 
 
 def _require_graphs_until_end(traits: Traits, moves: int) -> None:
@@ -350,8 +346,3 @@ def _require_changes_before_end(phases: Phases | None, moves: int) -> None:
             f"players join or leave at time {phases.starts[-1]:g}, expected before the end of the run at {moves}; "
             "play longer, or remove this change"
         )
-
-
-def _batch(space: Iterable[Mapping[str, Any]], arrays: Iterable[Any]) -> Batch:
-    variables = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in space))
-    return variables.batch(dict(zip(variables.names, arrays, strict=True)))

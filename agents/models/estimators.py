@@ -245,7 +245,7 @@ class SynthesizerModel(_Refitted):
 
     def load(self, state: State) -> None:
         """Restores the model by refitting the synthesizer as `state()` describes."""
-        self._standardise = bool(state.get("standardise"))  # Earlier versions did not standardise.
+        self._standardise = bool(state.get("standardise"))
         super().load(state)
 
     def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Any:

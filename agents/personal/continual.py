@@ -100,7 +100,7 @@ class ContinualTraining:
         """Restores a result of `state()`."""
         self._network.load(state)
         self._has_seen_two_classes = bool(state["two_classes"])
-        self._kept_private_images = bool(state.get("kept_private_images"))  # Released versions did not store it.
+        self._kept_private_images = bool(state.get("kept_private_images"))
         self._failure = state["failure"]
 
     def _sources(self, player: Participant, rng: np.random.Generator) -> list[Source]:

@@ -225,7 +225,7 @@ class RuleWeighting:
     def load(self, state: Mapping[str, Any]) -> None:
         """Restores the last weights and the rule's state from a result of `state()`."""
         self.shares = dict(zip(self.shares, map(float, state["shares"]), strict=True))
-        self._rule.load(state.get("rule", state), self._player, self._moves())  # format 3 has the rule's keys here
+        self._rule.load(state["rule"], self._player, self._moves())
 
     def _validated(self, result: Any, move: int) -> tuple[float, dict[Hashable, float]]:
         def fail(cause: str) -> Exception:

@@ -1,4 +1,4 @@
-"""Builds the answer from the results that runs store, so that the runs of earlier versions have one too."""
+"""Builds the answer from the results that runs store, so that a stored run has one too."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final

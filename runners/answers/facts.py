@@ -1,7 +1,7 @@
 """The texts on the cost of a run, its privacy caveats and its convergence.
 
-Most functions take `figures`: the metrics of a summary under their dotted names, such as `predicted.rate`. A run in
-progress, or one of an earlier version, lacks some of them.
+Most functions take `figures`: the metrics of a summary under their dotted names, such as `predicted.rate`. A run
+may lack some of them.
 """
 
 from collections.abc import Hashable, Mapping, Sequence
@@ -187,7 +187,7 @@ def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
     """Returns a sentence, without a full stop, on the privacy budget that was spent, or None if there is no budget.
 
     Arguments:
-        figures: the result of `privacy_figures`. Runs of earlier versions have fewer keys.
+        figures: the result of `privacy_figures`. Some keys may be missing.
         players: the total number of players.
     """
     if figures.get("epsilon_max") is None:

@@ -64,7 +64,7 @@ class Clock:
     def stored_in(row: Mapping[str, Any]) -> "Clock":
         """Returns the time units that are stored in a run's summary, or in a trial's row of a results table.
 
-        Earlier versions stored no time unit. For their runs, the unit is inferred from the name of the engine.
+        If no unit is stored, it follows from the name of the engine.
         """
         unit = row.get("time_unit") or {"rounds": ROUNDS, "virtual": COMPUTE_TIMES}.get(row.get("runner", ""), MOVES)
         return Clock(unit, row.get("simulated_time_unit"))

@@ -1,4 +1,4 @@
-"""The plot axes of a stored run, including the axes that earlier versions did not record."""
+"""The plot axes of a stored run."""
 
 import numpy as np
 import pyarrow as pa
@@ -27,7 +27,7 @@ def timeline_of(run: Run | Outcome, axis: str | None = None) -> Timeline:
 def records_with_axes(run: Run) -> pa.Table:
     """Returns the table `Run.run` with the columns `simulated_time` and `moves`.
 
-    If an earlier version did not record these columns, they are derived from the other records and the experiment.
+    If the run did not record these columns, they are derived from the other records and the experiment.
     """
     table, derived = run.run, {}
     if table["simulated_time"].null_count and run.clock.simulated_time_unit is not None:

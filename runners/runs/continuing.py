@@ -50,7 +50,7 @@ def rows_hash(game: Game | FleetGame) -> str:
     """Returns a hash of the private and the held-out rows of each player."""
     checksum = sha256()
     if isinstance(game, FleetGame):
-        checksum.update(np.ascontiguousarray(game.anchors, np.float32))
+        checksum.update(np.ascontiguousarray(game.anchors, np.float32).data)
         return checksum.hexdigest()
     for spec in game.specs.values():
         held_out = () if spec.holdout is None else (spec.holdout,)

@@ -55,8 +55,7 @@ def copied_players(
 def searches_in(game: Game, columns: Sequence[Column], observed: Observation, *, first: bool) -> Searches:
     """Returns the searches of each player among its own generated rows.
 
-    The built-in engines have made them in place. The rows of a user's engine, or of an old checkpoint, are searched
-    here.
+    The built-in engines have made them in place. The rows of a user's engine are searched here.
     """
     if not observed.samples:
         return {}

@@ -31,8 +31,8 @@ _INTERRUPTED = 130
 class Work:
     """The command that a Slurm job runs.
 
-    Batch scripts store the command in the format of the method `arguments`, so later versions of nashgossip must still
-    accept that format.
+    Batch scripts store the command in the format of the method `arguments`, and a queued job may start after an
+    update of the package, so that format must stay.
 
     Arguments:
         directory: the directory or URL of the run or study.

@@ -58,7 +58,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None) -> d
     model = without(content["model"], "all_variables", *_RULE_KEYS)
     if "module_training" not in rules:
         model = _without_clusters(model)
-    gossip, cluster, changes = dict(content["gossip"]), dict(content["cluster"]), dict(content["changes"])
+    gossip, cluster, changes = dict(content["gossip"]), without(content["cluster"], "lease"), dict(content["changes"])
     if not rules:  # No settings were derived, so the keys that did not exist yet have their general defaults.
         model["personal"] = {"kind": None, "curve": False, **model.get("personal", {})}
         gossip = {"balanced": False, "encoding": "plain", **gossip}
@@ -240,6 +240,15 @@ def with_caveats(privacy: Mapping[str, Any], *, has_own_files: bool) -> dict[str
     return {"not_covered_in_rows": in_rows, **privacy, "not_covered": caveats}
 
 
+def current_preprocessors(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the content of `preprocessor.json` with the current keys and values."""
+    replaced = {"integers": {"kept": "counts"}, "imputation": {"none": "row mean"}}
+    settings = dict(stored["settings"])
+    for key, values in replaced.items():
+        settings[key] = values.get(settings[key], settings[key])
+    return {"settings": settings, "fitted": [{"orders": [], **entry} for entry in stored["fitted"]]}
+
+
 def current_state(value: Any) -> Any:
     """Converts the states in a checkpoint or a stored model. Each kind of state is recognised by its keys."""
     if isinstance(value, list):
@@ -346,8 +355,9 @@ class StoredRules:
     def other_checkpoints(self) -> str | None:
         """Returns why the current engines cannot load the checkpoints of a run, or None if they can."""
         before_5 = version_of(self.folder) == "0.1.0" or self.stored["data"].keys().isdisjoint(_RULE_KEYS)
-        before_7 = "numeric_targets" not in self.stored["data"].get("reading_rules", ())
-        if before_5 or (before_7 and self.stored["play"].get("exchange", "data") != "data"):
+        before_8 = "fitted_test_rows" not in self.stored["data"].get("reading_rules", ())
+        is_plain = self.stored["model"]["family"] is not None and self.stored["play"].get("exchange", "data") == "data"
+        if before_5 or (before_8 and not is_plain):
             return "its checkpoints have another layout"
         return None
 

@@ -111,7 +111,6 @@ class Ensemble(ABC):
         self._lowest = state["lowest"]
         stack_class = ValueStack if self.inputs.is_numeric else ClassStack
         self._stack = stack_class.load(state["stack"]) if "stack" in state else None
-        # Released versions stored none of these, and their runs keep their predictions.
         self._limits = state.get("limits")
         self._own = None if state.get("own") is None else OwnStack.load(state["own"])
         self._fit_own = None

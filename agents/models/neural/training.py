@@ -411,7 +411,7 @@ class TorchModel(ABC, Generic[Net]):
 
     def _load_other_state(self, state: State) -> None:
         self._untrained_values.load_changes(self, state.get("attributes", ()), self._may_store)
-        # Earlier versions stored no scales, and trained on the unchanged values.
+        # A trained model without scales has learned the unchanged values.
         self._row_encoding.load(state.get("scales", None if state.get("steps") else {}))
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:

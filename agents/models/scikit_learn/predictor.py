@@ -164,7 +164,6 @@ class SklearnPredictor(ABC, Generic[FitType]):
         """Returns the weighted matrix of all labelled rows, and the indices of a sample that stands for the weights."""
         inputs, targets, weights = self.inputs.fit(sources)
         n = len(targets)
-        # The order of the two draws keeps the results that a seed has always given.
         seed = draw_seed(rng) if self._takes_weights(n) else None
         chosen = allocated_indices(weights, min(n, self.rows), rng)
         if seed is None:

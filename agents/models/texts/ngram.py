@@ -178,7 +178,7 @@ class NgramModel:
                 f"a state has rows {rows.shape}, expected (m, {length}) of symbols below {size}; it is from another "
                 "model"
             )
-        if self._is_text and "ends" not in state:  # earlier versions treated a text's zero padding as letters
+        if self._is_text and "ends" not in state:  # Without this mark, the zero padding counts as letters.
             rows = _cut((rows - 1) % size, size - 1)
         self._fit(rows, state["weights"])
 

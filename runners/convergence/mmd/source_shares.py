@@ -76,7 +76,7 @@ def source_shares(monitor: Monitor, curve: DistanceCurve | None) -> SourceShares
     estimates = np.full((len(kept), 1 + len(estimator.sources), len(monitor.players)), np.nan)
     for k, number in enumerate(kept):
         stored = cast("Array", monitor.trace[number]._estimates)[len(Estimates._fields) :]
-        estimates[k, : len(stored)] = stored  # The records of released versions have none.
+        estimates[k, : len(stored)] = stored  # A stored record may have none.
     misfits = np.ma.masked_invalid(estimates[1:, 0]).mean(axis=0).filled(np.inf)
     measured = estimates[:, 1:].transpose(0, 2, 1)
     measured[:, misfits > _LARGEST_MISFIT] = np.nan

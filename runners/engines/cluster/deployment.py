@@ -136,7 +136,6 @@ class Deployment:
         restarts: the limit on restarts of each process, and on restarts of the models in a process.
         storage: a folder for checkpoints and logs, or None to save nothing. All nodes must be able to reach the folder.
         checkpoint_seconds: the interval between checkpoints, in seconds.
-        lease: ignored. Actors end with the process that started them.
         oversubscribe: whether to start even if the estimated resources exceed those available, and to wait for more
             nodes instead of refusing a request that the cluster cannot meet.
         source: a function that takes a player and returns a builder function. The builder is called in the player's own
@@ -170,7 +169,6 @@ class Deployment:
     restarts: int = 10
     storage: RunPath | None = None
     checkpoint_seconds: float = 10.0
-    lease: float = 600.0
     oversubscribe: bool = False
     source: Callable[[Hashable], Callable[[], PlayerSpec]] | None = None
     settled: Callable[[], None] | None = None
@@ -297,7 +295,7 @@ def as_saved(deployment: Deployment) -> Deployment:
     """
     if deployment.storage is None or deployment.persistence.resume is None:
         return deployment
-    saved = None  # Earlier versions had no such file, and by default one process per player.
+    saved = None  # The run may have been killed before it wrote the file.
     with contextlib.suppress(FileNotFoundError):
         saved = load_json(deployment.storage / PACKING, dict).get("players_per_actor")
     return replace(deployment, players_per_actor=saved or deployment.players_per_actor or 1)

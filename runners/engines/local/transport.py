@@ -164,7 +164,7 @@ class Transport:
         self.cut = {(names[a], names[b]) for a, b in state["cut"]}
         self._paths, arrivals = {}, {(a, b): at for a, b, at in state["last_arrival"]}
         turns = {(a, b): turn for a, b, turn in state["link_turn"]}
-        for a, b in turns | arrivals:  # The first release counted turns only on links with a trace.
+        for a, b in turns | arrivals:
             path = self._new_path((names[a], names[b]))
             path.turn, path.last_arrival = turns.get((a, b), 0), arrivals.get((a, b), 0.0)
         if self._shared is not None:

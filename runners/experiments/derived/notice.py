@@ -29,7 +29,7 @@ def disclosure_notes(assignments: Iterable[str]) -> list[str]:
 def tell_caller(notes: Iterable[str]) -> None:
     """Logs each note on derived settings, once per process.
 
-    It is a log record instead of a Python warning, because released programs may treat warnings as errors.
+    It is a log record instead of a Python warning, because programs may treat warnings as errors.
     """
     if _wanted.get():
         for note in notes:

@@ -31,12 +31,6 @@ class ClusterSection(Section):
         ),
         ge=0,
     )
-    lease: float = key(
-        600.0,
-        "No longer has any effect.",
-        NoEffect(lambda s, e: True, "actors end with the process that started them"),
-        gt=0,
-    )
     oversubscribe: bool = key(False, "Whether to start even if resources seem insufficient.")
     start_timeout: float | None = key(None, "The time limit for starting the actors.", gt=0)
     metrics: bool = key(True, "Whether to publish metrics to Ray.")

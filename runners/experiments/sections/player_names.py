@@ -150,7 +150,7 @@ class PlayerNames:
 def reporting_ambiguities() -> Iterator[None]:
     """Logs at the end of the block how each key was read whose numbers could mean sites or nodes.
 
-    It is a log record instead of a Python warning, because released programs may treat warnings as errors.
+    It is a log record instead of a Python warning, because programs may treat warnings as errors.
     """
     reported: list[str] = []
     token = _AMBIGUITIES.set(reported)

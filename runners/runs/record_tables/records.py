@@ -19,6 +19,7 @@ from ...convergence.measurement import Measurement, Variety
 from ...convergence.trace import Record
 from ...engines.observation import PlayerArrays
 from ...storage.directory import format_of, require_readable
+from ...storage.formats import numbered_parts
 from ...storage.growing_table import RecordsError, read_table, table_parts
 from ...storage.paths import RunPath, listing
 from ...storage.stored import Stored, directory_of, holds_run, holds_study
@@ -125,15 +126,9 @@ def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
 
 
 def unrecorded_moves(directory: RunPath) -> pa.Table | None:
-    """Returns a `moves` table filled with nulls, for a run that was stored in format 1.
-
-    That format did not record which messages each move used.
-
-    `directory` is the folder of records. Format 1 is recognised by its tables being split into numbered files. The
-    result is None if the run already has a `moves` table, or if its tables are not split in this way.
-    """
-    names = [path.name for path in listing(directory)]
-    if any(name.startswith("moves") for name in names) or not any(name.startswith("run-") for name in names):
+    """Returns a table `moves` of nulls if a folder of records has numbered parts, and no such table; otherwise None."""
+    files = listing(directory)
+    if any(file.name.startswith("moves") for file in files) or not numbered_parts(files, "run"):
         return None
     run = read_table(directory, "run", RUN_SCHEMA)[0]
     if run is None:

@@ -186,12 +186,12 @@ def _own_predictor(run: Run, predictor: _Predictor, *, required: bool) -> _Predi
         return replace(predictor, model=model, population="own")
     problem = f"player {predictor.player.title} has no separate prediction for its own population"
     remedy = (
-        "that needs labelled private rows, the default predictor or a generator with a class prior, and a run that a "
-        "version after 0.7 has finished; play such a run, or pass --population all (population='all')"
+        "that needs labelled private rows, the default predictor or a generator with a class prior, and a finished run "
+        "that has stored its class counts; play such a run, or pass --population all (population='all')"
     )
     if required:
         raise ValueError(f"{problem}: {remedy}")
-    # This is no Python warning, because released programs may treat those as errors.
+    # This is no Python warning, because programs may treat those as errors.
     _LOG.warning("cares_about is ignored, because %s: %s", problem, remedy)
     return predictor
 

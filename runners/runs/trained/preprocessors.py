@@ -17,6 +17,7 @@ from ...experiments.experiment import Experiment, read_in_driver
 from ...experiments.sections.data.players import data_spec
 from ...experiments.sections.topology.graph import topology_graph
 from ...storage.atomic import write_whole
+from ...storage.formats import current_preprocessors
 from ...storage.paths import RunPath
 from ..run import RunDirectoryError
 
@@ -40,7 +41,7 @@ def read_preprocessors(run: RunPath, experiment: Experiment, players: Sequence[H
         return []
     spec = data_spec(experiment, players)
     try:
-        return from_json(load_json(file, dict), spec)
+        return from_json(current_preprocessors(load_json(file, dict)), spec)
     except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise _damaged(file, error) from None
 

@@ -148,7 +148,7 @@ def trial_curves(
     """Returns the curve of each trial, keyed by trial number.
 
     A point is dropped if it lacks a value, or if the axes cannot show it. A trial is left out if no point remains. The
-    result is empty if a column is missing, as in the studies of earlier versions.
+    result is empty if a column is missing.
 
     With `log_y`, a point is kept only if its value in the first column is positive. The values are not transformed.
     """

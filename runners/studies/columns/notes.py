@@ -38,7 +38,7 @@ _ROW_NAMES: Mapping[Any, str] = {
     "held_out": "each player's own held-out rows",
     "test": ROWS["test"],
     "pooled": ROWS["pooled"],
-    None: "rows that an earlier version did not record",
+    None: "rows that were not recorded",
 }
 
 

@@ -33,6 +33,6 @@ def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple
     if not curves:
         return table, None
     columns: dict[str, Any] = {"trial": pa.array([n for n, c in curves for _ in c["time"]], pa.int64())}
-    names = dict.fromkeys(name for _, curve in curves for name in curve)  # trials of earlier versions have fewer
+    names = dict.fromkeys(name for _, curve in curves for name in curve)  # Some trials may have fewer.
     columns |= {name: array_of([v for _, c in curves for v in c.get(name, [None] * len(c["time"]))]) for name in names}
     return table, pa.table(columns)

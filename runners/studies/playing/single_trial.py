@@ -77,7 +77,7 @@ _REPLACEABLE = {
     *CONTEXT_COLUMNS,
     *(form.format(name) for name in REGRESSION_COLUMNS for form in ("{}", "mean_{}", "{}_mean", "{}_min", "{}_max")),
 }
-"""The columns that a user's metric may replace, because released versions of their built-in measures lacked them."""
+"""The columns that a user's metric may replace."""
 
 _AT_MEASUREMENTS = ("bytes", "simulated_time", "consensus_distance")
 """The values of a record that a curve has at every measurement."""

@@ -69,7 +69,7 @@ def _added_time(result: Result) -> float | None:
     """Returns the training time that a trial's clock lacks: 0 if its moves include it, and None if it is free."""
     if not result["row"].get("personal_models"):
         return 0.0  # The scored models are the generators, which train in their moves.
-    # Released versions did not store the times of a trial without a curve, so nothing is claimed about it.
+    # Nothing is claimed about a trial that has stored neither a curve nor its times.
     times = result["curve"].get(TRAINING_TIME, []) if result["curve"] else result.get(TRAINING_TIME, [0.0])
     return max((float(time) for time in times if time is not None), default=None)
 

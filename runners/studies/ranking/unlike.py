@@ -42,7 +42,7 @@ def row_notes(varied: Sequence[str], results: Sequence[_Values]) -> list[str]:
 
 def _differences(result: _Values, first: _Values) -> list[str]:
     """Returns a phrase for each respect in which the rows of a trial differ from those of another trial."""
-    if ROWS not in result or ROWS not in first:  # An earlier version played the trial.
+    if ROWS not in result or ROWS not in first:
         count, expected = result["row"].get("players"), first["row"].get("players")
         return [] if count == expected else [f"{count} players instead of {expected}"]
     own, other = result[ROWS], first[ROWS]
@@ -74,10 +74,10 @@ def window_notes(varied: Sequence[str], rows: Sequence[_Values]) -> list[str]:
     problem = "the convergence rates cover different windows"
     if len(black_box) < len(rated):
         return [f"{problem}: the first moves in {trials_text(varied, black_box)}, and the slowest mode in the others"]
-    if earlier := [row for row in rated if row.get("mmd_rate_until") is None]:
+    if unknown := [row for row in rated if row.get("mmd_rate_until") is None]:
         return [
-            "the convergence rates may cover different windows: an earlier version fitted them over whole records in "
-            f"{trials_text(varied, earlier)}; play these again in another directory"
+            "the convergence rates may cover different windows: no window is recorded for "
+            f"{trials_text(varied, unknown)}; play these again in another directory"
         ]
     ends = by_key((setting_text(varied, row), row["mmd_rate_until"]) for row in rated)
     (least, longest), *_, (most, shortest) = sorted((sum(ones) / len(ones), name) for name, ones in ends.items())

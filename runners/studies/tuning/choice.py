@@ -175,7 +175,7 @@ def _candidates(tune: TuneSection, group: Mapping[str, Any]) -> Rows:
 
 
 def _check_validation_rows(test: Experiment, validation: Experiment) -> None:
-    """Refuses tuning on test rows. If `data.test` changes, it only warns, because 0.5.0 played such studies."""
+    """Refuses tuning on test rows. If `data.test` changes, it only warns."""
     if not _scores_same_rows(test, validation):
         return
     if _are_same(_test_options(test, {}), _test_options(validation, {})):

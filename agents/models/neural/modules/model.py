@@ -222,7 +222,7 @@ class ModuleModel:
         self._prepare_for(state.get("creates", True))
         self._untrained.load_changes(self, state["changes"], lambda path: True)
         load_extra_state(self.network, state.get("extra", {}), self.device)
-        for name, saved in state.get("buffers", {}).items():  # Version 0.9.0 stored constant buffers apart.
+        for name, saved in state.get("buffers", {}).items():  # A state may hold constant buffers apart.
             if not np.array_equal(as_array(values := self.network.get_buffer(name)), saved):
                 values.detach().copy_(torch.as_tensor(np.array(saved)))
         for parameter, flag in zip(self.network.parameters(), state["trainable"], strict=True):

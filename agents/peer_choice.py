@@ -8,7 +8,7 @@ from typing import Any, Literal, TypeAlias, final
 import numpy as np
 
 from ..games import Gossip
-from ..games.peer_sampling import ByPosition, PeerContext, PeerSampler, at_random, load_sampler, round_robin
+from ..games.peer_sampling import PeerContext, PeerSampler, at_random, load_sampler, round_robin
 from .plugins import Plugin
 
 Addressees: TypeAlias = tuple[tuple[Hashable, ...], tuple[Hashable, ...]]
@@ -111,7 +111,7 @@ class PeerChoice:
         if count < len(peers):
             self._turns[side] = (turn + count) % len(peers)
         chosen = self._named_peers(result, peers, sampler)
-        if len(chosen) > count and not isinstance(sampler.function, ByPosition):
+        if len(chosen) > count:
             raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
         return chosen
 

@@ -1,10 +1,9 @@
 """Peer sampling: the choice of the peers to which a player sends a message, or which it asks for one."""
 
-import inspect
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Any, Literal, Protocol, final
+from typing import Any, Literal, Protocol
 
 import numpy as np
 
@@ -78,38 +77,4 @@ def load_sampler(given: Any) -> PeerSampler:
 
     See `topology._support.plugins.load_plugin`.
     """
-    sampler = load_plugin("gossip order", given, SAMPLERS)
-    if sampler in (at_random, round_robin):
-        return sampler
-    return ByPosition(sampler) if _has_released_signature(inspect.signature(sampler)) else sampler
-
-
-def _has_released_signature(signature: inspect.Signature) -> bool:
-    """Returns whether a peer sampler has the old signature `(n, count, turn, rng)`.
-
-    If the sampler can be called with either one or four arguments, the names of its parameters decide.
-    """
-
-    def takes(count: int) -> bool:
-        try:
-            signature.bind(*[None] * count)
-        except TypeError:
-            return False
-        return True
-
-    names = list(signature.parameters)
-    return takes(4) and (not takes(1) or names[0] == "n" or {"count", "turn", "rng"} <= set(names))
-
-
-@final
-class ByPosition:
-    """Adapts a peer sampler that has the old signature `(n, count, turn, rng)` and returns the indices of peers."""
-
-    def __init__(self, order: Callable[[int, int, int, np.random.Generator], Sequence[int]]) -> None:
-        self.__wrapped__ = order
-
-    def __call__(self, context: PeerContext) -> Sequence[Hashable]:
-        peers = context.peers
-        if context.count == len(peers):
-            return peers
-        return [peers[k] for k in self.__wrapped__(len(peers), context.count, context.turn, context.rng)]
+    return load_plugin("gossip order", given, SAMPLERS)

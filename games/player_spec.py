@@ -7,7 +7,6 @@ from typing import Any, Literal, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ..topology._compat.adapters import warn_old
 from ..topology._support.plugins import Reference, load_plugin
 from ..topology._support.values.counts import require_count
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
@@ -147,9 +146,6 @@ class PlayerSpec:
     release: Release | None = field(default=None, kw_only=True)
     groups: RowGroups | None = field(default=None, kw_only=True)
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"metrics": {}, "encoders": {}, **state})  # pickles of released versions lack these fields
-
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.
         traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None
@@ -159,10 +155,6 @@ class PlayerSpec:
         return f"<PlayerSpec: {model} with {self.rows:,} private rows{owner}>"
 
     def __post_init__(self) -> None:
-        if isinstance(self.verifier, Privacy):  # privacy used to be the fifteenth argument
-            warn_old("PlayerSpec() with privacy in fifteenth place", "give it by name")
-            self._set("privacy", self.verifier)
-            self._set("verifier", None)
         if isinstance(cast("object", self.gossip), str | Mapping):
             raise GameError(f"gossip is {self.gossip!r}, expected a games.Gossip, such as Gossip(fan_out=2)")
         self._expand_shorthands()

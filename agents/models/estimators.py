@@ -221,11 +221,6 @@ class SynthesizerModel(_Refitted):
         self._make = make
         self._standardise = standardise
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update(state)
-        if "_standardise" not in state:  # Pickles of released versions hold the user's synthesizer itself.
-            SynthesizerModel.load(self, super().state())
-
     @classmethod
     def from_options(cls, space: Space, *, make: Reference, standardise: bool = True, **options: Any) -> Self:
         """Builds the model from the options of an experiment, in which `make` is a name or `{kind, options}`."""

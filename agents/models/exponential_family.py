@@ -14,7 +14,6 @@ from ...games import Batch, ExponentialFamily, Privacy, Space, StepSize
 from ...games.families.composite import ClassConditional
 from ...games.messages.stratified import Stratified
 from ...games.privacy import PrivacyError
-from ...topology._compat.adapters import OldKeys
 from ..streams import Streams
 from .accounting import ReleaseAccountant
 from .protocol import Array, Source, State
@@ -241,7 +240,7 @@ class ExponentialFamilyModel:
         """
         spent = {} if self.accountant is None else self.accountant.state()
         mean = None if self._mean is None else self._mean.copy()
-        return OldKeys({"mean": mean, "steps": self._steps, **spent}, table="mean")
+        return {"mean": mean, "steps": self._steps, **spent}
 
     def load(self, state: State) -> None:
         """Restores the model from a result of `state()`.

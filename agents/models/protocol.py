@@ -18,7 +18,6 @@ from ...games import Batch, BatchError, Privacy, Space, SpaceError
 from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, implements
 from ...games.privacy import PrivacySpent
 from ...games.variables.variable import is_numeric_scalar
-from ...topology._compat.adapters import released
 from ...topology._support.phrases import error_text
 from .seeding import is_built_in, seeded_call, seeded_for
 
@@ -245,24 +244,14 @@ class Accountant(Protocol):
 
 def accountant_of(model: Any) -> Accountant | None:
     """Returns the privacy accountant of a model, or None if it has no privacy budget."""
-    try:
-        accountant: Accountant | None = model.accountant
-    except AttributeError:  # models written for earlier versions have their own privacy methods
-        spent = getattr(model, "privacy_spent", None)
-        accountant = (
-            None if spent is None or spent() is None else released("agents._compat.released.OwnAccountant")(model)
-        )
+    accountant: Accountant | None = getattr(model, "accountant", None)
     return accountant
 
 
 def lift_budget(model: Any) -> None:
     """Makes a model train without its privacy budget, if it has one. Use it only on copies that send nothing."""
-    if accountant_of(model) is None:
-        return
-    if hasattr(model, "accountant"):
+    if accountant_of(model) is not None:
         model.accountant = None
-    else:  # models written for earlier versions
-        model.lift_privacy()
 
 
 # --- calls of a model -------------------------------------------------------------------------------------------------

@@ -6,7 +6,6 @@ from typing import Any, ClassVar, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._compat.adapters import released
 from ..messages.stratified import Stratified
 from ..space import Batch, Space
 from ..variables.variable import Kind, SpaceError, Variable
@@ -67,10 +66,6 @@ class ExponentialFamily(ABC):
 
     This distribution is the prior for smoothing, and an initial state that does not depend on data.
     """
-
-    def __init_subclass__(cls) -> None:
-        if "sample_rows" in vars(cls):  # the name of `draw` in earlier versions
-            released("games._compat.released.adopt_family")(cls)
 
     @abstractmethod
     def statistics(self, batch: Batch) -> Array:

@@ -13,7 +13,6 @@ from typing import Any, Literal
 import numpy as np
 
 from ...topology import named, spectral_radius
-from ...topology._compat.adapters import warn_old
 from ..families.base import Array
 from ..families.discrete import TableSizeError
 from ..game import Game, specs_of, step_sizes
@@ -146,9 +145,6 @@ def predict(
     """
     from scipy.sparse import csr_array
 
-    if schedule == "synchronous":
-        warn_old("schedule 'synchronous' of predict()", "it is now 'rounds'")
-        schedule = "rounds"
     schedule = schedule_of(schedule)
     try:
         closed_form = closed_form or closed_form_of(game)

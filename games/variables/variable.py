@@ -85,7 +85,7 @@ class Variable:
         publish: whether the player may send generated values of this variable to others.
         units: the resolution and scale of a table's column, for models that reproduce its decimals.
         gap_of: the name of the variable whose missing values this categorical variable marks; see
-            `games.data.preprocessing.schemas.grid`.
+            `games.metadata.grid`.
         rules: the rules of a schema that concern the variable, as JSON; see
             `games.data.preprocessing.schemas.declared_rules`. They do not take part in comparisons of variables.
 

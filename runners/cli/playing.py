@@ -207,7 +207,7 @@ def _exiting_on_failure(directory: Run, term: Terminal) -> Iterator[None]:
         if not directory.resumable:
             term.fail(f"{error}; the run ended before its first record", 1)
         term.fail(f"{error}{_how_to_resume(directory)}", 1)
-    except (TooLargeError, CheckpointError, RecordsError) as error:  # first: a shortage is a `StartError` too
+    except (TooLargeError, CheckpointError, RecordsError) as error:
         term.fail(str(error), 2)
     except (StartError, StorageError) as error:
         term.fail(str(error), 1)

@@ -73,9 +73,6 @@ class Measurement:
     varieties: tuple[Variety | None, ...] = ()
     gains: Mapping[str, Gains] = field(default_factory=dict)
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"gains": {}, **state})  # pickles of released versions lack this field
-
     def figure(self, name: str) -> tuple[float | None, ...]:
         """Returns each player's value of the metric `name`, or None for a player without it.
 

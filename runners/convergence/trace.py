@@ -305,5 +305,5 @@ def _encode(record: Record, *, means: bool) -> bytes:
 
 
 def with_list(record: Record) -> Record:
-    """Replaces a table of players by a list of their views, which is what programs of released versions expect."""
+    """Replaces a table of players by a list of their views, which is the form that users receive."""
     return replace(record, players=list(record.players)) if isinstance(record.players, ViewTable) else record

@@ -70,12 +70,6 @@ class Observation:
     parameters: Mapping[Hashable, NDArray[Any]] = field(default_factory=dict, repr=False)
     _findings: Mapping[Hashable, Findings] = field(default_factory=dict, repr=False)
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        # Released pickles lack these fields.
-        vars(self).update({"baselines": {}, "personal_states": {}, "parameters": {}, "_findings": {}, **state})
-        if "close" in state:  # They also have another name for this field.
-            vars(self)["has_measurement"] = vars(self).pop("close")
-
     if not TYPE_CHECKING:  # A type checker would otherwise accept any attribute.
 
         def __getattribute__(self, name: str) -> Any:

@@ -47,7 +47,8 @@ def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None
         raise TypeError(f"the engine is {runner!r}, expected an object such as Virtual(), or a name such as 'virtual'")
     if runner not in _CLASSES:
         return UserEngine(runner, named("runner", runner, ENGINES), dict(options))
-    return cluster(**options) if runner == "ray" else _build(runner, options)
+    _require_options(runner, options)
+    return _CLASSES[runner](**options)
 
 
 def engine_and_game(
@@ -59,16 +60,6 @@ def engine_and_game(
         game = with_exchange(game, options.pop("exchange", None))
     engine = engine_of(runner, options)
     return engine, engine._played(game) if isinstance(engine, Rounds) else game
-
-
-def cluster(**options: Any) -> BaseEngine:
-    """Builds a `Cluster` engine. It also accepts the deprecated keyword arguments of the function `cluster`."""
-    return _build("ray", options)
-
-
-def _build(name: str, options: Mapping[str, Any]) -> BaseEngine:
-    _require_options(name, options)
-    return _CLASSES[name](**options)
 
 
 def _require_options(name: str, options: Mapping[str, Any]) -> None:

@@ -20,7 +20,7 @@ from ..engines.observation import Observation
 from .copied_rows import Copying, Searches, searched_columns
 from .player_outcome import PlayerOutcome
 
-if TYPE_CHECKING:  # The core takes the annotations of released members from here.
+if TYPE_CHECKING:  # The core takes the annotations of its members from here.
     from ..answers.content import Answer as Answer
     from ..answers.pictures import Panels as Panels
     from ..answers.pictures import Picture as Picture

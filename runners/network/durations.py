@@ -80,11 +80,11 @@ class Duration:
             options: dict[str, Any] = ...,
         ) -> None: ...
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        vars(self).update({"options": {}, **state})  # pickles of released versions lack this field
-
     def __post_init__(self) -> None:
-        # `runners._compat.trace_files` has already read `file` into `trace`.
+        if self.file is not None and self.trace is None:
+            from .timetables import trace_times  # Only a file needs the parsers.
+
+            vars(self).update(trace=trace_times(self.file))
         if is_quantity(self.kind):
             vars(self).update(kind="constant", mean=self.kind)
         vars(self).update(mean=quantity(self.mean, "time", "the mean of a duration"))

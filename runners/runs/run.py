@@ -76,7 +76,6 @@ class Run:
     """
 
     _most: int | None = None
-    _detached = False  # true for a copy by `dataclasses.replace`, which no longer follows its directory
     _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
     _records_copy: PrivateCopy | None = None  # holds records that `_load` found too large for memory
 
@@ -192,8 +191,6 @@ class Run:
     @property
     def ended(self) -> bool:
         """Whether the run has ended and its results are written."""
-        if self._detached:
-            return self.summary is not None
         if self._ended_when_loaded is None:
             self._directory.require_folder()
         elif self._ended_when_loaded:
@@ -533,7 +530,6 @@ class Run:
     def _clear_cache(self) -> None:
         self._ended_when_loaded = None
         self._records_copy = None
-        self._detached = False
         for name in _CACHED:
             vars(self).pop(name, None)
 

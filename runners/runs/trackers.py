@@ -22,7 +22,6 @@ from ...agents.metrics.declaration import (
 from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
 from ...games.theory.equilibrium import ClosedForm
-from ...topology._compat.adapters import released, warn_old
 from ...topology._support.extras import install_command
 from ...topology._support.phrases import error_text
 from ...topology._support.values.blocks import blocks_of
@@ -66,10 +65,7 @@ class Observers:
     """
 
     def __init__(self, observers: Iterable[Observer] = ()) -> None:
-        self._observers = [
-            one if hasattr(one, "on_step") else released("runners._compat.released.OldObserver")(one)
-            for one in observers
-        ]
+        self._observers = list(observers)
 
     def __enter__(self) -> Self:
         return self
@@ -169,7 +165,7 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
     figures: dict[str, float | None] = {
         **_run_figures(record),
         "regret_mean_nats": record.regret_mean,
-        "moves_per_player": record.time,  # This metric keeps its released name, whatever the unit of `time` is.
+        "moves_per_player": record.time,  # The name is the same for every unit of `time`.
         "moves_made": record.moves,
         "simulated_time": record.simulated_time,
         "seconds": record.seconds,
@@ -479,11 +475,8 @@ class PlayerMetrics:
     """
 
     def __init__(
-        self, run: str, players: Sequence[Hashable], closed_form: ClosedForm | int | None = None, most: int = 1000
+        self, run: str, players: Sequence[Hashable], closed_form: ClosedForm | None = None, most: int = 1000
     ) -> None:
-        if isinstance(closed_form, int):
-            warn_old("PlayerMetrics() with `most` in third place", "give it by name")
-            most, closed_form = closed_form, None
         if most < 0:
             raise ValueError(f"most is {most}, expected at least 0 players")
         self._closed_form, self._tags = closed_form, {"run": run}

@@ -8,8 +8,6 @@ This file is the package `nashgossip` itself. It exports the names that most pro
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from nashgossip.topology._compat.hook import install as _install
-
 if TYPE_CHECKING:
     from nashgossip.games import Game, Gaussian, PlayerSpec, load_dataset
     from nashgossip.runners import (
@@ -27,8 +25,6 @@ if TYPE_CHECKING:
         study_data,
     )
     from nashgossip.topology import attach_alpha, generate_graph, read_graph
-
-_install()
 
 _SUBPACKAGES = ("agents", "games", "runners", "topology")
 

@@ -31,10 +31,6 @@ def warn_caller(message: str, category: type[Warning]) -> None:
 
 
 def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:
-    """If `value` is not one of `choices`, warns that the argument `name` falls back to the value `treated_as`.
-
-    An unknown value gives a warning rather than an error, because released versions accepted any value for these
-    arguments.
-    """
+    """If `value` is not one of `choices`, warns that the argument `name` falls back to the value `treated_as`."""
     if value not in choices:
         warn_ignored(f"{name} is {value!r}, expected one of: {', '.join(choices)}; it is treated as {treated_as!r}")

@@ -51,12 +51,6 @@ class Ensemble(ABC):
             that of the private rows is cross-validated; see `stacking`.
     """
 
-    # Pickles of released versions lack these attributes.
-    _limits: Array | None = None
-    _own: OwnStack | None = None
-    _fit_own: Callable[..., OwnStack] | None = None  # The fit is postponed, because most measurements do not need it.
-    _answers_own = False
-
     def __init__(self, space: Space, label: str | None, *, noisy: bool = False) -> None:
         self.space = space
         self.inputs = Inputs(space, label, lossless=True)
@@ -67,6 +61,11 @@ class Ensemble(ABC):
         self._lowest: float | None = None
         self._axes: Matrix | None = None
         self._factors: Array | None = None
+        self._limits: Array | None = None
+        self._own: OwnStack | None = None
+        # The fit of `_own` is postponed, because most measurements do not need it.
+        self._fit_own: Callable[..., OwnStack] | None = None
+        self._answers_own = False
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits a new committee to the labelled rows. Raises `ValueError` if there are none."""

@@ -63,9 +63,6 @@ class NgramModel:
     model_tags = ModelTags(refits=True)
     space: Space
     stratifies = True
-    # Pickles of released versions lack these attributes.
-    _margin = 0
-    _smooth_samples = True
 
     def __init__(
         self, space: Space, *, order: int = 6, smoothing: float = 1.0, margin: int = 0, smooth_samples: bool = True

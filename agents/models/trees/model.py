@@ -131,7 +131,6 @@ class TreeModel:
     model_tags = DESCRIPTION.tags
     _model_description = DESCRIPTION
     stratifies = True
-    _class_weights: Array | None = None  # Pickles of released versions lack it.
 
     def __init__(
         self,
@@ -161,6 +160,7 @@ class TreeModel:
         self._resamples = resample
         self._target = target or label
         self._prior_ratios: Array | None = None
+        self._class_weights: Array | None = None
         self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
         self._rules = DeclaredRules(self._grid.fields)
         self._label_name = label

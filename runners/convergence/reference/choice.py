@@ -159,14 +159,14 @@ def _withdrawn(reference: Reference, reason: str) -> Reference:
 def _of_quality(reference: Reference, exchange: Exchange) -> Reference:
     """Returns the reference of a run of a baseline, whose players do not seek the game's equilibrium.
 
-    The records of `parameters` and `fedavg` keep their distance from it, which released programs read.
+    The records of `parameters` and `fedavg` still have the distance from it, for comparison with the game.
     """
     action = f"forwarded {exchange.forwards}" if exchange.forwards else "exchanged parameters"
     reason = f"the players {action} by the method {exchange.name!r}, so their models are judged by quality"
     withdrawn = replace(_withdrawn(reference, reason), kind="quality")
     game = cast("Game", reference.game)
-    released = exchange.is_plain and exchange == Exchange(exchange.name) and not reference.changing
-    if not released or any(one.conduct or SharedNetwork.of(one) for one in game.specs.values()):
+    is_plain_average = exchange.is_plain and exchange == Exchange(exchange.name) and not reference.changing
+    if not is_plain_average or any(one.conduct or SharedNetwork.of(one) for one in game.specs.values()):
         return withdrawn
     specs = {player: replace(spec, exchange=None) for player, spec in game.specs.items()}
     return replace(withdrawn, closed_forms=[closed_form_or_none(Game(game.graph, specs, anchored=game.anchored))])

@@ -26,12 +26,8 @@ class StartError(RuntimeError):
     """
 
 
-class ShortageError(TooLargeError, StartError):
-    """The cluster can never provide a resource or a label that a run requests.
-
-    This error is also a `StartError`, so that programs written for earlier versions still catch it. In those versions,
-    such a request ended in a timeout at the start.
-    """
+class ShortageError(TooLargeError):
+    """The cluster can never provide a resource or a label that a run requests."""
 
 
 class PlayerLostError(RuntimeError):

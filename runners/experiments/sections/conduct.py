@@ -85,9 +85,6 @@ def _attack(settings: Mapping[str, Any], key: str) -> Attack:
 
 
 def _is_factory(plugin: Callable[..., Any], options: Collection[str]) -> bool:
-    """Returns whether a plug-in is a function that returns the attack.
-
-    An attack itself has the argument `context`, or `occasion` if it was written for an earlier version.
-    """
+    """Returns whether a plug-in is a function that returns the attack. An attack has the argument `context`."""
     is_function = isfunction(plugin) or ismethod(plugin) or isinstance(plugin, partial)
-    return is_function and {"context", "occasion"}.isdisjoint(signature(plugin).parameters.keys() - options)
+    return is_function and "context" not in signature(plugin).parameters.keys() - options

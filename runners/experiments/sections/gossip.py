@@ -3,18 +3,12 @@
 from dataclasses import fields
 
 from ....games import Gossip
-from ....games.peer_sampling import ByPosition, load_sampler
-from .section import Key, NoEffect, NoEffectInGame
+from .section import Key, NoEffect
 
 _CONDITIONS = {
     "order": (
         NoEffect(
             lambda s, e: s.fan_out is None and s.order == "round-robin",
-            "all neighbours are chosen",
-            "set gossip.fan_out",
-        ),
-        NoEffectInGame(
-            lambda s, e, game: s.fan_out is None and isinstance(load_sampler(s.order), ByPosition),
             "all neighbours are chosen",
             "set gossip.fan_out",
         ),

@@ -14,7 +14,6 @@ from numpy.typing import NDArray
 from ....agents.metrics.gains import Gain, Gains
 from ....agents.metrics.recorded import STALENESS
 from ....agents.metrics.results import RegretEstimate, Scores
-from ....topology._compat.adapters import warn_old
 from ...convergence.measurement import Measurement, Variety
 from ...convergence.trace import Record
 from ...engines.observation import PlayerArrays
@@ -53,9 +52,6 @@ def read_records(directory: Stored, name: str = "run") -> Any:
         RecordsError: the records are damaged.
         NewerVersionError: a newer version of the package wrote the records.
     """
-    if name == "looks":
-        warn_old("records 'looks'", "it is now 'measurements'")
-        name = "measurements"
     where, schema = directory_of(directory, "a Run"), SCHEMAS.get(name)
     if holds_run(where):
         where = where / "records"

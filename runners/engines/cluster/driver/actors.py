@@ -161,7 +161,7 @@ class ActorPool:
         new = [index for index in indices if index not in self.handles]
         if self._deployment.persistence.resume is not None:
             for index in new:
-                with contextlib.suppress(ValueError):  # Actors of earlier versions outlive their driver.
+                with contextlib.suppress(ValueError):  # An actor of the interrupted run may still have the name.
                     ray.kill(ray.get_actor(f"{self._deployment.run}/{index}", self._deployment.namespace))
         with turn_to_start(Counter(self._requests[index] for index in new), self._deployment):
             self.start(new)

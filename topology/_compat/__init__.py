@@ -1,1 +1,0 @@
-"""Everything in `topology` that exists only for programs and files of released versions."""

@@ -9,15 +9,12 @@ from . import storage as storage
 from . import studies as studies
 from .audits.audit import audit_run as audit_run
 from .audits.findings import Audit as Audit
-from .audits.page import write_audit as write_audit
-from .convergence.monitor import Monitor as Monitor
 from .engines.cluster.deployment import Deployment as Deployment
 from .engines.cluster.deployment import Resources as Resources
 from .engines.cluster.engine import Cluster as Cluster
 from .engines.cluster.play import cluster as cluster
 from .engines.fleet.engine import Fleet as Fleet
 from .engines.fleet.simulation import fleet as fleet
-from .engines.functions import ENGINES as ENGINES
 from .engines.local.engine import Rounds as Rounds
 from .engines.local.engine import Virtual as Virtual
 from .engines.local.loop import rounds as rounds
@@ -47,9 +44,7 @@ from .own_data.study import study_data as study_data
 from .playing import Playthrough as Playthrough
 from .playing import play as play
 from .reports.animation import animate as animate
-from .reports.live import watch_run as watch_run
 from .reports.plots.graph import draw_graph as draw_graph
-from .reports.plots.matrices import draw_influence as draw_influence
 from .reports.plots.mixtures import draw_mixtures as draw_mixtures
 from .reports.plots.samples import draw_samples as draw_samples
 from .running import run_experiment as run_experiment
@@ -61,10 +56,8 @@ from .runs.trained.classify import predict as predict
 from .runs.trained.generate import generate as generate
 from .runs.trained.personal import load_personal as load_personal
 from .scoring.examiner import Examiner as Examiner
-from .storage.paths import RunPath as RunPath
 from .storage.paths import run_path as run_path
 from .studies.compare import compare as compare
-from .studies.definition.study_file import StudyFile as StudyFile
 from .studies.definition.study_file import load_study as load_study
 from .studies.definition.study_file import study_names as study_names
 from .studies.directory import read_study as read_study

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from nashgossip.games import Batch
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 
 def through_a_file(tree: Any, folder: Path) -> Any:

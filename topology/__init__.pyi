@@ -2,7 +2,6 @@
 
 from ._support.ignored import IgnoredSettingWarning as IgnoredSettingWarning
 from ._support.names import UnknownNameError as UnknownNameError
-from ._support.names import UntrustedModuleError as UntrustedModuleError
 from ._support.names import named as named
 from ._support.names import require_name as require_name
 from ._support.names import trust as trust
@@ -27,7 +26,6 @@ from .generators import generate_graph as generate_graph
 from .generators import generator_names as generator_names
 from .graph import RULES as RULES
 from .graph import AlphaError as AlphaError
-from .graph import EdgeArrays as EdgeArrays
 from .graph import GeneratorError as GeneratorError
 from .graph import GraphError as GraphError
 from .graph import GraphFileError as GraphFileError
@@ -47,7 +45,6 @@ from .matrices import mixing_matrix as mixing_matrix
 from .matrices import self_weights as self_weights
 from .matrices import solve_listening as solve_listening
 from .matrices import spectral_radius as spectral_radius
-from .orphans import CollapsingPlayers as CollapsingPlayers
 from .orphans import collapsing_players as collapsing_players
 from .recurring import one_peer_exponential as one_peer_exponential
 from .recurring import random_graphs as random_graphs

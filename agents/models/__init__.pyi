@@ -1,12 +1,6 @@
 from . import neural as neural
 from .accounting import GradientAccountant as GradientAccountant
 from .accounting import PrivacyPlan as PrivacyPlan
-from .accounting import ReleaseAccountant as ReleaseAccountant
-from .accounting import least_noise as least_noise
 from .protocol import Accountant as Accountant
 from .sampling import allocate as allocate
 from .sampling import minibatches as minibatches
-from .texts.text_judge import IdentifierError as IdentifierError
-from .texts.text_judge import LanguageIdentifier as LanguageIdentifier
-from .texts.text_judge import LanguageShares as LanguageShares
-from .texts.text_judge import TextJudge as TextJudge

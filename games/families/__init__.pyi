@@ -1,5 +1,4 @@
 from .composite import Product as Product
-from .discrete import MOST_CELLS as MOST_CELLS
 from .discrete import Cells as Cells
 from .discrete import Poisson as Poisson
 from .discrete import TableSizeError as TableSizeError

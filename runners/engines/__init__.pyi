@@ -4,6 +4,3 @@ from .observation import Engine as Engine
 from .observation import PlayerArrays as PlayerArrays
 from .observation import PlayerView as PlayerView
 from .published import NoBatchesError as NoBatchesError
-from .published import PublishedBatch as PublishedBatch
-from .published import PublishedBatches as PublishedBatches
-from .published import read_published as read_published

@@ -1,9 +1,1 @@
-from .remote_rows import SpecReader as SpecReader
-from .remote_rows import answer_here as answer_here
 from .remote_rows import build_lean_game as build_lean_game
-from .remote_rows import forget_specs as forget_specs
-from .remote_rows import lean_game as lean_game
-from .remote_rows import spec_here as spec_here
-from .remote_rows import spec_sources as spec_sources
-from .remote_rows import summaries as summaries
-from .remote_rows import summary_here as summary_here

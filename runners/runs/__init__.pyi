@@ -1,14 +1,5 @@
 from .directory import RunDirectoryError as RunDirectoryError
 from .record_tables.record_writer import RecordWriter as RecordWriter
-from .samples import Sheet as Sheet
-from .samples import read_sheets as read_sheets
-from .trackers import MissingExtraError as MissingExtraError
-from .trackers import MlflowObserver as MlflowObserver
-from .trackers import Observer as Observer
-from .trackers import Observers as Observers
-from .trackers import PlayerMetrics as PlayerMetrics
-from .trackers import TensorBoardObserver as TensorBoardObserver
-from .trackers import WandbObserver as WandbObserver
 from .trackers import open_observers as open_observers
 from .trained.synthetic import GenerationError as GenerationError
 from .trained.synthetic import Synthetic as Synthetic

@@ -1,10 +1,5 @@
-from .columns.metrics import StudyMetric as StudyMetric
-from .definition.study_file import FigureSection as FigureSection
 from .definition.study_file import StudyError as StudyError
 from .figures import draw_figure as draw_figure
-from .page import render_study as render_study
-from .page import write_study_report as write_study_report
 from .plots.curves import draw_curves as draw_curves
-from .plots.dots import draw_dots as draw_dots
 from .plots.dots import draw_scatter as draw_scatter
 from .plots.lines import draw_lines as draw_lines

@@ -34,7 +34,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import Simulation
 from nashgossip.runners.runs.checkpointing import Interrupted
 from nashgossip.runners.runs.session import Session
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.studies.columns.metric_references import stored_entries
 from nashgossip.topology import attach_alpha, membership
 from nashgossip.topology._support import names

@@ -20,9 +20,9 @@ from nashgossip.games.data.sets.mnist import read_idx
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports import live as watch
 from nashgossip.runners.runs.run import Run
-from nashgossip.runners.storage import Journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.storage.file_names import readable
+from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import UnknownNameError
 
 from .attempts import Leak, Surface

@@ -16,8 +16,9 @@ from nashgossip.agents import EstimatorModel, Source, State
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, Variable, predict
 from nashgossip.games.phases import Phases, present_game
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Measurements, Monitor, Observation, play
+from nashgossip.runners import Measurements, Observation, play
 from nashgossip.runners.convergence.diagnosis.verdict import final_phase
+from nashgossip.runners.convergence.monitor import Monitor
 from nashgossip.runners.convergence.reference.choice import choose_reference
 from nashgossip.runners.convergence.trace import Record
 from nashgossip.runners.engines import PlayerView

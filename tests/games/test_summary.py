@@ -25,7 +25,8 @@ from nashgossip.games.families import FAMILIES, synthetic_family
 from nashgossip.games.specs.classes import label_of
 from nashgossip.games.specs.data_summary import DataSummary
 from nashgossip.games.specs.lean import without_rows
-from nashgossip.games.theory import ClosedForm, NoClosedFormError, TableClosedForm, predicted_mixtures
+from nashgossip.games.theory import ClosedForm, NoClosedFormError, predicted_mixtures
+from nashgossip.games.theory.joint_tables import TableClosedForm
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ..table_games import random_table_game

@@ -14,7 +14,7 @@ from nashgossip.runners._compat.upgrade import upgraded_checkpoint
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.record_tables.records import read_records
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 REPLAYS = 16
 

@@ -18,7 +18,8 @@ from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.record_tables.records import read_records
-from nashgossip.runners.storage import CheckpointStore, NewerVersionError
+from nashgossip.runners.storage import NewerVersionError
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.storage.directory import FORMAT, format_of
 
 from ..runners.cli.pictures import no_layout as no_layout

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from nashgossip.runners import ENGINES, Cluster, Fleet, Rounds, Virtual
+from nashgossip.runners import Cluster, Fleet, Rounds, Virtual
+from nashgossip.runners.engines.functions import ENGINES
 
 ROOT = Path(__file__).resolve().parents[2]
 ALLOWED = ("runners/engines/", "runners/experiments/", "runners/_compat/")

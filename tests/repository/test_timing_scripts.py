@@ -57,7 +57,7 @@ def output_here(monkeypatch, capsys):
 @pytest.fixture(scope="module")
 def language_model(tmp_path_factory):
     pytest.importorskip("peft")
-    from nashgossip.agents.models.neural import train_language_model
+    from nashgossip.agents.models.neural.language_models.language import train_language_model
 
     sizes = {"model_type": "gpt2", "n_embd": 8, "n_layer": 1, "n_head": 1, "n_positions": 80}
     texts, folder = load_python_texts(length=32, rows=50).batch, tmp_path_factory.mktemp("language") / "model"

@@ -11,7 +11,8 @@ import pytest
 from matplotlib.figure import Figure
 
 from nashgossip import runners
-from nashgossip.runners.studies import FigureSection, StudyError, draw_curves, draw_scatter
+from nashgossip.runners.studies import StudyError, draw_curves, draw_scatter
+from nashgossip.runners.studies.definition.study_file import FigureSection
 
 KEY = "alpha.self_weight"
 

@@ -6,7 +6,8 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.topology import CollapsingPlayers, UnknownNameError, collapsing_players
+from nashgossip.topology import UnknownNameError, collapsing_players
+from nashgossip.topology.orphans import CollapsingPlayers
 
 
 def graph_of(w, own):

@@ -1,10 +1,6 @@
-from .capacity import estimate_start as estimate_start
-from .capacity import require_room as require_room
-from .errors import LoopbackError as LoopbackError
 from .errors import PlayerLostError as PlayerLostError
 from .errors import StallError as StallError
 from .errors import StartError as StartError
 from .errors import StoreError as StoreError
 from .errors import TooLargeError as TooLargeError
-from .nodes import StartEstimate as StartEstimate
 from .session import loopback as loopback

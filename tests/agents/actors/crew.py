@@ -13,7 +13,8 @@ import numpy as np
 
 from nashgossip import topology
 from nashgossip.agents import Blueprint, Move, Player, PlayerActor, Source, State, blueprints
-from nashgossip.agents.actors import HostPlan, Report
+from nashgossip.agents.actors import HostPlan
+from nashgossip.agents.actors.plan import Report
 from nashgossip.agents.actors.transport import Packet
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, StepSize
 from nashgossip.runners.storage.checkpoints import CheckpointStore

@@ -8,7 +8,7 @@ import pytest
 from nashgossip.agents import blueprints
 from nashgossip.games import Game
 from nashgossip.runners import rounds
-from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from .crew import Crew, asking, connected, directed, undirected, uneven, until

@@ -16,8 +16,9 @@ from nashgossip.agents.metrics.measures import figures, measure
 from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.scoring.scores import score
 from nashgossip.games import Game, PlayerSpec, Space, Variable
-from nashgossip.runners.storage import Journal, read_journal
+from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
+from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import membership
 
 from .crew import (

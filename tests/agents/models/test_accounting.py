@@ -9,8 +9,8 @@ from dp_accounting.pld import PLDAccountant
 from dp_accounting.rdp import compute_epsilon
 from opacus.accountants.analysis import rdp as opacus_rdp
 
-from nashgossip.agents.models import GradientAccountant, PrivacyPlan, least_noise
-from nashgossip.agents.models.accounting import ORDERS, sampling_rate
+from nashgossip.agents.models import GradientAccountant, PrivacyPlan
+from nashgossip.agents.models.accounting import ORDERS, least_noise, sampling_rate
 from nashgossip.games import Privacy
 from nashgossip.games.privacy import PrivacyError
 

@@ -9,7 +9,8 @@ from dp_accounting import GaussianDpEvent, PoissonSampledDpEvent, get_epsilon_ga
 from dp_accounting.pld import PLDAccountant
 from opacus.accountants import PRVAccountant
 
-from nashgossip.agents.models import GradientAccountant, least_noise
+from nashgossip.agents.models import GradientAccountant
+from nashgossip.agents.models.accounting import least_noise
 from nashgossip.agents.models.protocol import Source
 from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.agents.models.schedule_accounting import ScheduleAccountant, dp_sgd_accountant

@@ -7,7 +7,8 @@ import pytest
 
 from nashgossip.games import Bernoulli, Game, Gaussian, Gossip, PlayerSpec, StepSize, predict
 from nashgossip.games.player_spec import MAX_ROWS
-from nashgossip.games.theory import NoClosedFormError, Schedule, rows_for_error
+from nashgossip.games.theory import NoClosedFormError, Schedule
+from nashgossip.games.theory.message_size import rows_for_error
 from nashgossip.topology import attach_alpha, generate_graph
 
 GAUSSIAN = Gaussian((3,))

@@ -9,7 +9,8 @@ from scipy.stats import t
 from nashgossip.games import Bernoulli, Categorical, Defence, Game, Gaussian, PlayerSpec, equilibrium, predict
 from nashgossip.games.adversaries import Attack, FreeRider, Liar, Mute, Poisoner, Trust
 from nashgossip.games.families import Exponential, GaussianFull, Poisson, synthetic_data
-from nashgossip.games.theory import ClosedForm, NoClosedFormError, poisoned_equilibrium, predict_poisoned
+from nashgossip.games.theory import ClosedForm, NoClosedFormError, predict_poisoned
+from nashgossip.games.theory.costs import poisoned_equilibrium
 from nashgossip.runners import rounds
 from nashgossip.topology import attach_alpha, generate_graph, influence, listening_matrix, self_weights, spectral_radius
 

@@ -10,7 +10,8 @@ from nashgossip.games import Bernoulli, ExponentialFamily, Game, Gaussian, Playe
 from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.privacy import noise_multiplier
 from nashgossip.games.specs.lean import without_rows
-from nashgossip.games.theory import NoClosedFormError, PrivacyCost, predict_privacy
+from nashgossip.games.theory import NoClosedFormError, predict_privacy
+from nashgossip.games.theory.costs import PrivacyCost
 from nashgossip.topology import attach_alpha, generate_graph, influence
 
 Array = NDArray[np.float64]

@@ -8,14 +8,8 @@ import pytest
 
 from nashgossip.games import Game, StepSize
 from nashgossip.games.families import TableSizeError
-from nashgossip.games.theory import (
-    Linearised,
-    Schedule,
-    TableClosedForm,
-    TableGame,
-    predict_tables,
-    table_equilibrium,
-)
+from nashgossip.games.theory import Schedule, predict_tables, table_equilibrium
+from nashgossip.games.theory.joint_tables import Linearised, TableClosedForm, TableGame
 from nashgossip.runners import play, rounds
 
 from ...table_games import predicted_tables, random_table_game, total_variation_law

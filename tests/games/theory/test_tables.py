@@ -10,13 +10,8 @@ import pytest
 from nashgossip.agents import JointTable
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space, StepSize, Variable
 from nashgossip.games.families import Cells
-from nashgossip.games.theory import (
-    NoClosedFormError,
-    TableClosedForm,
-    TableConvergenceError,
-    TableGame,
-    table_equilibrium,
-)
+from nashgossip.games.theory import NoClosedFormError, TableConvergenceError, table_equilibrium
+from nashgossip.games.theory.joint_tables import TableClosedForm, TableGame
 from nashgossip.runners import play
 from nashgossip.topology import attach_alpha, influence
 

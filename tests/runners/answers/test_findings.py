@@ -13,8 +13,7 @@ from nashgossip.runners import Diagnosis
 from nashgossip.runners.answers.findings import REMEDIES, TEMPLATES, diagnosis_texts, sentence_of
 from nashgossip.runners.convergence.diagnosis.findings import Finding, SignatureData
 from nashgossip.runners.convergence.diagnosis.outcomes import DiagnosisData, with_objections
-from nashgossip.runners.evaluation import Signature
-from nashgossip.runners.evaluation.worded_diagnosis import worded_on_demand
+from nashgossip.runners.evaluation.worded_diagnosis import Signature, worded_on_demand
 
 RUNNERS = Path(__file__).resolve().parents[3] / "runners"
 

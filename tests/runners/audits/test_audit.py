@@ -12,18 +12,9 @@ from typer.testing import CliRunner, Result
 
 from nashgossip.agents import EmpiricalModel, ExponentialFamilyModel
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space, Variable
-from nashgossip.runners import (
-    Audit,
-    audit_run,
-    build_game,
-    load_experiment,
-    rounds,
-    run_experiment,
-    virtual,
-    write_audit,
-)
-from nashgossip.runners.audits import audit_batches, audit_lines
+from nashgossip.runners import Audit, audit_run, build_game, load_experiment, rounds, run_experiment, virtual
 from nashgossip.runners.audits.auc import RowScores, exposure, strength
+from nashgossip.runners.audits.audit import audit_batches
 from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.membership.row_attacks import (
     copies,
@@ -34,11 +25,12 @@ from nashgossip.runners.audits.membership.row_attacks import (
     nearest,
     reconstruction,
 )
+from nashgossip.runners.audits.page import audit_lines, write_audit
 from nashgossip.runners.audits.row_encoder import RowEncoder
 from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import victims_of
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.experiments.engine_settings import in_one_process
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs import RunDirectoryError

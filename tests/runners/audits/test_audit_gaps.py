@@ -16,12 +16,11 @@ from nashgossip.agents.metrics.scoring.regret import gain_of_clone
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.runners import audit_run, build_game, load_experiment, rounds, run_experiment
-from nashgossip.runners.audits import audit_batches, audit_lines
-from nashgossip.runners.audits.audit import RowEncoder
+from nashgossip.runners.audits.audit import RowEncoder, audit_batches
 from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.membership.row_attacks import nearest
-from nashgossip.runners.audits.page import write_audit
-from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners.audits.page import audit_lines, write_audit
+from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((*(Variable(name, "real") for name in "abcd"), Variable("ward", "categorical", categories=3)))

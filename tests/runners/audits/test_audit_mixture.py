@@ -7,8 +7,8 @@ import numpy as np
 from nashgossip.agents import LowRankMixtureModel, PPCAModel, Source
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners import load_experiment
-from nashgossip.runners.audits import audit_batches
 from nashgossip.runners.audits.auc import strength
+from nashgossip.runners.audits.audit import audit_batches
 from nashgossip.runners.audits.membership.mixture_ratio import mixture_ratio
 from nashgossip.runners.engines.published import PublishedBatch
 from nashgossip.topology import attach_alpha, generate_graph

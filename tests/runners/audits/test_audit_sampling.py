@@ -9,13 +9,12 @@ from nashgossip.games import Batch, Bernoulli, Game, Gossip, PlayerSpec
 from nashgossip.games.families.composite import ClassConditional
 from nashgossip.games.messages.stratified import Stratified
 from nashgossip.runners import build_game, load_experiment, rounds
-from nashgossip.runners.audits import audit_batches
 from nashgossip.runners.audits.auc import pooled
-from nashgossip.runners.audits.audit import RowEncoder
+from nashgossip.runners.audits.audit import RowEncoder, audit_batches
 from nashgossip.runners.audits.membership.least_squares import least_squares
 from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import victims_of
-from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
 
 BITS = Bernoulli((60,))

@@ -9,11 +9,11 @@ from scipy.stats import binom, kstest
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.runners import Audit, load_experiment, rounds
-from nashgossip.runners.audits import audit_batches, audit_lines
+from nashgossip.runners.audits.audit import audit_batches
 from nashgossip.runners.audits.findings import pooled_risk
+from nashgossip.runners.audits.page import audit_lines
 from nashgossip.runners.audits.table_attacks import TableRisk
-from nashgossip.runners.engines import PublishedBatches
-from nashgossip.runners.engines.published import PublishedBatch
+from nashgossip.runners.engines.published import PublishedBatch, PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((Variable("x", "real", (4,)), Variable("ward", "categorical", categories=4), Variable("n", "count")))

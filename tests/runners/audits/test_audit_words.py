@@ -13,11 +13,11 @@ from threadpoolctl import threadpool_info, threadpool_limits
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Bernoulli, PlayerSpec, Privacy
 from nashgossip.games.privacy import noise_multiplier, released_mean
-from nashgossip.runners import Audit, build_game, load_experiment, rounds, write_audit
-from nashgossip.runners.audits import Finding, audit_batches, audit_lines
-from nashgossip.runners.audits.findings import Budget, auc_bound
-from nashgossip.runners.audits.page import draw_audit
-from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners import Audit, build_game, load_experiment, rounds
+from nashgossip.runners.audits.audit import audit_batches
+from nashgossip.runners.audits.findings import Budget, Finding, auc_bound
+from nashgossip.runners.audits.page import audit_lines, draw_audit, write_audit
+from nashgossip.runners.engines.published import PublishedBatches
 
 
 def test_attacks_start_no_threads_and_leave_those_of_others_as_they_were() -> None:

@@ -33,8 +33,8 @@ from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.engines import read_published
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.engines.published import read_published
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha, generate_graph
 
 NUMBERS = re.compile(rb"\d{3,}\.\d{3,}")

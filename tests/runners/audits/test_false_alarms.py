@@ -9,8 +9,8 @@ from scipy.stats import binom
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.metadata.row_groups import RowGroups
 from nashgossip.runners import load_experiment, rounds
-from nashgossip.runners.audits import audit_batches
 from nashgossip.runners.audits.auc import auc_test
+from nashgossip.runners.audits.audit import audit_batches
 from nashgossip.runners.audits.findings import ATTACKS, LEVEL
 from nashgossip.runners.audits.groups import by_group
 from nashgossip.runners.audits.membership.mixture_ratio import mixture_ratio
@@ -19,7 +19,7 @@ from nashgossip.runners.audits.quick_leak import _attack_players, _pooled_by_att
 from nashgossip.runners.audits.row_encoder import RowEncoder
 from nashgossip.runners.audits.table_attacks import TABLE_ATTACKS
 from nashgossip.runners.audits.victims import batches_by_sender, victims_of
-from nashgossip.runners.engines import PublishedBatches
+from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
 
 from .test_audit import Deaf

@@ -9,9 +9,10 @@ from numpy.typing import NDArray
 from nashgossip.games import Game, PlayerSpec
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Monitor, Observation, Playthrough, play, virtual
+from nashgossip.runners import Observation, Playthrough, play, virtual
 from nashgossip.runners._compat.monitor import rate
 from nashgossip.runners.convergence import trace as tracing
+from nashgossip.runners.convergence.monitor import Monitor
 from nashgossip.runners.convergence.reference.choice import choose_reference
 from nashgossip.runners.convergence.reference.replayed import replayed
 from nashgossip.runners.engines import PlayerView

@@ -13,8 +13,9 @@ import pytest
 from nashgossip.games import Game, PlayerSpec
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Monitor, Observation, play
+from nashgossip.runners import Observation, play
 from nashgossip.runners.convergence import trace as traces
+from nashgossip.runners.convergence.monitor import Monitor
 from nashgossip.runners.convergence.reference.choice import choose_reference
 from nashgossip.runners.convergence.trace import Trace
 from nashgossip.runners.engines import PlayerView

@@ -14,8 +14,9 @@ from nashgossip.games import FleetGame
 from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.games.theory import Schedule
-from nashgossip.runners import ENGINES, Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual, virtual
+from nashgossip.runners import Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual, virtual
 from nashgossip.runners.convergence.reference.prediction import simulate_run
+from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.engines.registry import engine_of
 from nashgossip.topology import UnknownNameError, membership

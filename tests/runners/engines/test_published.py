@@ -10,9 +10,10 @@ from nashgossip.agents import ExponentialFamilyModel, Message, ModelError
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import ExperimentError, build_game, load_experiment, rounds, virtual
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.engines import NoBatchesError, PublishedBatches, read_published
+from nashgossip.runners.engines import NoBatchesError
+from nashgossip.runners.engines.published import PublishedBatches, read_published
 from nashgossip.runners.experiments.conditions import require_play
-from nashgossip.runners.storage import CheckpointError, CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointError, CheckpointStore
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ..cli.pictures import no_pictures as no_pictures

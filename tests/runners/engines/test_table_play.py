@@ -8,8 +8,8 @@ from numpy.typing import NDArray
 from scipy.special import ndtr, stdtrit
 
 from nashgossip.games import Game, GameError, StepSize, load_dataset, predict
-from nashgossip.games.data import load_random_tables
 from nashgossip.games.data.errors import DatasetOptionError
+from nashgossip.games.data.sets.bundled import load_random_tables
 from nashgossip.games.fleet import NoShortcutError
 from nashgossip.games.theory import predicted_mixtures, table_equilibrium
 from nashgossip.runners import (

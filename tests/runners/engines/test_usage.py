@@ -10,8 +10,9 @@ from nashgossip.games import FleetGame
 from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.game_features import FEATURES, pair
 from nashgossip.games.personal import Personal
-from nashgossip.runners import ENGINES, Cluster, Rounds, Virtual, build_game, load_experiment, run_experiment
+from nashgossip.runners import Cluster, Rounds, Virtual, build_game, load_experiment, run_experiment
 from nashgossip.runners.engines.capabilities import RUN_FEATURES
+from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.runners.engines.registry import engine_of
 from nashgossip.runners.engines.usage import Usage
 from nashgossip.runners.experiments.prepare import prepare

@@ -23,10 +23,10 @@ from pydantic import BaseModel
 
 from nashgossip import runners
 from nashgossip.runners import Duration, Experiment, Network, Playthrough, build_game
-from nashgossip.runners.experiments import answer_here
 from nashgossip.runners.experiments.engine_settings import automatic_clock
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.defence import OneDefenceSection
 from nashgossip.runners.experiments.sections.privacy.keys import OnePrivacySection
 from nashgossip.runners.experiments.sections.verifier.keys import OneVerifierSection

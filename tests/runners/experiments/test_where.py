@@ -22,9 +22,11 @@ from nashgossip.games.fleet import ARRAY_GRAPHS
 from nashgossip.games.theory import NoClosedFormError, closed_form_of
 from nashgossip.runners import Examiner, Experiment, ExperimentError, build_game, load_experiment
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments import (
+from nashgossip.runners.experiments import build_lean_game
+from nashgossip.runners.experiments.files.loading import dump_experiment
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.remote_rows import (
     answer_here,
-    build_lean_game,
     forget_specs,
     lean_game,
     spec_here,
@@ -32,8 +34,6 @@ from nashgossip.runners.experiments import (
     summaries,
     summary_here,
 )
-from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError
 
 NAMES = ("ann", "bob", "cyd")

@@ -24,7 +24,6 @@ from nashgossip.runners import (
     build_game,
     draw_convergence,
     draw_graph,
-    draw_influence,
     draw_mixtures,
     load_experiment,
     play,
@@ -36,12 +35,13 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.reports import draw_sheets, render_report
+from nashgossip.runners.reports import draw_sheets
 from nashgossip.runners.reports.layout import drawing_of
-from nashgossip.runners.reports.run_page import chosen_records, players_table
-from nashgossip.runners.runs import RecordWriter, RunDirectoryError, read_sheets
-from nashgossip.runners.runs.samples import draw_sheet, write_sheet
-from nashgossip.runners.storage import Journal
+from nashgossip.runners.reports.plots.matrices import draw_influence
+from nashgossip.runners.reports.run_page import chosen_records, players_table, render_report
+from nashgossip.runners.runs import RecordWriter, RunDirectoryError
+from nashgossip.runners.runs.samples import draw_sheet, read_sheets, write_sheet
+from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import UnknownNameError, attach_alpha, influence, write_graph
 
 from ..cli.pictures import no_pictures as no_pictures

@@ -13,7 +13,7 @@ from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RecordWriter
-from nashgossip.runners.studies import write_study_report
+from nashgossip.runners.studies.page import write_study_report
 
 from ...browsers import Seen, open_page
 

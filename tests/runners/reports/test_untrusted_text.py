@@ -12,7 +12,7 @@ import pytest
 
 from nashgossip.runners import run_experiment, save_for_paper, study, write_report
 from nashgossip.runners.answers.pictures import new_picture
-from nashgossip.runners.studies import write_study_report
+from nashgossip.runners.studies.page import write_study_report
 from nashgossip.topology import GraphFileError, write_graph
 
 from ...browsers import open_page

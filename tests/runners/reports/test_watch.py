@@ -16,14 +16,14 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.games import predict
-from nashgossip.runners import Run, build_game, load_experiment, play, watch_run
+from nashgossip.runners import Run, build_game, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.reports import WatchError
+from nashgossip.runners.reports.live import WatchError, watch_run
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError
-from nashgossip.runners.storage import Journal
+from nashgossip.runners.storage.journal import Journal
 
 PLAN = load_experiment("ring", ["topology.arguments.n=4"])
 GAME = build_game(PLAN)

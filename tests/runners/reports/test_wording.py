@@ -17,9 +17,9 @@ from nashgossip.runners.cli.output.players import player_table
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.scoring.player_scores import PlayerScore
-from nashgossip.runners.studies import render_study
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.page import render_study
 
 from ...browsers import open_page
 from ..cli.pictures import no_layout as no_layout

@@ -20,9 +20,9 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import TooLargeError
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.playing import Playthrough, Step
-from nashgossip.runners.runs import MissingExtraError
 from nashgossip.runners.runs import trackers as observing
 from nashgossip.runners.runs.trackers import (
+    MissingExtraError,
     Observers,
     TensorBoardObserver,
     closing_figures,

@@ -19,7 +19,7 @@ from nashgossip.runners.cli import main as command
 from nashgossip.runners.convergence.trace import Record
 from nashgossip.runners.engines.local.loop import Simulation
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from ...trees import through_a_file
 from ..cli.pictures import no_pictures as no_pictures

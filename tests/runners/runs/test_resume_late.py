@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from ..cli.pictures import no_pictures as no_pictures
 from .test_resume import call, timeless

@@ -16,7 +16,7 @@ from hypothesis.extra import numpy as hnp
 from safetensors.numpy import load_file, save
 
 from nashgossip.runners import run_path
-from nashgossip.runners.storage import CheckpointError, CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointError, CheckpointStore
 from nashgossip.runners.storage.paths import listing
 
 from ...trees import through_a_file

@@ -9,8 +9,9 @@ from typing import Any
 import numpy as np
 import pytest
 
-from nashgossip.runners import RunPath, run_path
-from nashgossip.runners.storage import CheckpointError, CheckpointStore
+from nashgossip.runners import run_path
+from nashgossip.runners.storage.checkpoints import CheckpointError, CheckpointStore
+from nashgossip.runners.storage.paths import RunPath
 
 
 @pytest.fixture(params=["local", "memory"])

@@ -17,8 +17,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nashgossip.runners import RunPath, run_path
-from nashgossip.runners.storage import Journal, read_journal
+from nashgossip.runners import run_path
+from nashgossip.runners.storage import read_journal
+from nashgossip.runners.storage.journal import Journal
+from nashgossip.runners.storage.paths import RunPath
 
 anything = st.text(st.characters(codec=None), max_size=30)
 plain = st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False, allow_infinity=False) | anything

@@ -14,13 +14,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nashgossip.runners import RunPath, read_records
+from nashgossip.runners import read_records
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.runs import RecordWriter
 from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.runners.storage import RecordsError, StorageError
 from nashgossip.runners.storage import growing_table as module
+from nashgossip.runners.storage.paths import RunPath
 
 PLAYERS = ["a", "b", "c"]
 

@@ -12,8 +12,8 @@ import pytest
 from safetensors.numpy import load_file, save_file
 
 from nashgossip.runners import run_path
-from nashgossip.runners.storage import CheckpointError, CheckpointStore
 from nashgossip.runners.storage.atomic import whole_file
+from nashgossip.runners.storage.checkpoints import CheckpointError, CheckpointStore
 
 from ...trees import frozen, through_a_file
 

@@ -17,13 +17,14 @@ from fsspec.implementations.memory import MemoryFileSystem
 from typer.testing import CliRunner, Result
 from upath import UPath
 
-from nashgossip.runners import RunPath, generate, read_records, read_run, run_path
+from nashgossip.runners import generate, read_records, read_run, run_path
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines import checkpointing
-from nashgossip.runners.storage import CheckpointStore, StorageError, directory
+from nashgossip.runners.storage import StorageError, directory
 from nashgossip.runners.storage.atomic import write_whole
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.storage.directory import Mirror
-from nashgossip.runners.storage.paths import is_local, listing
+from nashgossip.runners.storage.paths import RunPath, is_local, listing
 
 
 class ObjectStore(MemoryFileSystem):  # type: ignore[misc]

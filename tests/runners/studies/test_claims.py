@@ -10,8 +10,9 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import study
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.studies import StudyError, render_study
+from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.definition.study_file import ClaimSection, claim_names
+from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.ranking.claims import ClaimFinding, check_claim, finding_cells, findings_note
 
 LEFT = {"replace": [0.15, 0.2, 0.25], "accumulate": [0.95, 0.85, 0.9]}

@@ -7,7 +7,8 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import compare, read_study, save_for_paper, study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.studies import StudyError, draw_figure, render_study
+from nashgossip.runners.studies import StudyError, draw_figure
+from nashgossip.runners.studies.page import render_study
 
 from ..cli.pictures import no_pictures as no_pictures
 from .test_variation import printed

@@ -15,10 +15,10 @@ from nashgossip.runners import read_study, write_report
 from nashgossip.runners.answers.wording import outcome_label
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunDirectoryError
-from nashgossip.runners.studies import FigureSection, render_study, write_study_report
 from nashgossip.runners.studies.columns.cells import mean_words
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.study_file import FigureSection, parse_study
 from nashgossip.runners.studies.directory import open_study, write_trial
+from nashgossip.runners.studies.page import render_study, write_study_report
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.runners.studies.playing.single_trial import play_trial
 

@@ -8,16 +8,8 @@ from pathlib import Path
 import cloudpickle
 import pytest
 
-from nashgossip.topology import (
-    UnknownNameError,
-    UntrustedModuleError,
-    attach_alpha,
-    generate_graph,
-    named,
-    self_weights,
-    trust,
-    trusting,
-)
+from nashgossip.topology import UnknownNameError, attach_alpha, generate_graph, named, self_weights, trust, trusting
+from nashgossip.topology._support.names import UntrustedModuleError
 
 KNOWN = {"uniform": 1, "degree": 2}
 

@@ -19,7 +19,7 @@ from nashgossip.games.adversaries import Flooder, FreeRider, Mute, Poisoner, Sig
 from nashgossip.games.exchange.settings import ExchangeError
 from nashgossip.games.messages.encoding import message_bytes
 from nashgossip.runners import play, rounds, virtual
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha
 
 from ....trees import frozen

@@ -7,7 +7,7 @@ from nashgossip.games import Exchange, Gossip
 from nashgossip.games.exchange.settings import ExchangeError
 from nashgossip.runners import Churn, Link, Measurements, Network, Routes, play, rounds, virtual
 from nashgossip.runners.network.durations import Duration
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from ....trees import frozen
 from .games import METHODS, gaussians

@@ -9,13 +9,8 @@ import torch
 from numpy.typing import NDArray
 
 from nashgossip.agents import Source, check_model
-from nashgossip.agents.models.neural import (
-    ArchitectureError,
-    DependencyNetwork,
-    FastConditionals,
-    LossError,
-    PaperConditionals,
-)
+from nashgossip.agents.models.neural import ArchitectureError, DependencyNetwork, LossError
+from nashgossip.agents.models.neural.conditionals import FastConditionals, PaperConditionals
 from nashgossip.agents.models.neural.dependency_network import Gibbs
 from nashgossip.games import Batch, Space, SpaceError, Variable
 

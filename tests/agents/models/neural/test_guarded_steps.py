@@ -4,7 +4,8 @@ import pytest
 import torch
 from torch import Tensor, nn
 
-from nashgossip.agents.models.neural import ArchitectureError, LossError, MemoryLimitError, Trainer
+from nashgossip.agents.models.neural import ArchitectureError, LossError, MemoryLimitError
+from nashgossip.agents.models.neural.steps import Trainer
 from nashgossip.agents.models.neural.tensors import initial_weights
 
 

@@ -10,7 +10,8 @@ import torch
 from numpy.typing import NDArray
 
 from nashgossip.agents import Source, check_model
-from nashgossip.agents.models.neural import HVAE, ArchitectureError, Fast, LossError, PaperDigits, PaperFashion
+from nashgossip.agents.models.neural import HVAE, ArchitectureError, Fast, LossError, PaperDigits
+from nashgossip.agents.models.neural.hvae_networks import PaperFashion
 from nashgossip.agents.models.neural.training import SourceRows
 from nashgossip.games import Batch, Game, GameError, PlayerSpec, Space, SpaceError, Variable, family_for
 from nashgossip.games.theory import total_variation

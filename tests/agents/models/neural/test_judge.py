@@ -7,7 +7,8 @@ import numpy as np
 import pytest
 import torch
 
-from nashgossip.agents.models.neural import Judge, JudgeError, frechet_distance, two_sample_test
+from nashgossip.agents.models.neural import Judge, JudgeError, frechet_distance
+from nashgossip.agents.models.neural.judge import two_sample_test
 from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data import DatasetNotFound, load_digits
 

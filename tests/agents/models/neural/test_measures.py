@@ -7,7 +7,8 @@ import pytest
 from scipy.linalg import sqrtm
 from scipy.stats import binom
 
-from nashgossip.agents.models.neural import frechet_distance, two_sample_test
+from nashgossip.agents.models.neural import frechet_distance
+from nashgossip.agents.models.neural.judge import two_sample_test
 
 # --- the Fréchet distance ------------------------------------------------------------------------------------
 

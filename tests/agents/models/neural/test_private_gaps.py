@@ -5,7 +5,8 @@ import pytest
 import torch
 
 from nashgossip.agents.models import PrivacyPlan
-from nashgossip.agents.models.neural import HVAE, DependencyNetwork, Fast, FastConditionals
+from nashgossip.agents.models.neural import HVAE, DependencyNetwork, Fast
+from nashgossip.agents.models.neural.conditionals import FastConditionals
 from nashgossip.agents.models.sampling import own_sources
 from nashgossip.games import Privacy, Space, Variable
 

@@ -8,7 +8,8 @@ import torch
 from torch import Tensor, nn
 
 from nashgossip.agents import Source
-from nashgossip.agents.models import GradientAccountant, PrivacyPlan, least_noise
+from nashgossip.agents.models import GradientAccountant, PrivacyPlan
+from nashgossip.agents.models.accounting import least_noise
 from nashgossip.agents.models.neural import LossError, RowLosses, TorchModel
 from nashgossip.agents.models.neural.steps import PrivateSteps
 from nashgossip.agents.models.sampling import PrivateMinibatches

@@ -6,9 +6,10 @@ import numpy as np
 import pytest
 from numpy.typing import NDArray
 
-from nashgossip.agents.models import IdentifierError, LanguageIdentifier
+from nashgossip.agents.models.texts.text_judge import IdentifierError, LanguageIdentifier
 from nashgossip.games import Batch, Space, Variable
-from nashgossip.games.data import Alphabet, Lexicon, WordList
+from nashgossip.games.data import Alphabet
+from nashgossip.games.data.sets.words import Lexicon, WordList
 
 LATIN, CYRILLIC = Alphabet("latin", "abcdefgh"), Alphabet("cyrillic", "абцдефгх")
 LENGTH = 7

@@ -5,8 +5,7 @@ import math
 import numpy as np
 import pytest
 
-from nashgossip.agents.models import TextJudge
-from nashgossip.agents.models.texts.text_judge import distinct_ngrams, self_similarity
+from nashgossip.agents.models.texts.text_judge import TextJudge, distinct_ngrams, self_similarity
 from nashgossip.games import Dataset
 from nashgossip.games.data.readers.texts import load_python_texts
 from nashgossip.games.metadata.texts import encode_texts

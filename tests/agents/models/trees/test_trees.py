@@ -10,7 +10,7 @@ from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.games.data.preprocessing.schemas.rules import find_rules
 from nashgossip.games.metadata.grid import Grid
 from nashgossip.games.privacy import noise_multiplier
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 
 def patients(n=600, seed=0):

@@ -18,7 +18,7 @@ from nashgossip.runners import Link, Measurements, Network, play, read_run, roun
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports.layout import drawing_of
 from nashgossip.runners.reports.plots.weights import draw_learned_graph
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha, mixing_matrix
 
 D = 20

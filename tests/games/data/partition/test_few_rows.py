@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 
 from nashgossip.games import split_dataset
-from nashgossip.games.data import SplitError, load_digits, split_few, split_sizes, split_whole
+from nashgossip.games.data import SplitError, load_digits
+from nashgossip.games.data.partition.splits import split_few, split_sizes, split_whole
 
 LABELS = np.repeat(np.arange(3), 20)
 

@@ -10,14 +10,8 @@ from numpy.typing import NDArray
 from sklearn.datasets import load_breast_cancer as published
 
 from nashgossip.games import load_dataset
-from nashgossip.games.data import (
-    DatasetCorrupt,
-    DatasetNotFound,
-    DatasetOptionError,
-    load_breast_cancer,
-    load_digits,
-    load_medmnist,
-)
+from nashgossip.games.data import DatasetCorrupt, DatasetNotFound, DatasetOptionError, load_digits, load_medmnist
+from nashgossip.games.data.sets.bundled import load_breast_cancer
 from nashgossip.games.data.sets.medmnist import _MD5, _URL
 from nashgossip.topology import UnknownNameError
 

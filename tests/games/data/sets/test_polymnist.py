@@ -13,13 +13,8 @@ from PIL import Image
 
 import nashgossip.games.data.sets.polymnist as building
 from nashgossip.games import Dataset, load_dataset
-from nashgossip.games.data import (
-    DatasetCorrupt,
-    DatasetNotFound,
-    DatasetOptionError,
-    load_built_polymnist,
-    load_published_polymnist,
-)
+from nashgossip.games.data import DatasetCorrupt, DatasetNotFound, DatasetOptionError
+from nashgossip.games.data.sets.polymnist import load_built_polymnist, load_published_polymnist
 from nashgossip.topology import UnknownNameError
 
 RNG = np.random.default_rng(0)

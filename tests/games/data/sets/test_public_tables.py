@@ -14,9 +14,9 @@ from nashgossip.games.data import (
     DatasetNotFound,
     DatasetOptionError,
     load_census,
-    load_heart_disease,
 )
 from nashgossip.games.data.sets import census, heart_disease
+from nashgossip.games.data.sets.heart_disease import load_heart_disease
 from nashgossip.topology import UnknownNameError
 
 PEOPLE = "PUMA,AGEP,SEX,NOC\n01-01301,18,2,N\n01-01301,47,1,0\n06-07502,33,1,12\n"

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from nashgossip.games import BatchError, Space
-from nashgossip.games.data import Alphabet, WordError
-from nashgossip.games.data.sets.words import SERBIAN_LATIN, script_of, to_cyrillic, to_latin
+from nashgossip.games.data import Alphabet
+from nashgossip.games.data.sets.words import SERBIAN_LATIN, WordError, script_of, to_cyrillic, to_latin
 
 
 def test_words_come_back_from_rows() -> None:

@@ -7,7 +7,8 @@ import numpy as np
 import pytest
 
 from nashgossip.games import load_dataset
-from nashgossip.games.data import DatasetNotFound, DatasetOptionError, Lexicon, WordList, load_words, read_word_list
+from nashgossip.games.data import DatasetNotFound, DatasetOptionError
+from nashgossip.games.data.sets.words import Lexicon, WordList, load_words, read_word_list
 from nashgossip.topology import UnknownNameError
 
 

@@ -11,8 +11,9 @@ from nashgossip.games.adversaries import Poisoner, Screen, Trust
 from nashgossip.games.game_features import FEATURES, Feature
 from nashgossip.games.theory.coverage import THEORY
 from nashgossip.games.training_weights import clipped_graph, learned_weights
-from nashgossip.runners import Link, Monitor, Network, Rounds, Virtual, play, rounds
+from nashgossip.runners import Link, Network, Rounds, Virtual, play, rounds
 from nashgossip.runners._compat.released import random_table_game
+from nashgossip.runners.convergence.monitor import Monitor
 from nashgossip.runners.convergence.reference.prediction import predict_as_played, reference_of
 from nashgossip.runners.evaluation.conclusion import conclude
 from nashgossip.topology import (

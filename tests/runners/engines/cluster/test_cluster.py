@@ -18,8 +18,9 @@ from sklearn.mixture import GaussianMixture
 from nashgossip.agents import EstimatorModel, ExponentialFamilyModel, ModelError, Source, State
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
-from nashgossip.runners import ENGINES, Deployment, Outcome, Resources, play
+from nashgossip.runners import Deployment, Outcome, Resources, play
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError
+from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ....ray_runs import alive, end_session, free_cpus, ray_session, wait_until

@@ -11,8 +11,8 @@ from typer.testing import CliRunner
 from nashgossip.games import Game
 from nashgossip.runners import Deployment, build_game, cluster, load_experiment, rounds
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.engines import PublishedBatches, read_published
 from nashgossip.runners.engines.cluster.deployment import Persistence
+from nashgossip.runners.engines.published import PublishedBatches, read_published
 from nashgossip.topology import membership
 
 from ....ray_runs import ray_session, ring_game

@@ -22,7 +22,8 @@ from nashgossip.runners.runs.checkpointing import checkpointing_of
 from nashgossip.runners.runs.interruption import interruptible
 from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.run import Run
-from nashgossip.runners.storage import CheckpointStore, read_journal
+from nashgossip.runners.storage import read_journal
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from ....ray_runs import alive, ray_session
 

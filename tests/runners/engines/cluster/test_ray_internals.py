@@ -14,7 +14,8 @@ from ray._private import node, ray_constants, serialization, utils, worker
 from ray.util import serialization_addons
 
 from nashgossip.runners import Deployment
-from nashgossip.runners.engines.cluster import LoopbackError, launcher, ray_internals, session
+from nashgossip.runners.engines.cluster import launcher, ray_internals, session
+from nashgossip.runners.engines.cluster.errors import LoopbackError
 from nashgossip.runners.engines.cluster.ray_internals import UnsupportedRayError
 
 API_SERVER = "_private.node.Node.start_api_server"

@@ -14,7 +14,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_names
 from nashgossip.runners.runs.run import Run
 from nashgossip.runners.runs.trained.stored_models import stored_players
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from ....ray_runs import ray_session
 from .test_cluster_audit import AUDITED

@@ -16,7 +16,7 @@ from nashgossip.runners import Link, Network, Rounds, Virtual
 from nashgossip.runners.engines import checkpointing
 from nashgossip.runners.engines.checkpointing import RunStorage
 from nashgossip.runners.engines.local.loop import Simulation
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha
 
 from ....agents.actors.crew import connected

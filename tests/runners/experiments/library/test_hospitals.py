@@ -11,8 +11,9 @@ from numpy.typing import NDArray
 from typer.testing import CliRunner
 
 from nashgossip.games import Batch, Game, SpaceError
-from nashgossip.games.data import load_breast_cancer, split_iid
+from nashgossip.games.data import split_iid
 from nashgossip.games.data.partition.splits import SplitError
+from nashgossip.games.data.sets.bundled import load_breast_cancer
 from nashgossip.runners import ExperimentError, Measurements, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.building import build_game

@@ -13,7 +13,7 @@ from scipy.linalg import solve_discrete_lyapunov
 from typer.testing import CliRunner
 
 from nashgossip.agents import ModelError, NgramModel
-from nashgossip.agents.models import LanguageIdentifier
+from nashgossip.agents.models.texts.text_judge import LanguageIdentifier
 from nashgossip.games import Game, GameError, PlayerSpec, Space
 from nashgossip.games.data import Alphabet
 from nashgossip.games.theory import predicted_mixtures

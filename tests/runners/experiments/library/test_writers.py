@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.agents.models.neural import train_language_model
+from nashgossip.agents.models.neural.language_models.language import train_language_model
 from nashgossip.games import Space
 from nashgossip.games.metadata.texts import encode_texts, text_variable
 from nashgossip.runners.cli.main import app

@@ -27,8 +27,7 @@ from nashgossip.runners.answers.facts import honesty_sentence
 from nashgossip.runners.convergence.reference.costs import has_hostile
 from nashgossip.runners.engines.local.loop import Simulation
 from nashgossip.runners.network.settings import Network
-from nashgossip.runners.reports import render_report
-from nashgossip.runners.reports.run_page import players_table
+from nashgossip.runners.reports.run_page import players_table, render_report
 from nashgossip.runners.runs.record_tables.record_schemas import RUN_SCHEMA
 from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.topology import trust

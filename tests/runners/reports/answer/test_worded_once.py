@@ -10,8 +10,8 @@ from rich.console import Console
 
 from nashgossip.runners import build_game, load_experiment, play, read_run, run_experiment
 from nashgossip.runners.cli.output.summary import run_summary
-from nashgossip.runners.reports import render_report
 from nashgossip.runners.reports.answer.building import answer_of_run
+from nashgossip.runners.reports.run_page import render_report
 
 from .experiments import TABLE
 

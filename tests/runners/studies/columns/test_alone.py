@@ -8,11 +8,12 @@ import pytest
 
 from nashgossip.runners import Study, run_experiment, save_for_paper, study
 from nashgossip.runners.reports.answer.building import answer_of_run
-from nashgossip.runners.studies import draw_figure, render_study
+from nashgossip.runners.studies import draw_figure
 from nashgossip.runners.studies.columns.alone import alone_columns
 from nashgossip.runners.studies.columns.notes import column_notes, derived_notes
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.page import render_study
 
 from ..test_variation import printed
 

@@ -7,7 +7,7 @@ import pytest
 from nashgossip import study_data
 from nashgossip.runners import generate, load_experiment, read_study, run_experiment, study
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.studies import render_study
+from nashgossip.runners.studies.page import render_study
 
 DIFFER = "erived settings differ between the compared settings"
 IDLE_VERIFIER = {"verifier.kind": "near", "verifier.keep": 1.0}

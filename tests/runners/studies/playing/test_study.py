@@ -21,10 +21,11 @@ from typer.testing import CliRunner
 from nashgossip.runners import ExperimentError, load_experiment, read_study, study, study_names
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.studies import StudyError, render_study
+from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import load_study
 from nashgossip.runners.studies.figures import draw_study
+from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.runners.studies.playing.single_trial import play_trial
 from nashgossip.runners.studies.plots.trials import shown_trials

@@ -14,17 +14,10 @@ from matplotlib.text import Text
 from scipy import stats
 
 from nashgossip.runners import Study
-from nashgossip.runners.studies import (
-    FigureSection,
-    StudyError,
-    draw_curves,
-    draw_dots,
-    draw_figure,
-    draw_lines,
-    draw_scatter,
-)
+from nashgossip.runners.studies import StudyError, draw_curves, draw_figure, draw_lines, draw_scatter
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.study_file import FigureSection, parse_study
+from nashgossip.runners.studies.plots.dots import draw_dots
 
 FILE = parse_study({"experiment": "ring", "vary": {"x": [1, 2], "kind": ["a", "b"]}, "seeds": 3})
 

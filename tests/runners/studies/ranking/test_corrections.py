@@ -12,7 +12,8 @@ from scipy import stats
 
 from nashgossip.runners.cli.output.study import differences_table
 from nashgossip.runners.multiple_testing import holm
-from nashgossip.runners.studies import draw_figure, write_study_report
+from nashgossip.runners.studies import draw_figure
+from nashgossip.runners.studies.page import write_study_report
 from nashgossip.runners.studies.ranking.differences import Comparisons
 from nashgossip.runners.studies.ranking.mean_tests import LEVEL, SeedValues
 from nashgossip.runners.studies.ranking.versus import differences_from

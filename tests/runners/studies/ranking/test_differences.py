@@ -11,7 +11,8 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.studies import StudyError, write_study_report
+from nashgossip.runners.studies import StudyError
+from nashgossip.runners.studies.page import write_study_report
 
 from ....browsers import browser as browser
 from ....browsers import open_page

@@ -10,8 +10,9 @@ import torch
 from scipy.stats import chisquare
 
 from nashgossip.agents import Source, check_model
-from nashgossip.agents.models.neural import LanguageModel, MemoryLimitError, PretrainedError, train_language_model
+from nashgossip.agents.models.neural import LanguageModel, MemoryLimitError, PretrainedError
 from nashgossip.agents.models.neural.language_models import language_memory
+from nashgossip.agents.models.neural.language_models.language import train_language_model
 from nashgossip.games import Privacy, Space, SpaceError, Variable
 from nashgossip.games.metadata.texts import decode_texts, encode_texts, text_variable
 from nashgossip.games.model_traits import ModelFactory

@@ -28,7 +28,7 @@ from nashgossip.runners.engines.cluster.driver.failures import FailurePolicy
 from nashgossip.runners.engines.cluster.driver.layout import Layout
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import reading
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from .....agents.actors.crew import refusing
 from .....ray_runs import free_cpus, ray_session, ring_game, wait_until

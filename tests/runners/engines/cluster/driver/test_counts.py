@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from nashgossip.agents.actors import Report
+from nashgossip.agents.actors.plan import Report
 from nashgossip.agents.metrics.views import PlayerView
 from nashgossip.runners.engines.cluster.driver.counts import Counts
 

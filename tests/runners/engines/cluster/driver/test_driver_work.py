@@ -5,7 +5,7 @@ import sys
 import numpy as np
 import pytest
 
-from nashgossip.agents.actors import Report
+from nashgossip.agents.actors.plan import Report
 from nashgossip.agents.metrics.views import PlayerView
 from nashgossip.runners import Deployment, Measurements, Playthrough
 from nashgossip.runners.engines.cluster.driver.counts import Counts

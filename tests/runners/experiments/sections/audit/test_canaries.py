@@ -5,8 +5,8 @@ import pytest
 
 from nashgossip.games import Gaussian, PlayerSpec
 from nashgossip.runners import ExperimentError, build_game, load_experiment
-from nashgossip.runners.experiments import spec_here, summaries
 from nashgossip.runners.experiments.files.loading import dump_experiment
+from nashgossip.runners.experiments.remote_rows import spec_here, summaries
 from nashgossip.runners.experiments.sections.audit.canaries import DECOYS, canaries_of, plant_canaries
 
 PLANTED = ["runner=rounds", "audit.batches=1", "audit.canaries=7", "data.rows=50"]

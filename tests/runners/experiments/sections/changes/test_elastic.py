@@ -15,7 +15,7 @@ from nashgossip.runners import ExperimentError, build_game, load_experiment, rea
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.playing import play
-from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import SequenceError, UnknownNameError
 
 from ....cli.pictures import no_pictures as no_pictures

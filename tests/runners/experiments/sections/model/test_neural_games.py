@@ -23,7 +23,8 @@ from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.runners.studies.definition.overwrites import overwrite_warnings
 from nashgossip.runners.studies.planning.trials import plan_trials
-from nashgossip.topology import UnknownNameError, UntrustedModuleError, influence, trust
+from nashgossip.topology import UnknownNameError, influence, trust
+from nashgossip.topology._support.names import UntrustedModuleError
 
 from .....releases.recorded import RECORDED
 from ....cli.pictures import no_pictures as no_pictures

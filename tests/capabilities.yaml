@@ -135,8 +135,7 @@ a module of the newest release: releases/test_own_games.py::test_a_module_keeps_
 a study of the newest release: releases/test_stored.py::test_a_study_goes_on[0.10.0]
 a study of the oldest release: releases/test_stored.py::test_a_study_goes_on[0e8a37a]
 Ray checkpoints of the newest release: releases/test_stored.py::test_players_on_ray_go_on_from_their_own_checkpoints[0.10.0]
-a program of the oldest release: releases/test_programs.py::test_a_page_runs_from_top_to_bottom[0e8a37a-README.md]
-files of all releases: releases/test_programs.py::test_old_experiment_and_study_files_are_read_and_built_in_names_stay
+experiments of the last release: releases/test_programs.py::test_built_in_experiments_are_read_and_keep_their_names
 
 # The manual
 modalities from Python: manual/test_data.py::test_the_guide_to_modalities_brings_labels_to_a_table_in_fifteen_lines

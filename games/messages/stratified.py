@@ -101,16 +101,6 @@ class Stratified(np.random.Generator):
         grouped._sources, grouped._groups = self._sources, _Groups(labels)
         return grouped
 
-    def flattened(self, shape: tuple[int, ...]) -> "Stratified":
-        """Returns a stratified generator for draws in which the rows of all messages are merged into the first axis.
-
-        `shape` is the shape of a draw before the axes of the messages and the rows are merged.
-        """
-        if not self._axis:
-            return self
-        messages = np.arange(math.prod(shape[: self._axis])).repeat(shape[self._axis])
-        return Stratified(self.independent).within(messages if self._groups is None else self._groups.numbers().ravel())
-
     def random(self, size: Any = None, dtype: Any = np.float64, out: Any = None) -> Any:
         """Draws uniform numbers in [0, 1)."""
         uniform = self._uniform(_shape(size, out))

@@ -104,7 +104,7 @@ class Diagnosis:
     _word: ClassVar[Any] = None
 
     def __getstate__(self) -> dict[str, Any]:
-        # A pickle holds the sentences, so that later versions are free to change the kinds of findings.
+        # A pickle holds the sentences, so that loading it needs neither the findings nor the code that words them.
         return {field.name: getattr(self, field.name) for field in fields(self)}
 
 

@@ -1,13 +1,12 @@
 """The HTTP server that shows the page of a run in progress. The server listens on loopback by default."""
 
-import asyncio
 import hashlib
 import re
 import socket
 import sys
 import threading
 import time
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Callable, Iterable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
 
@@ -98,31 +97,6 @@ def watch_run(
                 quiet = max(quiet, page.news if page.has_ended() else time.monotonic())
     except KeyboardInterrupt:
         return
-
-
-def watch_app(run: Stored, *, hosts: Iterable[str] = ()) -> Callable[..., Awaitable[None]]:
-    """Returns the live dashboard of a run as an ASGI application, for use with your own server.
-
-    Arguments:
-        run: a `Run`, its directory or its URL.
-        hosts: the host names or addresses that browsers may use besides `127.0.0.1` and `localhost`.
-
-    Raises:
-        RunDirectoryError: `run` is not a run directory.
-    """
-    page = _LivePage(Run.existing(run, MOST_POINTS), hosts)
-
-    async def app(scope: dict[str, Any], receive: Any, send: Callable[[dict[str, Any]], Awaitable[None]]) -> None:
-        if scope["type"] != "http":
-            raise ValueError(f"the request has type {scope['type']!r}, expected http")
-        request = {name: value.decode("latin-1") for name, value in scope["headers"]}
-        host, etag = request.get(b"host", ""), request.get(b"if-none-match")
-        status, headers, body = await asyncio.to_thread(page.reply, scope["path"], host, etag)
-        raw = [(name.lower().encode(), value.encode()) for name, value in headers.items()]
-        await send({"type": "http.response.start", "status": status, "headers": raw})
-        await send({"type": "http.response.body", "body": body})
-
-    return app
 
 
 def _wait_for_run(run: Stored, on_wait: Callable[[str], None]) -> Run:

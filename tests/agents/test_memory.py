@@ -125,12 +125,11 @@ def test_a_message_that_comes_while_others_are_verified_does_not_push_them_out()
     mailbox = Mailbox("a")
     mailbox.put("a", message(0))
 
-    def passes(rows: Any) -> Any:
+    def keep(sender: Any, received: Any) -> Any:
         mailbox.put("a", message(1))
-        return rows["x"] < 2
+        return received.select(received.batch["x"] < 2)
 
-    with pytest.deprecated_call():  # The released method calls `kept`.
-        found, emptied = mailbox.verified(passes, commit=True)
+    found, emptied = mailbox.kept(keep, commit=True)
     assert found["a"][0].batch["x"].tolist() == [0.0, 1.0]
     assert emptied == 0
     assert mailbox.read()["a"][0].sequence == 1

@@ -80,7 +80,3 @@ def negative_at_five(context):
 
 def not_a_number(context):
     return float("nan")
-
-
-def by_position(n, count, turn, rng):
-    return [(turn + k) % n for k in range(count)]

@@ -1,8 +1,6 @@
 """Peer samplers, weighting rules, durations and player metrics of users, in one process."""
 
-import copy
 import json
-import pickle
 import threading
 from dataclasses import replace
 from functools import partial
@@ -20,7 +18,6 @@ from nashgossip.games import Defence, Game, GameError, Gossip, Privacy
 from nashgossip.games.adversaries import Poisoner, Screen, Trust
 from nashgossip.games.theory import NoClosedFormError
 from nashgossip.runners import (
-    Duration,
     Link,
     Measurements,
     Network,
@@ -87,10 +84,6 @@ class TestPeerSampling:
         assert sum(decode(players[0].state()["sampler"])["chosen"].values()) == 1
         assert not any("sampler" in player.state() for player in players[1:])
         assert not sampler.chosen
-
-    def test_released_signature_equals_round_robin(self):
-        old, new = (ring(gossip=Gossip(fan_out=1, order=order)) for order in (methods.by_position, "round-robin"))
-        assert deliveries(old, 5) == deliveries(new, 5)
 
     def test_a_tuple_that_names_a_node_is_one_peer(self):
         graph = attach_alpha(nx.grid_2d_graph(2, 2), 0.3)
@@ -510,21 +503,6 @@ def test_state_that_shares_an_object_gives_a_warning():
     plugin.function.first = plugin.function.second = []
     with pytest.warns(UserWarning, match="shares an object"):
         plugin.state(0, 1)
-
-
-def test_released_order_with_default_arguments_still_gets_positions():
-    def first(n, count=1, turn=0, rng=None):
-        return list(range(count))
-
-    game = ring()
-    specs = {i: replace(spec, gossip=Gossip(fan_out=1, order=first)) for i, spec in game.specs.items()}
-    assert play(Game(game.graph, specs), moves=3).summary()["messages"] > 0
-
-
-def test_objects_pickled_without_the_new_fields_load():
-    spec, duration = copy.copy(ring().specs[0]), Duration("exponential")
-    del vars(spec)["metrics"], vars(duration)["options"]
-    assert (pickle.loads(pickle.dumps(spec)).metrics, pickle.loads(pickle.dumps(duration)).options) == ({}, {})
 
 
 def test_study_metrics_with_other_values_are_stored_differently():

@@ -1,10 +1,9 @@
 """Records what a version promises, so that later ones keep it: `make release NAME=0.2.0`.
 
 It writes `archives/NAME.tar.xz`, which holds `surface.json` (names, arguments, members, commands, keys),
-`unlisted.json` (what is new in other exported or released names), `pages/` (the code of README and docs/), `examples/`,
-`extensions/`, `experiments/`, `studies/`, `runs.tar.xz` (what runs, studies and audits store), `private.tar.xz` (a
-run with a privacy budget) and `own.tar.xz` (runs of a module, of texts and of functions on messages). The tests of this
-folder compare every later version with all of it.
+`pages/` (the code of README and docs/), `examples/`, `extensions/`, `experiments/`, `studies/`, `runs.tar.xz` (what
+runs, studies and audits store), `private.tar.xz` (a run with a privacy budget) and `own.tar.xz` (runs of a module, of
+texts and of functions on messages). The tests of this folder compare later versions with it.
 """
 
 import argparse
@@ -19,8 +18,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE))
 
 from record_runs import record_own, record_private, record_runs  # noqa: E402
-from recorded import RECORDED  # noqa: E402
-from surface import code_of, stored, surface, unlisted  # noqa: E402
+from surface import code_of, stored, surface  # noqa: E402
 
 
 def record_programs(checkout, folder):
@@ -58,8 +56,6 @@ def main():
         record_runs(runs, sys.executable)
         promised = surface() | {"files": stored(runs)}
         (draft / "surface.json").write_text(json.dumps(promised, indent=0, sort_keys=True) + "\n", "utf-8")
-        others = unlisted([draft, *RECORDED.iterdir()])
-        (draft / "unlisted.json").write_text(json.dumps(others, indent=0, sort_keys=True) + "\n", "utf-8")
         pack(runs, draft / "runs.tar.xz")
         record_private(Path(scratch) / "private", sys.executable)
         pack(Path(scratch) / "private", draft / "private.tar.xz")

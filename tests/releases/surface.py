@@ -1,12 +1,10 @@
 """What programs of users can rely on: names, arguments, members, commands, keys and columns, as plain data."""
 
-import contextlib
 import dataclasses
 import importlib
 import inspect
 import json
 import re
-import warnings
 from pathlib import Path
 
 import pyarrow.parquet as pq
@@ -31,40 +29,10 @@ def public_names():
     return {name: found(name) for name in names}
 
 
-def unlisted(folders):
-    """Describes the exported and the formerly released names, as far as the records in `folders` do not.
-
-    The list of public names lacks most of them. They keep working all the same, with the members that they have gained.
-    """
-    records = [recorded_names(folder) for folder in folders]
-    descriptions = {}
-    for name in sorted(set(_exported_names()).union(*records)):
-        with warnings.catch_warnings(action="ignore"), contextlib.suppress(ImportError):  # A name may be `GONE`.
-            description = described(found(name))
-            if all(record.get(name) != description for record in records):
-                descriptions[name] = description
-    return descriptions
-
-
-def recorded_names(folder):
-    """Returns the description of each name that a release has recorded. The first four recorded all their exports."""
-    names = json.loads((folder / "surface.json").read_text("utf-8"))["names"]
-    file = folder / "unlisted.json"
-    return names | json.loads(file.read_text("utf-8")) if file.exists() else names
-
-
 def found(name):
-    """What a dotted name stands for today; an error tells what to use instead."""
+    """Returns the object that a dotted name stands for."""
     package, _, last = name.rpartition(".")
     return getattr(importlib.import_module(package), last)
-
-
-def _exported_names():
-    for layer in ("topology", "games", "agents", "runners"):
-        folder = Path(importlib.import_module(f"nashgossip.{layer}").__file__).parent
-        for stub in folder.rglob("__init__.pyi"):
-            package = ".".join(["nashgossip", layer, *stub.parent.relative_to(folder).parts])
-            yield from (f"{package}.{name}" for name in importlib.import_module(package).__all__)
 
 
 def described(value):
@@ -111,16 +79,14 @@ def _experiment():
 
 
 def _study():
-    return importlib.import_module("nashgossip.runners").StudyFile
+    return importlib.import_module("nashgossip.runners.studies.definition.study_file").StudyFile
 
 
 def _commands():
     """Command → flags and arguments, with whether they take a value."""
-    try:
-        from nashgossip.runners.cli.main import app
-    except ImportError:
-        from nashgossip.runners.command import app
     import typer
+
+    from nashgossip.runners.cli.main import app
 
     group = typer.main.get_command(app)
     return {

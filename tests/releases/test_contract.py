@@ -1,62 +1,86 @@
-"""Whatever a released version promised, this one keeps: names, arguments, members, commands, flags and keys."""
+"""The names, arguments, members, commands, flags and keys in the manual of the last release still exist."""
 
-import inspect
 import json
-import warnings
 
+import networkx as nx
 import pytest
 
-from nashgossip.runners._compat.old_keys import renewed_settings
-from nashgossip.runners._compat.rule_versions import VERSION_KEYS
+from nashgossip.topology import attach_alpha, failing_edges
 
-from .recorded import HERE, RECORDED, RELEASES
-from .surface import described, found, recorded_names, surface, unlisted
+from .last_release import LAST, is_exempt
+from .surface import described, found, surface
 
-
-def promised(release):
-    return json.loads((RECORDED / release / "surface.json").read_text("utf-8"))
+PROMISED = json.loads((LAST / "surface.json").read_text("utf-8"))
 
 
-def taken_back(release):
-    """What later versions take back, with the reason: lines of `name<TAB>reason`, `name` as `breaks` begins a line."""
-    file = HERE / "taken-back" / f"{release}.tsv"
-    lines = file.read_text("utf-8").splitlines() if file.exists() else []
-    return dict(line.split("\t") for line in lines)
+def test_public_names_are_used_as_before():
+    broken = [line for name, old in PROMISED["names"].items() for line in breaks(name, old)]
+    assert [line for line in broken if not is_exempt(line)] == []
+
+
+def test_commands_flags_and_keys_are_accepted():
+    missing = settings_of(PROMISED) - settings_of(surface())
+    assert {setting for setting in missing if not is_exempt(setting)} == set()
+
+
+@pytest.mark.parametrize(
+    ("option", "graphs", "first"), [("one_way", 23, 0.7439254), ("keep_self_weight", 11, 1.2986114)]
+)
+def test_a_seed_gives_the_same_failures_of_edges(option, graphs, first):
+    """A stored run rebuilds its graphs from their seed."""
+    ring = attach_alpha(nx.cycle_graph(8), 0.3)
+    failing = failing_edges(ring, failure_rate=0.1, repair_rate=0.3, until=10, seed=2, **{option: True})
+    assert len(failing) == graphs
+    assert failing.times[1] == pytest.approx(first)
+
+
+def test_a_break_is_detected():
+    assert list(refused("game runner= * seed=", "game runner= * seed= more=")) == []
+    assert list(refused("game speed=", "game")) == ["(speed=)"]
+    assert list(refused("game", "game seed")) == ["(seed) is required"]
+    assert list(refused("a b", "b a")) == ["(b) has moved", "(a) has moved"]
+    assert list(breaks("nashgossip.games.no_such_name", {})) == ["games.no_such_name"]
+    assert list(breaks("nashgossip.Game", {"members": {"colour": None}})) == ["Game.colour"]
+    assert not is_exempt("runners.Run.summary")
+
+
+def settings_of(recorded):
+    """Returns the commands, their flags, and the keys of experiments and studies."""
+    flags = {f"{command} {flag}" for command, flags in recorded["commands"].items() for flag in flags}
+    return {*recorded["commands"], *flags, *recorded["keys"], *(f"study: {key}" for key in recorded["study_keys"])}
 
 
 def breaks(name, old):
-    """What a program that uses an old name as it was described could no longer do."""
+    """Yields what a program could do with a name as it is described in `old`, and can no longer do."""
+    title = name.removeprefix("nashgossip.")
     try:
-        thing = found(name)
-    except (ImportError, AttributeError) as error:
-        yield f"{name}: {error}"
+        today = described(found(name))
+    except (ImportError, AttributeError):
+        yield title
         return
-    today = described(thing)
-    call = thing.__init__ if inspect.isclass(thing) else thing
-    yield from (f"{name}{what}" for what in refused(old.get("arguments"), today.get("arguments"), call))
+    yield from (title + call for call in refused(old.get("arguments"), today.get("arguments")))
     for member, arguments in old.get("members", {}).items():
         if member not in today.get("members", {}):
-            yield f"{name}.{member}: gone"
-        elif arguments is not None:
-            now = inspect.getattr_static(thing, member, None)
-            yield from (f"{name}.{member}{what}" for what in refused(arguments, today["members"][member], now))
+            yield f"{title}.{member}"
+        else:
+            yield from (f"{title}.{member}{call}" for call in refused(arguments, today["members"][member]))
 
 
-def refused(old, today, call):
-    """What calls with the old arguments run into."""
+def refused(old, today):
+    """Yields the arguments with which a call by the `old` signature fails today."""
     if old is None or today is None:
         return
     old, today = parsed(old), parsed(today)
-    also = getattr(call, "old_arguments", set())
-    anything = any(name.startswith("**") for name in today)
+    takes_any = any(name.startswith("**") for name in today)
     for name in old:
-        if not name.startswith("*") and name not in today and name not in also and not anything:
-            yield f"({name}=): not taken"
+        if not name.startswith("*") and name not in today and not takes_any:
+            yield f"({name}=)"
     for name, (place, required) in today.items():
-        if required and not name.startswith("*") and name not in old and not also:
-            yield f"({name}): required now"
-        if name in old and old[name][0] is not None and place != old[name][0] and not getattr(call, "converts", False):
-            yield f"({name}): was argument {old[name][0]}, is {place}"
+        old_place, was_required = old.get(name, (None, False))
+        if required and not was_required:
+            yield f"({name}) is required"
+        if old_place is not None and place != old_place:
+            yield f"({name}) has moved"
 
 
 def parsed(arguments):
@@ -70,43 +94,3 @@ def parsed(arguments):
             found[word.removesuffix("=")] = (place, not word.endswith("="))
             place = None if place is None else place + 1
     return found
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_old_names_are_used_as_before(release):
-    allowed = taken_back(release)
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        broken = [line for name, old in recorded_names(RECORDED / release).items() for line in breaks(name, old)]
-    unexpected = [line for line in broken if not any(line.startswith(known) for known in allowed)]
-    assert unexpected == []
-    visible = [name for name in allowed if name != "nashgossip.agents.Guard.weigh("]  # it forwards, without a signature
-    assert [name for name in visible if not any(line.startswith(name) for line in broken)] == [], "kept again"
-
-
-@pytest.mark.parametrize("release", RELEASES)
-def test_old_commands_flags_and_keys_are_taken(release):
-    old, today = promised(release), surface()
-    for command, flags in old["commands"].items():
-        assert set(flags) <= set(today["commands"].get(command, ())), command
-    assert set(renewed_settings(dict.fromkeys(old["keys"]), warn=False)) - {*today["keys"], *VERSION_KEYS} == set()
-    assert set(old["study_keys"]) <= set(today["study_keys"])
-
-
-def test_new_members_of_unlisted_names_are_recorded():
-    actor = "nashgossip.agents.PlayerActor"
-    assert actor not in promised("0.7.0")["names"]
-    assert "loop_progress" in recorded_names(RECORDED / "0.7.0")[actor]["members"]
-    assert "loop_progress" in unlisted([RECORDED / "39448aa"])[actor]["members"]
-    assert all((RECORDED / release / "unlisted.json").exists() for release in RELEASES if "." in release)
-
-
-def test_what_breaks_is_seen():
-    plain = {"arguments": "game runner= * seed=", "members": {}}
-    from nashgossip.runners import play
-
-    assert list(refused(plain["arguments"], "game runner= * seed= more=", play)) == []
-    assert list(refused("game speed=", "game", print)) == ["(speed=): not taken"]
-    assert list(refused("game", "game seed", print)) == ["(seed): required now"]
-    assert list(refused("a b", "b a", print)) == ["(b): was argument 1, is 0", "(a): was argument 0, is 1"]
-    assert next(breaks("nashgossip.games.no_such_name", {})).startswith("nashgossip.games.no_such_name: ")

@@ -1,41 +1,28 @@
-"""The pages and examples of released versions still run: their code, as it was shown to users."""
+"""The pages, examples and built-in files of the last release still work, as they were shown to users."""
 
 import importlib
 import re
 import runpy
 import sys
-import warnings
 from types import ModuleType
 
 import pytest
 
-from nashgossip.runners import experiment_names, load_experiment, load_study, study_names
+from nashgossip.runners import experiment_names, load_experiment, load_study
 
 from ..manual.inputs import copy_clinics, write_houses, write_patients
 from ..manual.pages import run_command, shell_lines
-from .recorded import HERE, RECORDED
+from .last_release import LAST
+from .recorded import HERE
+from .surface import code_of
 
 ROOT = HERE.parents[1]
 
 SAVED = r"# ([\w-]+\.(?:yaml|py))\n"
 """First line of a block that the reader is to save as a file."""
 
-WITH_COMMANDS = {"guides-personal-models.md", "tutorial.md", "tutorials-first-game.md"}
+WITH_COMMANDS = {"guides-personal-models.md", "tutorials-first-game.md"}
 """Pages whose programs read what their commands write."""
-
-SLOW = {
-    *WITH_COMMANDS,
-    "asynchronous_convergence.py",
-    "audit.md",
-    "models.md",
-    "neural.md",
-    "notebook.py",
-    "personal-models.md",
-    "polymnist.md",
-    "studies.md",
-    "tutorials-first-study.md",
-}
-"""Those that take more than a few seconds."""
 
 EXHAUSTIVE = {"patients.py", "topology_study.py"}
 """Examples that take up to minutes. `make docs` runs their current versions."""
@@ -57,41 +44,29 @@ def blocks(file):
     )
 
 
-def marks_of(name, *, again):
-    """The tier of a file. It is one higher if the version of another release is run already."""
-    if name in EXHAUSTIVE or (again and name in SLOW):
-        return [pytest.mark.exhaustive]
-    return [pytest.mark.slow] if again or name in SLOW else []
-
-
-def programs(kind):
-    """Files of all releases whose code is not that of today, which other tests run."""
-    seen = {blocks(file) for pattern in ("README.md", "docs/*/*.md", "examples/*.py") for file in ROOT.glob(pattern)}
-    found, names = [], set()
-    for file in sorted(RECORDED.glob(f"*/{kind}/*")):
-        code = blocks(file)
-        if code not in seen and "python" in dict(code):
-            seen.add(code)
-            marks = marks_of(file.name, again=file.name in names)
-            names.add(file.name)
-            found.append(pytest.param(file, marks=marks, id=f"{file.parts[-3]}-{file.name}"))
-    return found
+def changed(kind):
+    """Returns the release's pages or examples whose code is not that of today, which other tests run."""
+    today = {code_of(page.read_text("utf-8")) for page in (ROOT / "README.md", *ROOT.glob("docs/*/*.md"))}
+    today |= {example.read_text("utf-8") for example in ROOT.glob("examples/*.py")}
+    return [
+        pytest.param(file, marks=[pytest.mark.exhaustive] if file.name in EXHAUSTIVE else [], id=file.name)
+        for file in sorted((LAST / kind).iterdir())
+        if file.read_text("utf-8") not in today and "python" in dict(blocks(file))
+    ]
 
 
 @pytest.fixture(autouse=True)
 def somewhere(tmp_path, monkeypatch):
-    """An empty folder, no window, and old names without a word."""
+    """An empty folder, and no window."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("MPLBACKEND", "agg")
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", DeprecationWarning)
-        yield
+    yield
     for file in tmp_path.glob("*.py"):  # Another page may save a module of the same name.
         sys.modules.pop(file.stem, None)
 
 
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("page", programs("pages"))
+@pytest.mark.slow
+@pytest.mark.parametrize("page", changed("pages"))
 def test_a_page_runs_from_top_to_bottom(page, tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "page", ModuleType("page"))  # Like those of a script, its classes can be named.
     space = vars(sys.modules["page"])
@@ -111,17 +86,22 @@ def test_a_page_runs_from_top_to_bottom(page, tmp_path, monkeypatch):
                     run_command(line)
 
 
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("example", programs("examples"))
+@pytest.mark.slow
+@pytest.mark.parametrize("example", changed("examples"))
 def test_an_example_runs(example):
     runpy.run_path(str(example))
 
 
 @pytest.mark.slow
-def test_old_experiment_and_study_files_are_read_and_built_in_names_stay():
-    for file in RECORDED.glob("*/experiments/*.yaml"):
+def test_built_in_experiments_are_read_and_keep_their_names():
+    for file in LAST.glob("experiments/*.yaml"):
         assert load_experiment(str(file)).name == file.stem
         assert file.stem in experiment_names()
-    for file in RECORDED.glob("*/studies/*.yaml"):
-        assert load_study(str(file)).seeds
-        assert file.stem in study_names()
+
+
+@pytest.mark.parametrize("file", sorted(LAST.glob("studies/*.yaml")), ids=lambda file: file.stem)
+def test_a_built_in_study_keeps_its_points_and_figures(file):
+    released, current = load_study(file), load_study(file.stem)
+    points = [{key: point.get(key) for key in released.grid()[0]} for point in current.grid()]
+    assert [point for point in released.grid() if point not in points] == []
+    assert set(released.figures) <= set(current.figures)

@@ -16,6 +16,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import Run, read_run, read_study
 from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.runs import RunWriter
 from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.record_tables.records import read_records
 from nashgossip.runners.storage import NewerVersionError
@@ -252,7 +253,7 @@ def test_what_begins_anew_is_kept_until_the_run_has_ended_again(stored, tmp_path
     there = {file.relative_to(run): file.read_bytes() for file in run.glob("*/*") if file.parent.name == "records"}
     there |= {Path(name): (run / name).read_bytes() for name in ("summary.json", "diagnosis.json", "players.json")}
     for _ in range(2):  # interrupted twice
-        Run.existing(run).reopen(anew=True)
+        RunWriter(Run.existing(run)).reopen(anew=True)
         assert {name: (run / "before" / name).read_bytes() for name in there} == there
     code, said = invoke("resume", run, "--moves", 20)
     assert (code, (run / "before").exists(), len(read_run(run).run)) == (0, False, 21), said

@@ -126,7 +126,6 @@ DATA = [*ORDER["games"][: ORDER["games"].index("messages/stratified")], "familie
 
 CORE = [
     "topology",
-    "topology/_compat/adapters",
     "games",
     "agents",
     *(f"agents/models/{name}" for name in ("accounting", "checkpoints", "exponential_family", "protocol", "sampling")),
@@ -153,12 +152,11 @@ FEATURES = [
     "runners/network",
     "runners/scoring",
     "runners/storage/model_cache",
-    *(f"{layer}/_compat" for layer in ("topology", "games", "agents")),
 ]
 """The files and folders of the core and of the features. The longest name counts. All others stand above the core."""
 
-WIRING = ["agents/parts", "runners/engines/measurements", "runners/evaluation/parts"]
-"""The modules that give players, engines and outcomes their optional parts. Their functions may import features."""
+WIRING = ["agents/parts", "runners/engines/measurements", "runners/evaluation/parts", "runners/network/durations"]
+"""The modules whose functions may import features: the parts of players, engines and outcomes, and a trace's parser."""
 
 
 def imported(path: Path, walk=ast.walk) -> set[str]:

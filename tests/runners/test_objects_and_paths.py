@@ -11,6 +11,7 @@ import pytest
 from matplotlib.figure import Figure
 
 from nashgossip import runners
+from nashgossip.runners.reports.plots.matrices import draw_influence
 from nashgossip.runners.studies import StudyError, draw_curves, draw_scatter
 from nashgossip.runners.studies.definition.study_file import FigureSection
 
@@ -22,14 +23,13 @@ OF_RUNS = {
     "classify": lambda run: runners.classify(run, "new.npz", player=0).to_dict(),
     "compare": lambda run: len(runners.compare([run, run]).table),
     "draw_graph": lambda run: len(runners.draw_graph(run).axes),
-    "draw_influence": lambda run: len(runners.draw_influence(run).axes),
+    "draw_influence": lambda run: len(draw_influence(run).axes),
     "draw_mixtures": lambda run: len(runners.draw_mixtures(run).axes),
     "draw_samples": lambda run: len(runners.draw_samples(run).axes),
     "generate": lambda run: runners.generate(run, rows=3).table().to_dict(),
     "load_personal": lambda run: type(runners.load_personal(run, 0)),
     "read_records": lambda run: len(runners.read_records(run)),
     "read_run": lambda run: runners.read_run(run).summary,
-    "watch_app": lambda run: callable(runners.reports.watch_app(run)),
 }
 OF_STUDIES = {
     "draw_curves": lambda found: draw_curves(found, FigureSection(y="error_rms")).axes[0].get_label(),
@@ -175,6 +175,6 @@ def test_an_exported_figure_has_its_note_in_the_caption(made, tmp_path):
 def test_the_influence_of_many_players_is_summarised():
     """On a ring with self-weight 1/2, the share of a player at distance d is (2 − √3)^d / √3."""
     plan = runners.load_experiment("ring", {"topology.arguments.n": 201, KEY: 0.5})
-    (panel,) = runners.draw_influence(runners.build_game(plan)).axes
+    (panel,) = draw_influence(runners.build_game(plan)).axes
     shares = (2 - 3**0.5) ** np.array([0, 1, 1, 2, 2]) / 3**0.5
     assert panel.lines[0].get_ydata()[:5] == pytest.approx(shares.cumsum())

@@ -109,10 +109,3 @@ def test_a_server_that_is_rolled_back_sends_its_earlier_model():
     assert global_model_after(clients[3]) == 3
     server.load(saved)
     assert server.answer(0).content["<parameters>"].item() == 1
-
-
-def test_the_released_attribute_party_is_none_only_in_the_game():
-    with pytest.deprecated_call():
-        assert blueprints(path_game(), 0)[0].build().party is None
-    with pytest.deprecated_call():
-        assert blueprints(path_game("fedavg"), 0)[-1].build().party.serves

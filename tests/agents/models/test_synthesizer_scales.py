@@ -144,16 +144,6 @@ def test_a_class_in_an_experiment_gets_standardised_ages(as_arrays, tmp_path):
     assert made.mean() == pytest.approx(ages.mean(), abs=ages.std())
 
 
-def test_a_pickle_of_a_released_version_generates():
-    rows = patients()
-    model = trained(Normal, rows)
-    released = {**vars(model), "_fitted": Normal()}
-    del released["_standardise"]
-    restored = object.__new__(SynthesizerModel)
-    restored.__setstate__(released)
-    assert_alike(restored.generate(N, np.random.default_rng(1))["age"], rows["age"])
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [{"kind": Normal}, {"kind": "synthesizer", "options": {"make": Normal}}])
 def test_an_experiment_gives_a_synthesizer_standardised_counts(model):

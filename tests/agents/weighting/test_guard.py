@@ -11,8 +11,9 @@ from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.mailbox import Received
 from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters, shares
+from nashgossip.agents.plugins import Plugin
 from nashgossip.agents.weighting.guard import Guard, energy_test
-from nashgossip.agents.weighting.rules import Weights
+from nashgossip.agents.weighting.rules import RuleWeighting, Weights
 from nashgossip.games import Batch, Categorical, Defence, Game, Gaussian, PlayerSpec, Space, Variable
 from nashgossip.games.adversaries import Screen, Trust
 from nashgossip.games.messages.stratified import Stratified
@@ -41,6 +42,13 @@ def guard_of(defence: Defence, own: Batch, neighbours: Iterable[str], seed: int 
     made = Guard(defence, [own], seed=seed, index=0)
     made.resize(neighbours)
     return made
+
+
+def weigh(guard: Guard, weights: Weights) -> Weights:
+    """Applies a guard to the weights of one move, as a player does."""
+    weighting = RuleWeighting(Plugin("weighting rule", guard, shared=False), None, int, guard._data)
+    weighting.resize(guard.shares)
+    return weighting.weigh(weights, commit=True)
 
 
 def hear(one: Player, number: int, **means: float) -> None:
@@ -77,7 +85,7 @@ def test_a_screen_leaves_its_own_distribution_out_as_often_as_its_level_says() -
     for number in range(times):
         own, message = rows(0.0, number, 30), Received(1, rows(0.0, 1000 + number, 40), 0)
         guard = guard_of(Defence(screen=Screen(level=level)), own, "a", seed=number)
-        refused += guard.weigh(Weights(0.5, {"a": (0.5, [message])}), commit=True).refused
+        refused += weigh(guard, Weights(0.5, {"a": (0.5, [message])})).refused
     assert refused / times == pytest.approx(level, abs=4 * np.sqrt(level * (1 - level) / times))
 
 
@@ -120,7 +128,7 @@ def test_rows_stay_stochastic(self_weight: float) -> None:
     rng = np.random.default_rng(1)
     for number in range(10):
         heard = {k: (a, [Received(number, rows(rng.uniform(0, 3), number), 0)]) for k, a in ALPHA.items()}
-        found = guard.weigh(Weights(self_weight, heard), commit=True)
+        found = weigh(guard, Weights(self_weight, heard))
         total = found.own + sum(share for share, _ in found.heard.values())
         assert total == pytest.approx(1.0) or (self_weight == 0 and total == 0 and found.refused)
 
@@ -196,7 +204,7 @@ def test_only_shared_variables_are_compared() -> None:
     guard = guard_of(Defence(screen=Screen()), own, "ab")
 
     def refused(sender: str, batch: Batch) -> int:
-        return guard.weigh(Weights(0.5, {sender: (0.5, [Received(1, batch, 0)])}), commit=True).refused
+        return weigh(guard, Weights(0.5, {sender: (0.5, [Received(1, batch, 0)])})).refused
 
     assert refused("a", only.batch({"c": rng.integers(0, 3, 100)})) == 0
     assert refused("b", both.batch({"c": rng.integers(0, 3, 100), "x": rng.normal(80.0, 5.0, 100)})) == 1
@@ -207,7 +215,7 @@ def test_labels_that_are_missing_are_seen() -> None:
     own = family.sample(family.reference, 100, np.random.default_rng(0))
     guard = guard_of(Defence(screen=Screen()), own, "a")
     one_class = family.space.batch({family.space.names[0]: np.zeros_like(own[family.space.names[0]])})
-    assert guard.weigh(Weights(0.5, {"a": (0.5, [Received(1, one_class, 0)])}), commit=True).refused == 1
+    assert weigh(guard, Weights(0.5, {"a": (0.5, [Received(1, one_class, 0)])})).refused == 1
 
 
 class Deaf:

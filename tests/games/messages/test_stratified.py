@@ -17,7 +17,6 @@ from nashgossip.games import (
     PlayerSpec,
     stratify_by,
 )
-from nashgossip.games._compat.released import adopt_family
 from nashgossip.games.families.base import stratified_means
 from nashgossip.games.families.composite import Product
 from nashgossip.games.families.discrete import Poisson
@@ -175,18 +174,3 @@ def test_statistics_that_the_sender_does_not_model_are_unbiased():
 def test_a_rare_category_has_the_same_variance_in_any_position():
     variances = category_variance(np.array([0.01, 0.48, 0.01, 0.5]), 10, 1e-4)
     assert variances[0] == pytest.approx(variances[2])
-
-
-@pytest.mark.parametrize("grouped", [False, True])
-def test_a_family_with_sample_rows_stratifies_each_of_several_messages(grouped):
-    class Own:
-        draw, group_means = ExponentialFamily.draw, None
-        sample_rows = staticmethod(lambda mu, rng: {"x": rng.random(mu.shape) < mu})
-
-    adopt_family(Own)
-    rng, groups = stratified(axis=1), np.tile([0, 1], (5, 4))
-    if grouped:
-        bits = Own().draw(np.full((5, 8, 3), 0.25), 1, rng.within(groups))["x"][:, ::2, 0]
-    else:
-        bits = Own().draw(np.full((5, 3), 0.25), 4, rng)["x"]
-    assert (bits.sum(axis=1) == 1).all()

@@ -98,9 +98,3 @@ def test_a_worded_diagnosis_equals_one_built_from_sentences():
     assert asdict(diagnosis) == asdict(built)
     assert replace(diagnosis, reasons=("other",)).reasons == ("other",)
     assert vars(pickle.loads(pickle.dumps(diagnosis))) == vars(built)
-
-
-def test_a_pickle_from_before_a_field_existed_has_its_default():
-    diagnosis = object.__new__(Diagnosis)
-    vars(diagnosis).update(outcome="converged", reasons=("why",))
-    assert diagnosis == Diagnosis("converged", ("why",))

@@ -9,14 +9,12 @@ from numpy.typing import NDArray
 from nashgossip.games import Game, PlayerSpec
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Observation, Playthrough, play, virtual
-from nashgossip.runners._compat.monitor import rate
+from nashgossip.runners import Observation, play, virtual
 from nashgossip.runners.convergence import trace as tracing
 from nashgossip.runners.convergence.monitor import Monitor
 from nashgossip.runners.convergence.reference.choice import choose_reference
-from nashgossip.runners.convergence.reference.replayed import replayed
+from nashgossip.runners.convergence.reference.replayed import fitted_rate, replayed
 from nashgossip.runners.engines import PlayerView
-from nashgossip.runners.evaluation import Measurement
 from nashgossip.topology import attach_alpha, generate_graph, membership
 
 from ...table_games import random_table_game
@@ -53,6 +51,11 @@ def test_a_record_holds_what_the_oracle_says() -> None:
     assert record.nash_gap == record.regrets.max()
     assert record.error_rms == pytest.approx(np.sqrt((record.errors**2).mean()))
     assert (record.time, record.seconds, record.messages, record.bytes) == (3.0, 0.03, 21, 168)
+
+
+def rate(monitor: Monitor) -> float | None:
+    mode = monitor.reference.prediction.mode
+    return None if mode is None else fitted_rate(monitor, [record.amplitude for record in monitor.trace.together], mode)
 
 
 def test_without_closed_form_there_is_nothing_to_compare_with() -> None:
@@ -162,14 +165,3 @@ def test_tables_of_which_one_is_absent_throughout_keep_their_mode_and_are_not_re
     records = [monitor.read(observation) for observation in virtual(played, seed=0, moves=3, graphs=graphs)]
     assert replayed(monitor).replay is None
     assert records[-1].amplitude is not None
-
-
-def test_measurements_are_taken_and_read_by_their_old_names() -> None:
-    with pytest.warns(DeprecationWarning, match="distance_to_expected"):
-        old = Measurement(0.0, 0.0, (), (), (), (), (), (), surprises=(0.5,))  # type: ignore[call-arg]
-    with pytest.warns(DeprecationWarning, match="distance_to_expected"):
-        assert old.surprises == old.distance_to_expected == (0.5,)
-    with pytest.warns(DeprecationWarning, match="earlier_measurements"):
-        steps = Playthrough(game(), moves=1, looked=[old])
-    list(steps)
-    assert steps.outcome().measurements[0] is old

@@ -18,7 +18,6 @@ from nashgossip.runners import Cluster, Deployment, Fleet, Link, Network, Playth
 from nashgossip.runners.convergence.reference.prediction import simulate_run
 from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.runners.engines.published import PublishedBatches
-from nashgossip.runners.engines.registry import engine_of
 from nashgossip.topology import UnknownNameError, membership
 from nashgossip.topology._support import names
 
@@ -129,22 +128,11 @@ def test_the_expected_errors_need_only_summaries_of_the_rows():
     assert without.squares == pytest.approx(with_rows.squares, nan_ok=True)
 
 
-def test_released_options_of_ray_become_a_deployment():
-    with pytest.warns(DeprecationWarning, match="rate, workers, on_start of cluster"):
-        engine = engine_of("ray", {"rate": 5.0, "workers": 2, "on_start": print, "mode": "synchronous"})
-    deployment = engine.deployment
-    assert (deployment.rate, deployment.workers, deployment.persistence.on_start) == (5.0, 2, print)
-    assert engine.mode == "synchronous"
-
-
 def test_helpers_still_take_a_name_and_options():
     by_name, by_object = (
         simulate_run(*how, moves=20) for how in [("virtual", GAME, {"network": LOSSY}), (Virtual(LOSSY), GAME)]
     )
     assert by_name.noise_floor_rms == by_object.noise_floor_rms > 0
-    with pytest.warns(DeprecationWarning, match="evaluation.prediction.* is from an earlier version"):
-        from nashgossip.runners.evaluation.prediction import played_schedule
-    assert played_schedule("virtual", GAME, {"network": LOSSY}) == Schedule("rounds", delay=0.5, delivery=0.8)
 
 
 @pytest.mark.slow

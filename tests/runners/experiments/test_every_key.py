@@ -21,8 +21,8 @@ import pandas as pd
 import pytest
 from pydantic import BaseModel
 
-from nashgossip import runners
 from nashgossip.runners import Duration, Experiment, Network, Playthrough, build_game
+from nashgossip.runners.engines import functions
 from nashgossip.runners.experiments.engine_settings import automatic_clock
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
@@ -471,7 +471,7 @@ def observe(settings):
                 [rows and dict(rows.arrays) for rows in one.samples.values()],
                 repr((one.figures, one.scores, one.regret_estimates, [b.gains for b in one.baselines.values()])),
             )
-            for one in runners.ENGINES[runner](game, **options)
+            for one in functions.ENGINES[runner](game, **options)
         ]
     messages = [str(one.message) for one in caught if one.category is IgnoredSettingWarning]
     return Observed(plan, messages, hash(to_bytes(seen)), handed_over)

@@ -39,7 +39,7 @@ from nashgossip.runners.reports import draw_sheets
 from nashgossip.runners.reports.layout import drawing_of
 from nashgossip.runners.reports.plots.matrices import draw_influence
 from nashgossip.runners.reports.run_page import chosen_records, players_table, render_report
-from nashgossip.runners.runs import RecordWriter, RunDirectoryError
+from nashgossip.runners.runs import RecordWriter, RunDirectoryError, RunWriter
 from nashgossip.runners.runs.samples import draw_sheet, read_sheets, write_sheet
 from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import UnknownNameError, attach_alpha, influence, write_graph
@@ -66,7 +66,7 @@ def begun(path: Path, names: list[Any], records: int) -> Path:
     """A run that has not ended, of players with these names."""
     plan = load_experiment("ring", [f"topology.arguments.n={len(names)}"])
     directory = Run(path)
-    directory.describe(dump_experiment(plan), build_game(plan), plan.seed)
+    RunWriter(directory).describe(dump_experiment(plan), build_game(plan), plan.seed)
     graph = attach_alpha(nx.relabel_nodes(nx.cycle_graph(len(names)), dict(enumerate(names))), 0.5)
     write_graph(graph, path / "graph.graphml")
     views = [PlayerView(1, None, {}, {}, 1.0) for _ in names]

@@ -12,7 +12,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.runs import RecordWriter
+from nashgossip.runners.runs import RecordWriter, RunWriter
 from nashgossip.runners.studies.page import write_study_report
 
 from ...browsers import Seen, open_page
@@ -154,7 +154,7 @@ def test_what_is_focused_shows(browser: Any, report: Path) -> None:
 def test_a_large_run_is_shown_by_a_small_page(browser: Any, tmp_path: Path, players: int, records: int) -> None:
     plan = load_experiment("ring", [f"topology.arguments.n={players}"])
     directory = Run(tmp_path / "run")
-    directory.describe(dump_experiment(plan), build_game(plan), plan.seed)
+    RunWriter(directory).describe(dump_experiment(plan), build_game(plan), plan.seed)
     rng = np.random.default_rng(0)
     views = [PlayerView(1, None, {}, {}, 1.0) for _ in range(players)]
     sizes = np.exp(rng.normal(size=(100, players)))

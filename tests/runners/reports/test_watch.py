@@ -22,7 +22,7 @@ from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.reports.live import WatchError, watch_run
-from nashgossip.runners.runs import RecordWriter, RunDirectoryError
+from nashgossip.runners.runs import RecordWriter, RunDirectoryError, RunWriter
 from nashgossip.runners.storage.journal import Journal
 
 PLAN = load_experiment("ring", ["topology.arguments.n=4"])
@@ -37,7 +37,7 @@ def record(k: int) -> Record:
 @pytest.fixture
 def run(tmp_path: Path) -> Run:
     directory = Run(tmp_path / "run")
-    directory.describe(dump_experiment(PLAN), GAME, PLAN.seed)
+    RunWriter(directory).describe(dump_experiment(PLAN), GAME, PLAN.seed)
     return directory
 
 
@@ -61,7 +61,7 @@ def watched(run: Run, **options: Any) -> Iterator[int]:
         yield int(started.get(timeout=300).rstrip("/").rpartition(":")[2])
     finally:
         if not (run.path / "players.json").exists():
-            run.conclude(play(GAME, seed=1, moves=5))
+            RunWriter(run).write_results(play(GAME, seed=1, moves=5))
         thread.join(300)
     assert not thread.is_alive()
 
@@ -110,13 +110,13 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
             assert data["times"] == [0.0, 1.0]
             assert data["curves"]["nash_gap"] == [4.0, 2.0]
             assert "running or interrupted; 2 records" in page
-            run.predict(predict(GAME), GAME.players)
+            RunWriter(run).write_prediction(predict(GAME), GAME.players)
             while "the distance should shrink by" not in page:
                 page = newer(port, page)
             Journal(run.path / "logs" / "x.jsonl").write("player failed", level="error", player="2", why="heat")
             while "why: heat" not in page:
                 page = newer(port, page)
-        run.conclude(play(GAME, seed=1, moves=5))
+        RunWriter(run).write_results(play(GAME, seed=1, moves=5))
         while not data_of(page)["ended"]:
             page = newer(port, page)
         assert "; outcome: " in page
@@ -133,7 +133,7 @@ def test_the_server_waits_for_a_slow_page_to_get_the_end(run: Run, monkeypatch: 
     thread.start()
     port = int(started.get(timeout=300).rstrip("/").rpartition(":")[2])
     page = asked(port)[2]
-    run.conclude(play(GAME, seed=1, moves=5))
+    RunWriter(run).write_results(play(GAME, seed=1, moves=5))
     thread.join(1.0)  # ten times as long as it waits for pages that are up to date
     assert thread.is_alive()
     monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 2.0)  # lest it end while the page is sent
@@ -178,7 +178,7 @@ def test_a_run_that_is_not_there_yet_is_waited_for(run: Run, tmp_path: Path) -> 
     thread = threading.Thread(target=watch_run, args=(later,), kwargs=options, daemon=True)
     thread.start()
     assert waits.get(timeout=300) == f"there is no run in {later} yet; waiting for it for at most 30 s"
-    run.conclude(play(GAME, seed=1, moves=5))
+    RunWriter(run).write_results(play(GAME, seed=1, moves=5))
     shutil.move(run.path, later)
     assert started.get(timeout=300).startswith("http://127.0.0.1:")
     thread.join(300)

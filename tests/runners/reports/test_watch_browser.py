@@ -18,7 +18,7 @@ from nashgossip.runners import Run, build_game, load_experiment, play
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.runs import RecordWriter
+from nashgossip.runners.runs import RecordWriter, RunWriter
 
 from ...browsers import open_page
 
@@ -34,7 +34,7 @@ STOPPED = ("ERR_CONNECTION_", "ERR_SOCKET_NOT_CONNECTED", "ERR_EMPTY_RESPONSE", 
 @pytest.fixture
 def run(tmp_path: Path) -> Run:
     directory = Run(tmp_path / "run")
-    directory.describe(dump_experiment(PLAN), GAME, PLAN.seed)
+    RunWriter(directory).describe(dump_experiment(PLAN), GAME, PLAN.seed)
     return directory
 
 
@@ -151,7 +151,7 @@ def test_a_page_follows_a_run_to_its_end(
     page.select_option("#player", "3")
     page.focus("#slider")
     page.keyboard.press("Home")
-    run.conclude(play(GAME, seed=1, moves=20))
+    RunWriter(run).write_results(play(GAME, seed=1, moves=20))
     until(lambda: page.locator(".outcome").first.text_content() != "not ended", page)
     assert (page.input_value("#measure"), page.input_value("#player")) == ("error", "3"), "it comes back as it was left"
     assert (when(), page.is_checked("#follow")) == ("0 rounds", False)

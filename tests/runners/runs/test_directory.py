@@ -14,7 +14,7 @@ from nashgossip.games.metadata.texts import encode_texts, text_variable
 from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
 from nashgossip.runners.answers.columns import PLAYER_COLUMNS
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.runs import RunDirectoryError
+from nashgossip.runners.runs import RunDirectoryError, RunWriter
 from nashgossip.topology import read_graph
 
 PLAN = load_experiment("ring", ["moves=5", "samples=20"])
@@ -58,7 +58,7 @@ def test_fresh_directories_of_one_second_differ(tmp_path: Path) -> None:
 
 def test_it_tells_what_is_played_before_it_is(tmp_path: Path, game: Game) -> None:
     directory = Run(tmp_path / "run")
-    directory.describe(dump_experiment(PLAN), game, PLAN.seed)
+    RunWriter(directory).describe(dump_experiment(PLAN), game, PLAN.seed)
     assert load_experiment(str(directory.path / "experiment.yaml")) == PLAN
     assert yaml.safe_load((directory.path / "experiment.yaml").read_text("utf-8"))["play"]["moves"] == 5
     about = json.loads((directory.path / "about.json").read_text("utf-8"))
@@ -74,7 +74,7 @@ def test_it_tells_what_is_played_before_it_is(tmp_path: Path, game: Game) -> Non
 
 def test_it_tells_what_came_of_it(tmp_path: Path, outcome: Outcome) -> None:
     directory = Run(tmp_path / "run")
-    directory.conclude(outcome)
+    RunWriter(directory).write_results(outcome)
     assert json.loads((directory.path / "summary.json").read_text("utf-8")) == outcome.summary()
     players = json.loads((directory.path / "players.json").read_text("utf-8"))
     assert [p["player"] for p in players] == [str(n) for n in range(10)]
@@ -86,7 +86,7 @@ def test_what_is_written_of_run_and_players_is_what_is_read_and_what_tables_show
     tmp_path: Path, outcome: Outcome
 ) -> None:
     directory = Run(tmp_path / "run")
-    directory.conclude(outcome)
+    RunWriter(directory).write_results(outcome)
     assert directory.summary == outcome.summary()
     players = directory.players
     assert players is not None
@@ -98,7 +98,7 @@ def test_what_is_written_of_run_and_players_is_what_is_read_and_what_tables_show
 def test_figures_that_are_not_finite_are_null(tmp_path: Path, outcome: Outcome) -> None:
     odd = dataclasses.replace(outcome.players[0], regret=math.inf, figures={"held_out": -math.inf}, error=math.nan)
     directory = Run(tmp_path / "run")
-    directory.conclude(dataclasses.replace(outcome, players=[odd, *outcome.players[1:]]))
+    RunWriter(directory).write_results(dataclasses.replace(outcome, players=[odd, *outcome.players[1:]]))
 
     def refuse(constant: str) -> float:
         raise AssertionError(f"{constant} is no JSON")
@@ -109,7 +109,7 @@ def test_figures_that_are_not_finite_are_null(tmp_path: Path, outcome: Outcome) 
 
 def test_texts_with_line_separators_of_unicode_are_read_back(tmp_path: Path) -> None:
     run, texts = Run(tmp_path), ["a\u2028b", "c\x85d"]
-    run.keep_written(1.0, {"p": Space((text_variable(8),)).batch({"text": encode_texts(texts, 8)})}, None)
+    RunWriter(run).keep_written(1.0, {"p": Space((text_variable(8),)).batch({"text": encode_texts(texts, 8)})}, None)
     assert run.written == {1.0: {"p": texts}}
 
 
@@ -117,9 +117,9 @@ def test_a_half_written_line_of_texts_costs_no_other(tmp_path: Path) -> None:
     """As a kill or a full disk leaves it, here in the midst of a letter."""
     run, file = Run(tmp_path), tmp_path / "written.jsonl"
     samples = {"p": Space((text_variable(8),)).batch({"text": encode_texts(["за"], 8)})}
-    run.keep_written(0.0, samples, None)
-    run.keep_written(1.0, samples, None)
+    RunWriter(run).keep_written(0.0, samples, None)
+    RunWriter(run).keep_written(1.0, samples, None)
     file.write_bytes(file.read_bytes()[:-6])
     assert run.written == {0.0: {"p": ["за"]}}
-    run.keep_written(1.0, samples, None)
+    RunWriter(run).keep_written(1.0, samples, None)
     assert run.written == {0.0: {"p": ["за"]}, 1.0: {"p": ["за"]}}

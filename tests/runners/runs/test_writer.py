@@ -1,6 +1,4 @@
-"""A `Run` reads what its `RunWriter` writes, and its released writing methods still work."""
-
-import dataclasses
+"""A `Run` reads what its `RunWriter` writes."""
 
 import pytest
 
@@ -33,30 +31,22 @@ def test_writing_clears_the_cache_of_the_run(run, outcome):
     assert run.summary is None
 
 
-def test_a_copy_with_another_path_leaves_the_original_in_place(run, tmp_path):
-    copy = dataclasses.replace(run, path=tmp_path / "other")
-    assert (run.folder.name, copy.folder.name) == ("run", "other")
-
-
-def test_released_method_locks_the_run_and_names_its_successor(run):
-    with pytest.warns(DeprecationWarning, match=r"Run\.writing .* now runners\.runs\.RunWriter\(run\)\.lock"):
-        lock = run.writing()
-    with lock, pytest.raises(BusyError), RunWriter(Run.existing(run)).lock():
+def test_only_one_writer_holds_the_lock(run):
+    with RunWriter(run).lock(), pytest.raises(BusyError), RunWriter(Run.existing(run)).lock():
         pass
 
 
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_released_methods_write_and_discard_a_run(run, outcome):
-    run.predict(outcome.prediction, players=GAME.players)
-    run.write_expected_errors(outcome.prediction.replay, GAME.players)
-    run.keep_first_words({}, None)
-    run.save()
+def test_a_writer_writes_and_discards_a_run(run, outcome):
+    writer = RunWriter(run)
+    writer.write_prediction(outcome.prediction, players=GAME.players)
+    writer.write_expected_errors(outcome.prediction.replay, GAME.players)
+    writer.keep_first_words({}, None)
+    writer.save()
     assert run.floor == outcome.prediction.noise_floor_rms
     assert run.expected is not None
 
     (run.folder / "first-words.json").write_text("{")
-    [sentence] = Run.conclude(run, outcome)
-    assert sentence.startswith("words.txt cannot be written: RunDirectoryError")
+    assert list(writer.write_results(outcome)) == ["words.txt"]
 
-    run.discard()
+    writer.discard()
     assert not run.path.exists()

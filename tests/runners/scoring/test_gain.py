@@ -1,7 +1,6 @@
 """The gain over training alone, from the baseline to the summary, the files, the report and studies."""
 
 import json
-import pickle
 import warnings
 from dataclasses import replace
 
@@ -16,7 +15,6 @@ from nashgossip.games import ClassConditional, Game, Gaussian, PlayerSpec, Priva
 from nashgossip.runners import Measurements, load_experiment, play, read_run, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.summary import run_summary
-from nashgossip.runners.engines.observation import Observation
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.reports.plots.gains import draw_gains
 from nashgossip.runners.reports.run_page import render_report
@@ -180,13 +178,6 @@ def test_a_baseline_without_effect_is_reported_only_if_no_rows_are_held_out():
         prepare(load_experiment("ring", settings))
     with warnings.catch_warnings(action="error"):
         prepare(load_experiment("ring", [*settings, "data.train_rows=20"]))
-
-
-def test_observations_and_measurements_that_were_pickled_without_gains_have_none():
-    measurement, observation = play(game_of(), moves=1).measurements[-1], Observation(0.0, 0.0, 0, 0, ())
-    for old, name in ((measurement, "gains"), (observation, "baselines")):
-        del vars(old)[name]
-        assert getattr(pickle.loads(pickle.dumps(old)), name) == {}
 
 
 def test_a_model_without_a_density_is_compared_by_its_classes():

@@ -4,12 +4,10 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.agents import blueprints
-from nashgossip.agents.placement import Placement
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.adversaries import Defence
 from nashgossip.runners import play
-from nashgossip.runners.engines.local.loop import Simulation, virtual
+from nashgossip.runners.engines.local.loop import virtual
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Link, Network
 from nashgossip.topology import attach_alpha, mixing_matrix, sequence
@@ -84,22 +82,6 @@ def test_a_run_resumes_exactly_with_messages_of_former_edges_in_its_mailboxes(op
     whole = list(virtual(game, **world, on_observation=lambda simulation: states.append(simulation.state())))
     assert any(any(player["mailbox"]["received"][1:]) for player in states[5]["players"])
     np.testing.assert_array_equal(list(virtual(game, **world, resume=states[5]))[-1].means, whole[-1].means)
-
-
-@pytest.mark.parametrize("defence", [None, Defence(clip=0.9)])
-def test_a_state_that_knows_no_former_neighbours_loads(defence):
-    """Released versions saved such states."""
-    specs = game_of(20, defence=defence).specs
-    old, new = (blueprints(Game(graph, specs), 1)[0] for graph in EXPONENTIAL[:2])
-    saved, player = new.build(), new.build()
-    saved.open()
-    Placement(old).followed_by(new, ()).apply(player, 1)
-    player.load(saved.state())
-    np.testing.assert_array_equal(player.model.mean_parameters, saved.model.mean_parameters)
-    former_sender = Simulation(Game(EXPONENTIAL[0], specs), 1, Network()).players[1]
-    assert player.receive(former_sender.open().messages[0]) is None
-    assert len(player.mixture(commit=True)) == 2
-    assert len(player.mixture(commit=True)) == 1
 
 
 @pytest.mark.slow

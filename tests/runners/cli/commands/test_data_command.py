@@ -13,6 +13,7 @@ from nashgossip.runners import build_game, load_experiment, play, read_run
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.cli.output.players import player_table
 from nashgossip.runners.reports.run_page import players_table, render_report
+from nashgossip.runners.runs import RunWriter
 from nashgossip.runners.runs.run import Run
 
 from ..pictures import no_pictures as no_pictures
@@ -183,7 +184,7 @@ def test_data_without_names_has_no_figures_by_name(tmp_path):
     assert "class_names" not in outcome.summary()
     assert not {"owner", "own_class_names", "shares_by_class"} & set(outcome.frame())
     directory = Run(tmp_path / "run")
-    directory.conclude(outcome)
+    RunWriter(directory).write_results(outcome)
     assert "owner" not in json.loads((directory.path / "players.json").read_text("utf-8"))[0]
 
 

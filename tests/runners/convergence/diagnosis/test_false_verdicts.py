@@ -13,10 +13,11 @@ from nashgossip.games.fleet.prediction import FleetSchedule
 from nashgossip.games.player_spec import Stream
 from nashgossip.games.variables.variable import Variable
 from nashgossip.runners import Measurements, play
-from nashgossip.runners._compat.released import random_table_game
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Link, Network, Partition
 from nashgossip.topology import attach_alpha, membership, sequence
+
+from ....table_games import random_table_game
 
 N, MOVES = 8, 100
 GAUSSIAN, CLASSES = Gaussian((4,)), Categorical(4)

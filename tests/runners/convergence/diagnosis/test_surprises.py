@@ -9,6 +9,7 @@ from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners import Duration, Link, Measurements, Network, play
 from nashgossip.runners.experiments.files.loading import dump_experiment, load_experiment
+from nashgossip.runners.runs import RunWriter
 from nashgossip.runners.runs.run import Run
 from nashgossip.runners.scoring.examiner import Examiner
 from nashgossip.topology import attach_alpha, generate_graph
@@ -50,8 +51,8 @@ def test_they_are_on_record(tmp_path: Path) -> None:
     game = game_of()
     outcome = play(game, seed=1, moves=6, measurements=Measurements(500, 3), examiner=Examiner(game))
     directory = Run(str(tmp_path / "run"))
-    directory.describe(dump_experiment(load_experiment("ring")), game, 1)
-    assert directory.conclude(outcome) == []
+    RunWriter(directory).describe(dump_experiment(load_experiment("ring")), game, 1)
+    assert RunWriter(directory).write_results(outcome) == {}
     rows = pq.read_table(tmp_path / "run" / "surprises.parquet").to_pylist()
     assert [row["total_variation"] for row in rows] == [
         far for look in outcome.measurements for far in look.distance_to_expected

@@ -12,7 +12,6 @@ from nashgossip.games.game_features import FEATURES, Feature
 from nashgossip.games.theory.coverage import THEORY
 from nashgossip.games.training_weights import clipped_graph, learned_weights
 from nashgossip.runners import Link, Network, Rounds, Virtual, play, rounds
-from nashgossip.runners._compat.released import random_table_game
 from nashgossip.runners.convergence.monitor import Monitor
 from nashgossip.runners.convergence.reference.prediction import predict_as_played, reference_of
 from nashgossip.runners.evaluation.conclusion import conclude
@@ -25,6 +24,8 @@ from nashgossip.topology import (
     self_weights,
     sequence,
 )
+
+from ....table_games import random_table_game
 
 FAMILY, MOVES = Gaussian((3,)), 60
 RING = attach_alpha(nx.cycle_graph(6), 0.3)
@@ -140,19 +141,3 @@ def test_feature_that_the_theory_does_not_declare_gets_no_prediction(monkeypatch
     assert outcome.headline.startswith(
         "Convergence is not confirmed: no floor is predicted, because the theory does not cover balanced messages."
     )
-
-
-def test_monitor_keeps_its_released_arguments_and_members():
-    game = game_of()
-    outcome = play(game, seed=0, moves=20)
-    with pytest.warns(DeprecationWarning, match="earlier version"):
-        monitor = Monitor(game, "rounds", unit=1.0)
-    for observed in rounds(game, seed=0, moves=20):
-        monitor.read(observed)
-    with pytest.warns(DeprecationWarning, match="earlier version"):  # noqa: PT031 - each member warns
-        assert monitor.prediction.rate == outcome.prediction.rate
-        assert monitor.rate() == pytest.approx(outcome.rate)
-        assert (monitor.senders(monitor.replayed().replay).scores == outcome.diagnosis.senders.scores).all()
-        assert list(monitor.periods) == [(0.0, monitor.closed_form)]
-        assert monitor.evidence is monitor.trace
-        assert (monitor.changing, monitor.phases, monitor.compared_measurements()) == (False, None, ())

@@ -12,6 +12,7 @@ from nashgossip.runners import Run, build_game, load_experiment
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment
+from nashgossip.runners.runs import RunWriter
 
 from ....notes import remedies
 from ...cli.pictures import no_pictures as no_pictures
@@ -96,7 +97,7 @@ def test_a_study_sends_nothing() -> None:
 def test_a_run_goes_on_where_it_was_allowed_to_and_nowhere_else() -> None:
     Path("friendly.yaml").write_text(SMALL + MLFLOW)
     plan = load_experiment("friendly.yaml", [f"observe.mlflow.tracking={AWAY}"])
-    Run("run").describe(dump_experiment(plan), build_game(plan), plan.seed)
+    RunWriter(Run("run")).describe(dump_experiment(plan), build_game(plan), plan.seed)
     assert load_experiment("run/experiment.yaml", ["play.moves=9"]).observe == plan.observe
     shutil.copytree("run", "theirs")
     file = Path("run/experiment.yaml")

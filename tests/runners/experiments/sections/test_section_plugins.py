@@ -14,9 +14,6 @@ from nashgossip.games import Defence
 def silent(context, after):
     return context.honest() if context.move < after else None
 
-def silent_of_0_6(occasion, after):
-    return silent(occasion, after)
-
 def make_silent(after):
     return lambda context: silent(context, after)
 
@@ -85,8 +82,3 @@ def test_misspelt_option_is_refused_before_play(setting, message):
 def test_attack_factory_without_a_required_option_is_refused_before_play():
     with pytest.raises(ValueError, match="conduct.players.1 has options that cannot be used: .*'after'"):
         game("conduct.players.1={kind: 'own_parts:make_silent'}")
-
-
-def test_an_attack_may_have_the_argument_name_of_earlier_versions():
-    old, new = (f"conduct.players.1={{kind: 'own_parts:{name}', after: 2}}" for name in ("silent_of_0_6", "silent"))
-    assert played(old) == played(new)

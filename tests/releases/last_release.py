@@ -1,0 +1,52 @@
+"""The release whose manual programs may rely on, and the exceptions. A new release starts without exceptions."""
+
+from fnmatch import fnmatchcase
+
+from .recorded import RECORDED
+
+LAST = RECORDED / "0.10.0"
+
+BREAKS = {
+    "Files are read by one set of rules.": [
+        "data.reading_rules",
+        "data.holdout_gaps",
+        "topology.reading_rules",
+        "games.data.load_npz(rules=)",
+    ],
+    "The key only restored the variables of stored runs.": ["model.all_variables"],
+    "There is one way to draw privacy noise.": [
+        "privacy.noise_version",
+        "games.Privacy(noise_version=)",
+        "games.Privacy.noise_version",
+    ],
+    "The benchmark has one suite.": ["bench --suite"],
+}
+"""The reason for each deliberate break, and what it breaks."""
+
+OLD_NAMES = {
+    "*": "sample_rows",
+    "*PlayerSpec": "anchor",
+    "agents.*": "keep_spending privacy_spent spending",
+    "agents.Player": (
+        "defence estimate_regret held_out mean_parameters measure number_from party pause rewire score shares take_back"
+    ),
+    "agents.models.neural.*": "lift_privacy privacy",
+    "games.Gossip": "keep",
+    "games.theory.Schedule": "instant picks",
+    "runners.Observation": "close",
+    "runners.Outcome": "looks",
+    "runners.Run": (
+        "conclude describe discard foretell keep_first_words keep_written looks predict reopen save "
+        "write_expected_errors writing"
+    ),
+    "runners.evaluation.Measurement": "surprises",
+}
+"""The members that the release recorded, but had only as old names, by a pattern of their classes."""
+
+
+def is_exempt(broken: str) -> bool:
+    """Returns whether something that `test_contract.py` misses is a deliberate break, or was never promised."""
+    if any(broken in names for names in BREAKS.values()):
+        return True
+    owner, _, member = broken.rpartition(".")
+    return any(fnmatchcase(owner, pattern) and member in members.split() for pattern, members in OLD_NAMES.items())

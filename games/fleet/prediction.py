@@ -10,8 +10,7 @@ from ...topology import spectral_radius
 from ...topology.matrices import left_eigenvector
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
-from ..theory.sampled_floor import Floor as Floor
-from ..theory.sampled_floor import probed_floor, sign_probes, walked_floor
+from ..theory.sampled_floor import Floor, probed_floor, sign_probes, walked_floor
 from ..theory.schedule import Schedule, mode_rates, settling_time
 from .blocks import Blocks
 from .closed_form import FleetClosedForm

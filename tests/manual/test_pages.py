@@ -112,7 +112,7 @@ def test_the_source_names_only_existing_pages():
 
 
 def names_that_exist(text: str) -> tuple[list[str], list[str]]:
-    """Names in code such as `games.predict` or `Mode.after`: those that stand for something, and those that do not."""
+    """Names in code such as `games.predict` or `ClosedForm.best_response`: those that stand for something, and those that do not."""
     good, bad = [], []
     for name in re.findall(r"`([A-Za-z_]\w*(?:\.\w+)+)(?:\([^`]*)?`", text):
         first, *rest = name.split(".")
@@ -167,7 +167,9 @@ def test_each_equation_names_the_function_that_holds_it() -> None:
 
 
 def test_a_name_that_does_not_exist_is_seen() -> None:
-    assert names_that_exist("`games.predict`, `games.foretell`, `ClosedForm.worst_response`, `Mode.after`") == (
-        ["games.predict", "Mode.after"],
+    assert names_that_exist(
+        "`games.predict`, `games.foretell`, `ClosedForm.worst_response`, `ClosedForm.best_response`"
+    ) == (
+        ["games.predict", "ClosedForm.best_response"],
         ["games.foretell", "ClosedForm.worst_response"],
     )

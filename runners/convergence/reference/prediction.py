@@ -1,9 +1,7 @@
 """The prediction for a game on the engine that will play it."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any
 
 import numpy as np
 
@@ -11,7 +9,6 @@ from ....games import FleetGame, Game, Prediction, predict
 from ....games.embedding.choice import needs_embedding
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...engines.base import BaseEngine
-from ...engines.registry import engine_of
 from ..measurement import Evaluator
 from ..mmd.meter import DistanceMeter
 from ..monitor import Monitor
@@ -46,18 +43,9 @@ def reference_of(
 
 
 def monitor_of(
-    runner: BaseEngine | str,
-    game: Game | FleetGame,
-    options: Mapping[str, Any] | None = None,
-    examiner: Evaluator | None = None,
-    *,
-    known: Prediction | None = None,
+    engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None, *, known: Prediction | None = None
 ) -> Monitor:
-    """Returns the monitor of a game on an engine.
-
-    `runner` and `options` are as for `play`, and the other arguments as for `reference_of`.
-    """
-    engine = engine_of(runner, options)
+    """Returns the monitor of a game on an engine. The arguments are as for `reference_of`."""
     reference = reference_of(engine, game, examiner, known=known)
     monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
     monitor.move_rate = engine.traits.move_rate
@@ -107,18 +95,12 @@ _VANISHED = 1e-6
 
 
 def simulate_run(
-    runner: BaseEngine | str,
-    game: Game,
-    options: Mapping[str, Any] | None = None,
-    *,
-    moves: int = 200,
-    known: Prediction | None = None,
+    engine: BaseEngine, game: Game, *, moves: int = 200, known: Prediction | None = None
 ) -> Prediction | None:
     """Predicts a run on any schedule, by simulating its timing with stub models and replaying the moves.
 
     Arguments:
-        runner: the engine or its name. If the engine runs in real time, a simulation replaces it.
-        options: the options of an engine that is given by name.
+        engine: if the engine runs in real time, a simulation replaces it.
         moves: the moves per player. Fewer are simulated if there are many players.
         known: the prediction from formulas, if the caller already has it.
 
@@ -126,7 +108,6 @@ def simulate_run(
         The prediction with the expected error over time, or None if the game has no closed form or the timing of the
             engine is unknown.
     """
-    engine = engine_of(runner, options)
     stand_in = engine.stand_in(game)
     if stand_in is None:
         return None

@@ -128,13 +128,6 @@ def test_the_expected_errors_need_only_summaries_of_the_rows():
     assert without.squares == pytest.approx(with_rows.squares, nan_ok=True)
 
 
-def test_helpers_still_take_a_name_and_options():
-    by_name, by_object = (
-        simulate_run(*how, moves=20) for how in [("virtual", GAME, {"network": LOSSY}), (Virtual(LOSSY), GAME)]
-    )
-    assert by_name.noise_floor_rms == by_object.noise_floor_rms > 0
-
-
 @pytest.mark.slow
 def test_a_users_engine_gets_its_options_and_is_checkpointed(tmp_path, monkeypatch):
     (tmp_path / "own_engine.py").write_text(

@@ -7,11 +7,10 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import LowRankMixtureModel, blueprints
-from nashgossip.agents.exchange.plan import ExchangePlan
 from nashgossip.games import Exchange, Game, PlayerSpec, Space, Variable
 from nashgossip.games.game import with_exchange
 from nashgossip.games.specs.lean import without_rows
-from nashgossip.runners import Link, Measurements, Network, rounds, virtual
+from nashgossip.runners import Measurements, rounds
 from nashgossip.topology import attach_alpha, generate_graph
 
 from .games import METHODS
@@ -72,16 +71,3 @@ def test_the_server_counts_labelled_rows_also_if_the_driver_has_only_summaries(f
 def test_a_summary_for_the_game_has_no_moments_and_an_exchange_says_so():
     with pytest.warns(UserWarning, match="the summary of player 0 does not describe its labelled rows"):
         blueprints(with_exchange(lean(sites(None)), "fedavg"), 0)
-
-
-@pytest.mark.parametrize("method", ["push-sum", "fedavg"])
-def test_a_checkpoint_whose_vectors_hold_the_scaling_resumes(method, monkeypatch):
-    run = partial(virtual, sites(method), seed=0, network=Network(link=Link(0.5)), mode="synchronous")
-    states = []
-    with monkeypatch.context() as patch:  # Without moments, vectors are laid out as in version 0.5.0.
-        patch.setattr(ExchangePlan, "with_statistics", lambda plan, specs: replace(plan, rows=dict.fromkeys(specs, 1)))
-        list(run(moves=2, on_observation=lambda simulation: states.append(simulation.state())))
-    *_, last = run(moves=4, resume=states[-1], keep_states=True)
-    assert len(last.states[0]["exchange"]["own"]) == len(states[-1]["players"][0]["exchange"]["own"]) - 4
-    assert not any(player.rejected for player in last.players)
-    assert_pooled(last.states[0]["exchange"]["network"]["inputs"])

@@ -78,7 +78,7 @@ def test_under_a_budget_the_distance_depends_on_released_rows_alone(table):
     observations = list(Rounds()(game, seed=0, moves=2))
     few = tuple(rows.select(slice(20)) for rows in game.specs[game.players[0]].parts)
     other = Game(game.graph, {player: replace(spec, data=few) for player, spec in game.specs.items()})
-    monitors = monitor_of("rounds", game), monitor_of("rounds", other)
+    monitors = monitor_of(Rounds(), game), monitor_of(Rounds(), other)
     np.testing.assert_equal(*(monitor.meter.features.scales for monitor in monitors))
     for observed in observations:
         errors = [monitor.read(observed).errors.tolist() for monitor in monitors]

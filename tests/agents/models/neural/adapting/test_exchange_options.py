@@ -8,15 +8,13 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import LowRankMixtureModel
-from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.models.neural.flow import FlowModel
 from nashgossip.agents.personal.building import build_personal
 from nashgossip.games import Exchange, ExchangeContext, Game, Personal, PlayerSpec, Space, Variable
 from nashgossip.games.exchange.aggregation import aggregate
 from nashgossip.games.exchange.methods import METHODS
 from nashgossip.games.exchange.relay_sgd import RelaySGD
-from nashgossip.runners import rounds, virtual
-from nashgossip.runners.network.settings import Link, Network
+from nashgossip.runners import rounds
 from nashgossip.topology import attach_alpha, generate_graph
 
 from . import networks
@@ -124,20 +122,6 @@ def test_outer_momentum_moves_the_parameters_but_not_the_buffers():
 def test_large_batch_statistics_do_not_hide_an_attacker_from_the_geometric_median():
     points = [np.array([0.0, 0.0]), np.array([0.1, 2e6]), np.array([50.0, 1e6])]  # The last one is the attacker's.
     assert aggregate("geometric-median", points, [1, 1, 1], np.array([False, True])) == pytest.approx([0.1, 1e6])
-
-
-@pytest.mark.parametrize("method", ["relay-sgd", "fedavg"])
-def test_a_checkpoint_with_rounded_buffers_resumes(method, monkeypatch):
-    game = game_of(networks.Plain, Exchange(method, steps=1, bits=8))
-    run = partial(virtual, game, seed=0, network=Network(link=Link(0.5)), mode="synchronous", keep_states=True)
-    states = []
-    with monkeypatch.context() as patch:  # Messages are then laid out as in version 0.6.0.
-        patch.setattr(TorchClassifier, "buffer_names", lambda _: set())
-        *_, whole = run(moves=3, on_observation=lambda simulation: states.append(simulation.state()))
-    *_, resumed = run(moves=3, resume=states[2])
-    assert not any(player.rejected for player in resumed.players)
-    if method == "relay-sgd":  # Its last merge uses only stored messages, whereas a server rounds them again.
-        np.testing.assert_equal(statistics_of(resumed.states[0]), statistics_of(whole.states[0]))
 
 
 def test_the_buffers_of_a_generator_are_not_rounded_either():

@@ -112,7 +112,7 @@ def test_the_source_names_only_existing_pages():
 
 
 def names_that_exist(text: str) -> tuple[list[str], list[str]]:
-    """Names in code such as `games.predict` or `ClosedForm.best_response`: those that stand for something, and those that do not."""
+    """Names in code such as `games.predict`: those that stand for something, and those that do not."""
     good, bad = [], []
     for name in re.findall(r"`([A-Za-z_]\w*(?:\.\w+)+)(?:\([^`]*)?`", text):
         first, *rest = name.split(".")

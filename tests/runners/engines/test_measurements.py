@@ -197,7 +197,7 @@ def test_a_judge_takes_the_place_of_labels() -> None:
     assert examiner.class_shares.predicted == pytest.approx(influence(game.graph))
     rows = SPACE.batch({"x": [[0, 0], [1, 1], [2, 2], [2, 2]]})
     assert examiner.class_shares.of(rows).tolist() == [0.25, 0.25, 0.5]  # type: ignore[union-attr]
-    assert examiner.classes(rows).tolist() == [0, 1, 2, 2]  # type: ignore[union-attr]
+    assert examiner.class_shares.classes(rows).tolist() == [0, 1, 2, 2]  # type: ignore[union-attr]
 
 
 # --- on disk -------------------------------------------------------------------------------------------------

@@ -141,7 +141,7 @@ def test_the_laboratory_draws_words_of_its_own() -> None:
     assert examiner.quality("en", None, np.random.default_rng(0)) is None
     rows = game.specs["fr"].parts[0]
     assert examiner.class_shares.of(rows) == pytest.approx([0, 1, 0, 0], abs=0.03)
-    told = examiner.classes(rows)
+    told = examiner.class_shares.classes(rows)
     assert told is not None
     assert (told == 1).mean() > 0.95
 

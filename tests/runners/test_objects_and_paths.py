@@ -135,7 +135,8 @@ def test_a_figure_is_drawn_on_the_given_axes_alone(made, name, kind, keys):
     figure, before = Figure(), dict(mpl.rcParams.copy())
     ax, other = figure.subplots(2)
     other.set_title(r"$\alpha$")
-    assert getattr(runners, name)(made[kind], ax=ax, **keys) is None
+    draw = draw_influence if name == "draw_influence" else getattr(runners, name)
+    assert draw(made[kind], ax=ax, **keys) is None
     assert (ax.has_data(), other.has_data(), figure.texts) == (True, False, [])
     assert other.title.get_parse_math()
     assert ax.xaxis.label.get_parse_math()

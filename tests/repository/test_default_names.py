@@ -12,7 +12,6 @@ OWNERS = {
     "runners/experiments/sections/model/kinds.py",  # registers all kinds
     "runners/experiments/sections/model/keys.py",  # documents all kinds
     "runners/experiments/sections/model/release.py",  # chooses the private release
-    "runners/experiments/left_out.py",  # recognises the default of earlier studies
     "runners/audits/membership/mixture_ratio.py",  # attacks mixtures
 }
 
@@ -20,5 +19,5 @@ OWNERS = {
 def test_only_the_owners_of_a_decision_name_a_default_generator():
     files = [file for layer in ("topology", "games", "agents", "runners") for file in (ROOT / layer).rglob("*.py")]
     naming = {file.relative_to(ROOT).as_posix() for file in files if NAMES.search(file.read_text())}
-    outside = {name for name in naming if not name.startswith("agents/models/") and "_compat/" not in name}
+    outside = {name for name in naming if not name.startswith("agents/models/")}
     assert outside == OWNERS

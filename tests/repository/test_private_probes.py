@@ -1,4 +1,4 @@
-"""No code outside `_compat` probes a private attribute of ours by its name; see `games/model_hooks.py`."""
+"""No code probes a private attribute of ours by its name; see `games/model_hooks.py`."""
 
 import re
 from pathlib import Path
@@ -27,7 +27,7 @@ def probed(code):
 
 def test_no_private_attribute_is_probed_by_name():
     files = (file for layer in ("topology", "games", "agents", "runners") for file in (ROOT / layer).rglob("*.py"))
-    names = {name for file in files if "_compat" not in file.parts for name in probed(file.read_text("utf-8"))}
+    names = {name for file in files for name in probed(file.read_text("utf-8"))}
     assert names <= OF_OTHER_LIBRARIES
 
 

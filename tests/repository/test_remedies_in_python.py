@@ -15,9 +15,10 @@ FOR_COMMANDS = (
     "runners/after_play/price_of_privacy.py",
     "runners/engines/cluster/allocation.py",
     "runners/engines/cluster/ray_internals.py",
+    "runners/storage/formats.py",
     "topology/_support/notes.py",
 )
-"""Code that only commands run, or that writes command lines."""
+"""Code that only commands run, or that writes or reads command lines."""
 
 DESCRIPTIONS = ("runners/experiments/experiment.py", "runners/experiments/sections/privacy/keys.py")
 """Their options stand in the reference of the keys."""
@@ -26,7 +27,6 @@ BOTH_FORMS = ("runners/runs/trained/classify.py", "topology/_support/names.py", 
 """Their messages give the argument in Python beside the option."""
 
 NOT_CONVERTED = (
-    "runners/_compat/",
     "runners/audits/",
     "runners/reports/",
     "runners/storage/model_cache.py",

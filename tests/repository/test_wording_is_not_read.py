@@ -21,6 +21,7 @@ EXCEPTIONS = {
     "games/data/readers/arrays/npz.py": "an error of NumPy",
     "runners/bench/run.py": "results.json stores a note as the text `task: sentence`",
     "runners/engines/cluster/session.py": "errors of Ray",
+    "runners/storage/formats.py": "the sentences that old formats stored in place of kinds",
 }
 
 
@@ -43,8 +44,6 @@ def test_only_the_messages_of_other_libraries_are_searched():
     found = set()
     for layer in ("topology", "games", "agents", "runners"):
         for file in (ROOT / layer).rglob("*.py"):
-            if "_compat" in file.parts:  # It reads what released versions stored.
-                continue
             lines = file.read_text("utf-8")
             if CANDIDATE.search(lines) and any(searched_messages(ast.parse(lines))):
                 found.add(file.relative_to(ROOT).as_posix())

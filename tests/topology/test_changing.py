@@ -27,7 +27,6 @@ from nashgossip.topology import (
     spectral_radius,
     validate,
 )
-from nashgossip.topology.changing import time_average
 
 SEEDS = st.integers(0, 2**32 - 1)
 RING, STAR = attach_alpha(nx.cycle_graph(4)), attach_alpha(nx.star_graph(3))

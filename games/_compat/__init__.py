@@ -1,1 +1,0 @@
-"""Everything in `games` that exists only for programs and files of released versions."""

@@ -1,1 +1,0 @@
-"""Everything in `runners` that exists only for programs and files of released versions."""

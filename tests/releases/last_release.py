@@ -19,6 +19,15 @@ BREAKS = {
         "games.Privacy(noise_version=)",
         "games.Privacy.noise_version",
     ],
+    "The lease had no effect. The arguments after it move up by one place.": [
+        "cluster.lease",
+        "runners.Deployment(lease=)",
+        "runners.Deployment.lease",
+        *(
+            f"runners.Deployment({name}) has moved"
+            for name in ("oversubscribe", "source", "settled", "persistence", "start_timeout")
+        ),
+    ],
     "The benchmark has one suite.": ["bench --suite"],
 }
 """The reason for each deliberate break, and what it breaks."""

@@ -356,8 +356,10 @@ class StoredRules:
         """Returns why the current engines cannot load the checkpoints of a run, or None if they can."""
         before_5 = version_of(self.folder) == "0.1.0" or self.stored["data"].keys().isdisjoint(_RULE_KEYS)
         before_8 = "fitted_test_rows" not in self.stored["data"].get("reading_rules", ())
-        is_plain = self.stored["model"]["family"] is not None and self.stored["play"].get("exchange", "data") == "data"
-        if before_5 or (before_8 and not is_plain):
+        has_black_boxes = self.stored["model"]["family"] is None
+        exchanges_rows = self.stored["play"].get("exchange", "data") == "data"
+        has_one_graph = self.stored["changes"]["kind"] == "none"
+        if before_5 or (before_8 and (has_black_boxes or not exchanges_rows or not has_one_graph)):
             return "its checkpoints have another layout"
         return None
 

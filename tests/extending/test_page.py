@@ -14,7 +14,7 @@ import pytest
 from nashgossip.runners import read_run
 
 from ..ray_runs import wait_until
-from ..releases.recorded import RECORDED
+from ..releases.last_release import LAST
 
 ROOT = Path(__file__).parents[2]
 EXAMPLES = ROOT / "examples" / "extensions"
@@ -33,7 +33,7 @@ def commands_of(examples):
 
 
 COMMANDS = commands_of(EXAMPLES)
-RELEASED = [one for one in sorted(RECORDED.glob("*/extensions")) if files_of(one) != files_of(EXAMPLES)]
+RELEASED = [one for one in [LAST / "extensions"] if files_of(one) != files_of(EXAMPLES)]
 
 
 @pytest.fixture

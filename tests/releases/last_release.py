@@ -5,6 +5,7 @@ from fnmatch import fnmatchcase
 from .recorded import RECORDED
 
 LAST = RECORDED / "0.10.0"
+COMMIT = "06947ab5"
 
 BREAKS = {
     "Files are read by one set of rules.": [

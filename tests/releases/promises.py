@@ -10,7 +10,6 @@ from dataclasses import replace
 import numpy as np
 from scipy.stats import t
 
-from nashgossip.runners._compat.upgrade import upgraded_checkpoint
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.record_tables.records import read_records
@@ -28,7 +27,7 @@ ROUNDING = 1e-6
 def newest_checkpoint(run):
     """Returns the newest checkpoint of a run in one process, in the current format, or None."""
     latest = CheckpointStore(run, "checkpoints").latest()
-    return latest and upgraded_checkpoint(latest[1], run / "records")
+    return latest and latest[1]
 
 
 def history_of(run):

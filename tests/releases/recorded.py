@@ -11,6 +11,9 @@ HERE = Path(__file__).resolve().parent
 ARCHIVES = {file.name.removesuffix(".tar.xz"): file for file in sorted(HERE.glob("archives/*.tar.xz"))}
 RELEASES = list(ARCHIVES)
 
+PUBLISHED = HERE.parents[2] / "shared" / "releases"
+"""Further runs and programs of each release, beside the checkout. Their tests are skipped if the folder is missing."""
+
 
 def _unpacked():
     """Returns a folder with one folder for each release. It is written once for each set of archives."""

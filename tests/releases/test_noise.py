@@ -16,16 +16,13 @@ MODELS = {
     "naive-bayes": lambda budget: NaiveBayesModel(ARRAYS, label="y", privacy=budget),
     "mixture": lambda budget: LowRankMixtureModel(ARRAYS, privacy=budget),
 }
-BUDGETS = {"version 1": {"noise_version": 1}, "plain": {}, "adaptive": {"adaptive": True}}
+BUDGETS = {"plain": {}, "adaptive": {"adaptive": True}}
 
 RECORDED = {
-    ("trees", "version 1"): 4.50717,
     ("trees", "plain"): 13.04927,
     ("trees", "adaptive"): 4.96,
-    ("naive-bayes", "version 1"): -2.93934,
     ("naive-bayes", "plain"): 10.46657,
     ("naive-bayes", "adaptive"): -0.44937,
-    ("mixture", "version 1"): -2.93934,
     ("mixture", "plain"): 10.46657,
     ("mixture", "adaptive"): -0.44937,
 }

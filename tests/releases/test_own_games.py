@@ -10,10 +10,10 @@ from nashgossip.runners import read_run
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .recorded import RECORDED
+from .last_release import LAST
 from .test_stored import invoke
 
-ARCHIVES = {file.parent.name: file for file in sorted(RECORDED.glob("*/own.tar.xz"))}
+ARCHIVES = {file.parent.name: file for file in [LAST / "own.tar.xz"]}
 
 
 @pytest.fixture(params=ARCHIVES)

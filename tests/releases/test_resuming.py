@@ -15,13 +15,14 @@ from nashgossip.agents.streams import PlayerStreams
 from nashgossip.runners import read_run
 from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.runs.axes import records_with_axes
-from nashgossip.runners.storage.directory import FORMAT, format_of
+from nashgossip.runners.storage.directory import FORMAT, format_of, write_format
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
 from .promises import REPLAYS, history_of, margin, newest_checkpoint, replays, require_history, require_same_start
 from .recorded import unpack_runs
 from .test_stored import copy, digest, invoke
+from .test_stored import resumable as resumable
 from .test_stored import stored as stored
 
 MOVES = 20
@@ -34,7 +35,7 @@ LATE = 6
 @pytest.fixture(scope="module")
 def sample(tmp_path_factory):
     """The runs of one release. All releases have stored the same games."""
-    return unpack_runs("0.7.0", tmp_path_factory.mktemp("sample"))
+    return unpack_runs("0.9.0", tmp_path_factory.mktemp("sample"))
 
 
 @cache
@@ -106,24 +107,41 @@ def require_equally_good(run, outcomes):
     assert found <= np.mean(losses) + margin(losses, REPLAYS), "the result is worse"
 
 
+def require_refusal(run, *words):
+    """Asserts that a command refuses a folder, names the commit that can finish it, and changes nothing."""
+    before = digest(run)
+    code, said = invoke(*words)
+    assert (code, "commit 06947ab5" in said) == (2, True), said
+    assert digest(run) == before
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["killed-rounds", "killed-virtual", "killed-tables", "killed-hospitals"])
-def test_a_killed_run_resumes(name, stored, sample, tmp_path):
+def test_a_killed_run_resumes_or_is_refused(name, stored, sample, tmp_path):
     run = copy(stored / name, tmp_path)
-    said, restored = resume(run)
-    require_promises(stored / name, run, restored, sample)
-    unrecorded = any((stored / name / "records").glob("looks-*"))
-    assert ("did not record which messages each move used" in said) == unrecorded
+    has_black_boxes = name in ("killed-tables", "killed-hospitals")
+    if stored.name.startswith(("0.8", "0.9", "0.10") if has_black_boxes else "0."):
+        _, restored = resume(run)
+        require_promises(stored / name, run, restored, sample)
+    else:
+        require_refusal(run, "resume", run, "--moves", MOVES)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["rounds", "virtual", "fleet", "private"])
-def test_a_finished_run_plays_on(name, stored, sample, tmp_path):
-    run = copy(stored / name, tmp_path)
+def test_a_finished_run_plays_on(name, resumable, sample, tmp_path):
+    run = copy(resumable / name, tmp_path)
     assert "has ended" in invoke("resume", run)[1]
-    assert digest(run) == digest(stored / name)
+    assert digest(run) == digest(resumable / name)
     _, restored = resume(run)
-    require_promises(stored / name, run, restored, sample)
+    require_promises(resumable / name, run, restored, sample)
+
+
+@pytest.mark.parametrize("command", [["resume", "--moves", MOVES], ["conclude", "--pooled"], ["data"]])
+def test_other_noise_is_refused_whatever_the_format_number(command, tmp_path):
+    run = unpack_runs("39448aa", tmp_path) / "private"
+    write_format(run)
+    require_refusal(run, command[0], run, *command[1:])
 
 
 def test_a_distance_that_a_release_did_not_record_has_no_first_value(sample, tmp_path):
@@ -158,7 +176,7 @@ def other_rows(run, patch):
 
 
 def other_noise(run, patch):
-    edit_setting(run, "privacy", "noise_version", 1)
+    edit_setting(run, "privacy", "delta", 2e-5)
 
 
 def other_setting(run, patch):

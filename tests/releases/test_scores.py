@@ -1,6 +1,6 @@
-"""Files that leave settings out score as well as on each release, and keep their outputs and their privacy.
+"""Files that leave settings out score as well as on the last release, and keep their outputs and their privacy.
 
-`record_scores.py` has recorded the results of the releases by running their code.
+`record_scores.py` has recorded its results by running its code.
 """
 
 import json
@@ -14,11 +14,12 @@ from nashgossip.runners.cli.main import app
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
+from .last_release import LAST
 from .promises import is_worse, replays
 from .record_scores import FILES, command_for, results_of, write_data
-from .recorded import HERE, RECORDED, RELEASES
+from .recorded import HERE
 
-RECORDS = {file.stem: json.loads(file.read_text("utf-8")) for file in sorted(HERE.glob("scores/*.json"))}
+SCORES = json.loads((HERE / "scores" / f"{LAST.name}.json").read_text("utf-8"))
 
 TEST_ROWS = 240
 """The fewest rows on which any of the files is scored."""
@@ -30,10 +31,9 @@ SLOW = ("byte-budget", "time-budget", "held-out-table")
 
 
 def cases():
-    """Yields the files of `defaults/`, and a built-in experiment of 0.5.0 that names no model."""
+    """Yields the files of `defaults/`."""
     for file in FILES:
         yield pytest.param(file, id=file.stem, marks=pytest.mark.slow if file.stem in SLOW else pytest.mark.exhaustive)
-    yield pytest.param(RECORDED / "0.5.0/experiments/six-views.yaml", id="six-views", marks=pytest.mark.exhaustive)
 
 
 def shortfalls(found, recorded):
@@ -54,19 +54,17 @@ def shortfalls(found, recorded):
 
 
 @pytest.mark.parametrize("file", list(cases()))
-def test_a_file_scores_as_well_as_on_each_release_that_played_it(file, tmp_path, monkeypatch, require_data):
-    if file not in FILES:
-        require_data(file.stem)
+def test_a_file_scores_as_well_as_on_the_last_release(file, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_data(tmp_path)
     played = CliRunner().invoke(app, command_for(file, tmp_path / "out"))
     assert played.exit_code == 0, played.stderr
     found = results_of(json.loads(played.stdout), tmp_path / "out")
-    recorded = {release: files[file.stem] for release, files in RECORDS.items() if file.stem in files}
-    assert any(one["scores"] for one in recorded.values())  # The first releases report accuracy for few files.
-    assert {release: shortfalls(found, one) for release, one in recorded.items()} == {one: [] for one in recorded}
-    for distance in {one["distance"] for one in recorded.values()} - {None}:
-        assert not is_worse(tmp_path / "out", found["distance"], distance, distance_of)
+    recorded = SCORES[file.stem]
+    assert recorded["scores"]
+    assert shortfalls(found, recorded) == []
+    if recorded["distance"] is not None:
+        assert not is_worse(tmp_path / "out", found["distance"], recorded["distance"], distance_of)
 
 
 def distance_of(outcome):
@@ -84,9 +82,8 @@ def test_a_distance_may_differ_by_chance_but_not_double(tmp_path):
     assert is_worse(out, 2 * distance, distance, distance_of)
 
 
-def test_every_release_and_every_file_has_recorded_scores():
-    assert set(RECORDS) == set(RELEASES)
-    assert {file.stem for file in FILES} <= {name for files in RECORDS.values() for name in files}
+def test_every_file_has_recorded_scores():
+    assert {file.stem for file in FILES} <= SCORES.keys()
 
 
 def test_the_comparison_finds_a_lower_score_a_lost_output_and_less_privacy():

@@ -1,8 +1,7 @@
-"""What released versions stored opens whole, goes on, and stays as it is until it does."""
+"""What released versions stored opens whole, and reading it changes nothing."""
 
 import hashlib
 import json
-import os
 import re
 import shutil
 from pathlib import Path
@@ -14,10 +13,8 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.runners import Run, read_run, read_study
-from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunWriter
-from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.record_tables.records import read_records
 from nashgossip.runners.storage import NewerVersionError
 from nashgossip.runners.storage.checkpoints import CheckpointStore
@@ -36,6 +33,15 @@ MORE = 6
 @pytest.fixture(scope="module", params=RELEASES)
 def stored(request, tmp_path_factory):
     """What a release stored; tests that go on with it take a copy."""
+    return unpack_runs(request.param, tmp_path_factory.mktemp(request.param))
+
+
+RESUMABLE = [release for release in RELEASES if "." in release]
+"""The releases with a version number. The checkpoints of the others have another layout."""
+
+
+@pytest.fixture(scope="module", params=RESUMABLE)
+def resumable(request, tmp_path_factory):
     return unpack_runs(request.param, tmp_path_factory.mktemp(request.param))
 
 
@@ -97,57 +103,6 @@ def test_every_record_is_read_and_nothing_is_written(stored, tmp_path):
     code, _ = invoke("report", stored / "virtual", "--out", tmp_path / "page.html")
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)
     assert digest(stored) == before
-
-
-def test_a_graph_of_arrays_plays_with_the_noise_version_that_releases_stored(tmp_path):
-    settings = ["topology.arguments.n=20", "play.moves=2", "privacy.noise_version=2"]
-    code, said = invoke("run", "fleet", *(f"--set={one}" for one in settings), "--out", tmp_path / "run")
-    assert (code, len(read_run(tmp_path / "run").run)) == (0, 3), said
-
-
-class Killed(BaseException):
-    """Stands for the end of the process at a certain write."""
-
-
-@pytest.mark.slow
-def test_no_row_is_lost_wherever_going_on_is_interrupted(stored, tmp_path, monkeypatch):
-    """Each time the process dies one change of the directory later than before."""
-    replace, unlink, left = os.replace, Path.unlink, [0]
-
-    def counted(change):
-        def changed(*arguments, **options):
-            if left[0] == 0:
-                raise Killed
-            left[0] -= 1
-            return change(*arguments, **options)
-
-        return changed
-
-    source = stored / "killed-virtual"
-    for step in range(100):
-        run = copy(source, tmp_path / str(step))
-        with monkeypatch.context() as patched:
-            left[0] = step
-            patched.setattr(os, "replace", counted(replace))
-            patched.setattr(Path, "unlink", counted(unlink))
-            try:
-                upgrade_run(run)
-                rows = CheckpointStore(run, "checkpoints").latest()[1]["rows"]
-                RecordWriter(run / "records", list("0123"), rows=rows, timed=False).close()
-            except Killed:
-                ended = False
-            else:
-                ended = True
-        upgrade_run(run)
-        rows = CheckpointStore(run, "checkpoints").latest()[1]["rows"]
-        for table in TABLES:
-            found, before = (read_records(one / "records", table) for one in (run, source))
-            assert len(found) >= rows[table] > 0
-            assert found.slice(0, rows[table])["time"].equals(before.slice(0, rows[table])["time"])
-        if ended:
-            break
-    assert ended
-    assert step > 3
 
 
 def test_a_study_has_frames_with_its_varied_keys(stored):
@@ -247,8 +202,8 @@ def test_half_a_run_opens_as_far_as_it_is_there_or_ends_in_a_sentence(stored, tm
 
 
 @pytest.mark.slow_after(1)
-def test_what_begins_anew_is_kept_until_the_run_has_ended_again(stored, tmp_path):
-    run = copy(stored / "rounds", tmp_path)
+def test_what_begins_anew_is_kept_until_the_run_has_ended_again(resumable, tmp_path):
+    run = copy(resumable / "rounds", tmp_path)
     shutil.rmtree(run / "checkpoints", ignore_errors=True)
     there = {file.relative_to(run): file.read_bytes() for file in run.glob("*/*") if file.parent.name == "records"}
     there |= {Path(name): (run / name).read_bytes() for name in ("summary.json", "diagnosis.json", "players.json")}
@@ -260,8 +215,8 @@ def test_what_begins_anew_is_kept_until_the_run_has_ended_again(stored, tmp_path
 
 
 @pytest.mark.slow_after(1)
-def test_a_damaged_checkpoint_is_named_and_passed_over(stored, tmp_path):
-    run = copy(stored / "killed-virtual", tmp_path)
+def test_a_damaged_checkpoint_is_named_and_passed_over(resumable, tmp_path):
+    run = copy(resumable / "killed-virtual", tmp_path)
     newest = max((run / "checkpoints").iterdir())
     newest.write_bytes(newest.read_bytes()[:-100])
     moves = int(read_records(run / "records")["time"][-1].as_py()) + MORE
@@ -271,8 +226,8 @@ def test_a_damaged_checkpoint_is_named_and_passed_over(stored, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_run_of_untrusted_code_is_read_and_says_how_to_trust(stored, tmp_path):
-    run = copy(stored / "virtual", tmp_path)
+def test_a_run_of_untrusted_code_is_read_and_says_how_to_trust(resumable, tmp_path):
+    run = copy(resumable / "virtual", tmp_path)
     text = (run / "experiment.yaml").read_text("utf-8")
     (run / "experiment.yaml").write_text(text.replace("family: gaussian", "family: my_module:Mine"))
     assert len(read_run(run).run) == 13
@@ -283,10 +238,9 @@ def test_a_run_of_untrusted_code_is_read_and_says_how_to_trust(stored, tmp_path)
 
 @pytest.mark.slow
 @pytest.mark.exhaustive_after(3)
-def test_players_on_ray_go_on_from_their_own_checkpoints(stored, tmp_path):
-    """Gossip of the first release, rounds of later ones."""
-    name = "killed-ray" if stored.name.startswith("0e8a37a") else "killed-ray-rounds"
-    run = copy(stored / name, tmp_path)
+@pytest.mark.parametrize("name", ["killed-ray-rounds", "killed-ray"])
+def test_players_on_ray_go_on_from_their_own_checkpoints(name, resumable, tmp_path):
+    run = copy(resumable / name, tmp_path)
     before = read_records(run / "records", "players")["moves"].to_numpy()[-4:]
     code, said = invoke("resume", run, "--moves", int(before.max()) + 40)
     assert (code, "starts from the beginning" in said) == (0, False), said

@@ -12,6 +12,7 @@ subfolder `cache` stands in for the cache of its author. These files beside an a
   differences are printed, because random numbers may change between versions.
 - `programs/NAME.py` must print `programs/NAME.txt` in a fresh copy of the archive.
 
+A run or study of an outdated format may be refused instead, if that leaves its files unchanged.
 Every resumed run must keep its private releases, and in one process also its records up to its newest checkpoint.
 The exit status is 1 if anything fails.
 """
@@ -32,6 +33,9 @@ from typer.testing import CliRunner
 from nashgossip import read_run, read_study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.plain_values import flat
+from nashgossip.runners.runs.continuing import require_same_rules
+from nashgossip.runners.runs.directory import RunDirectoryError
+from nashgossip.runners.storage.formats import LAST_WITH_RULES
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "releases"))
 
@@ -108,7 +112,7 @@ def check_study(path, expected):
     command("report", path, "--out", "report.html")
     before = len(read_study(path).table)
     assert before == expected.get("trials", before), f"{before} trials, expected {expected['trials']}"
-    command("study", path, "--jobs", 1)
+    command("study", path, "--jobs", 1)  # A finished study is not refused.
     assert len(read_study(path).table) >= before > 0
     return f"{before} trials"
 
@@ -121,15 +125,17 @@ def check_run(path, expected):
     if "summary" in expected:
         changed = differences(path, expected["summary"])
         assert not changed, changed
+    for file in drafted_experiments(path):
+        command_with_modules(path, "run", file.resolve(), "--out", Path(f"{path.name}-{file.stem}").resolve())
+        assert read_run(f"{path.name}-{file.stem}").ended
+    if is_refused(path):
+        return "read and reported; resuming is refused"
     if "after_resume" in expected:
         resume(path)
         changed = differences(path, expected["after_resume"])
         assert changed.keys().isdisjoint(COUNTS), changed
         for score in SCORES:
             check_score(path, expected["after_resume"], *score)
-    for file in drafted_experiments(path):
-        command_with_modules(path, "run", file.resolve(), "--out", Path(f"{path.name}-{file.stem}").resolve())
-        assert read_run(f"{path.name}-{file.stem}").ended
     if CACHED_OBJECT.search((path / "experiment.yaml").read_text("utf-8")):
         return "read and reported; its model is an object that the archive lacks"
     before = max(read_run(path).times, default=0)  # a run can be killed before its first record
@@ -138,6 +144,25 @@ def check_run(path, expected):
     assert after.ended
     assert after.times[-1] > before
     return "; CHANGED: ".join([f"resumed from {before:g} to {after.times[-1]:g}", *changed.values()])
+
+
+def is_refused(path):
+    """Returns whether a run cannot continue. The command must then say so, and change nothing."""
+    run = read_run(path)
+    try:
+        require_same_rules(run, resumes=True)
+    except RunDirectoryError:
+        assert run.about.get("format", 0) < 10, "a run of the last release is refused"
+        before = contents(path)
+        result = CliRunner().invoke(app, ["resume", str(path), "--moves", str(10**7)])
+        assert (result.exit_code, LAST_WITH_RULES in result.stderr) == (2, True), result.stderr
+        assert contents(path) == before, "the files changed"
+        return True
+    return False
+
+
+def contents(folder):
+    return {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
 
 
 def resume(path, *options):

@@ -112,12 +112,11 @@ def test_a_rollback_refunds_no_step():
     ("budget", "kind"),
     [
         (BUDGET, ScheduleAccountant),
-        (Privacy(1.0, noise_version=2), GradientAccountant),
         (Privacy(1.0, noise=2.0), GradientAccountant),
         (Privacy(1.0, delta=1e-12), GradientAccountant),
     ],
 )
-def test_only_calibrated_noise_of_a_new_run_uses_the_schedule(budget, kind):
+def test_only_calibrated_noise_uses_the_schedule(budget, kind):
     assert type(dp_sgd_accountant(budget, [(1.0, 16)])) is kind
 
 

@@ -246,7 +246,7 @@ def test_everything_that_runs_and_studies_store_is_kept(home):
 def test_the_files_in_the_command_of_a_run_in_format_6_are_kept(home):
     project = shutil.copytree(home, Path("project"))
     command = ["nashgossip", "run", "experiment.yaml", "--trust", "own_code", "--out", "run"]
-    (project / "run/about.json").write_text(json.dumps({"format": 6, "command": command}))
+    (project / "run/about.json").write_text(json.dumps({"versions": {"nashgossip": "0.6.0"}, "command": command}))
     record = json.loads((project / "run/inputs.json").read_text())
     del record["unchecked"]
     (project / "run/inputs.json").write_text(json.dumps(record))

@@ -205,6 +205,5 @@ def test_what_would_release_several_times_is_refused(draws):
     with pytest.raises(ValueError, match="each trial of a study would make its own"):
         study({"name": "several", "experiment": "plan.yaml", "vary": {"play.samples": [10, 20]}})
     assert "--optimise would put one into the graph" in command("topology", "plan.yaml", "--optimise", status=2)
-    assert "noise_version=1 cannot apply" in command("run", "plan.yaml", settings=["privacy.noise_version=1"], status=2)
     assert not draws
     assert "'fleet'" in command("run", "private", "--runner", "fleet", settings=["privacy.secret=true"], status=2)

@@ -9,7 +9,6 @@ from torch import Tensor, nn
 
 from nashgossip.agents import Source
 from nashgossip.agents.models import GradientAccountant, PrivacyPlan
-from nashgossip.agents.models.accounting import least_noise
 from nashgossip.agents.models.neural import LossError, RowLosses, TorchModel
 from nashgossip.agents.models.neural.steps import PrivateSteps
 from nashgossip.agents.models.sampling import PrivateMinibatches
@@ -192,19 +191,6 @@ def test_a_higher_weight_than_planned_takes_the_planned_steps_at_the_planned_rat
     planned = model.accountant.affordable(model.accountant.max_rate, 100)
     learn(model)  # with the weight 1
     assert model.steps == model.accountant.steps == planned == 7
-
-
-@pytest.mark.slow
-def test_a_state_of_renyi_accounting_continues_with_its_noise():
-    plan = PrivacyPlan(50, ((1.0, 2),))
-    stored, resumed = leaning(Privacy(1.0, noise_version=2), plan), leaning(Privacy(1.0), plan)
-    assert resumed.accountant.noise < stored.accountant.noise == least_noise(Privacy(1.0), [(0.2, 14)])
-    learn(stored)
-    resumed.load(stored.state())
-    for model in (stored, resumed):
-        learn(model)
-    assert resumed.accountant.state() == stored.accountant.state()
-    assert torch.equal(resumed.network.left, stored.network.left)
 
 
 def test_what_a_lost_call_has_spent_stays_spent():

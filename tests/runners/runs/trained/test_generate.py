@@ -4,7 +4,6 @@ import csv
 import os
 import re
 import shutil
-import tarfile
 
 import networkx as nx
 import numpy as np
@@ -24,7 +23,6 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import GenerationError, Synthetic
 from nashgossip.topology import UnknownNameError, attach_alpha
 
-from ....releases.recorded import RECORDED, RELEASES
 from ...cli.pictures import no_pictures as no_pictures
 
 FORMATS = ("csv", "tsv", "xlsx", "jsonl", "parquet")
@@ -236,17 +234,6 @@ def test_a_run_that_was_killed_while_it_saved_a_checkpoint_generates(tmp_path):
     (run.folder / "checkpoints" / ".000000009.safetensors.0a1b2c3d.draft").write_bytes(b"half")
     (run.folder / "checkpoints" / ".ipynb_checkpoints").mkdir()
     assert generate(run.path, rows=2).batches == expected
-
-
-@pytest.mark.slow_after(1)
-@pytest.mark.parametrize("release", RELEASES)
-def test_runs_of_released_versions_generate(release, tmp_path):
-    with tarfile.open(RECORDED / release / "runs.tar.xz") as archive:
-        archive.extractall(tmp_path, filter="data")
-    table = generate(tmp_path / "virtual", rows=5).table()
-    assert list(table) == ["player", "x 0", "x 1"]
-    assert len(table) == 20
-    assert np.isfinite(table[["x 0", "x 1"]].to_numpy(float)).all()
 
 
 def test_models_that_stayed_with_their_players_generate_nothing_here(run, tmp_path):

@@ -1,14 +1,12 @@
 """A study whose plug-ins are edited between two calls."""
 
-import json
 import sys
 from types import ModuleType
 
 import numpy as np
 import pytest
 
-from nashgossip.runners import read_study, study
-from nashgossip.runners._compat.code_digest import code_digest
+from nashgossip.runners import study
 from nashgossip.topology._support import names
 
 SET = {"play.moves": 1, "play.samples": 20, "play.measure": 0, "play.baseline": False, "topology.arguments": {"n": 3}}
@@ -67,20 +65,3 @@ def test_code_that_cannot_be_checked_is_played_again(cells, tmp_path, caplog):
     cells.Config.stream = (k for k in range(3))
     assert [played(tmp_path), played(tmp_path)] == [2, 2]
     assert "cells:rule cannot be checked for edits (TypeError: cannot pickle 'generator' object)" in caplog.text
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("is_edited", [False, True])
-def test_trials_with_the_digests_of_an_earlier_version_are_kept_unless_edited(cells, is_edited, tmp_path, caplog):
-    played(tmp_path)
-    metrics = {"cells:metric": code_digest(cells.metric)}
-    old = {"sources": {"cells:rule": code_digest(cells.rule, plug_in=True)}, "metric_code": metrics}
-    first, second = sorted((tmp_path / "trials").iterdir())
-    first.write_text(json.dumps(json.loads(first.read_text()) | old))
-    second.unlink()
-    (tmp_path / "metric_code.json").write_text(json.dumps(metrics))
-    if is_edited:
-        exec("def rule(context): return 2.0, dict(context.alpha)", vars(cells))
-    assert [played(tmp_path), played(tmp_path)] == [1 + is_edited, 0]
-    assert ("cells:rule, such as networks, are not checked" in caplog.text) != is_edited
-    assert len(read_study(tmp_path).table) == 2

@@ -177,27 +177,6 @@ def test_a_study_repeats_the_trials_of_another_commit_and_keeps_unrecorded_ones(
     for number in (1, 2):
         publish(number)
         assert [played(), played()] == [1, 0]
-    assert "0.5.0 are kept" not in caplog.text
     trial = Path("study/trials/000000.json")
     trial.write_text(json.dumps(json.loads(trial.read_text()) | {"sources": {}}))
     assert played() == 0
-    assert "trials of nashgossip 0.5.0 are kept, which took the mean token" in caplog.text
-
-
-@pytest.mark.slow
-def test_a_run_of_version_0_5_keeps_the_mean_token():
-    save_network("bert")
-    Path("bert/modules.json").rename("modules.json")  # That version did not read this file.
-    run_experiment(sentence("bert"), out="run")
-    labels = classify("run", "t.csv", player=0)
-    Path("modules.json").rename("bert/modules.json")
-    Path("run/inputs.json").unlink()
-    Path("run/encoders.json").unlink()
-    about = json.loads(Path("run/about.json").read_text())
-    about["versions"]["nashgossip"] = "0.5.0"
-    Path("run/about.json").write_text(json.dumps(about))
-    assert classify("run", "t.csv", player=0).equals(labels)
-    assert resume().exit_code == 0
-    assert (
-        features(load_stored(Path("run"))) == features(sentence("bert", pooling="mean")) != features(sentence("bert"))
-    )

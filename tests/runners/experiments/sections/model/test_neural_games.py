@@ -26,7 +26,6 @@ from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import UnknownNameError, influence, trust
 from nashgossip.topology._support.names import UntrustedModuleError
 
-from .....releases.recorded import RECORDED
 from ....cli.pictures import no_pictures as no_pictures
 from ....cli.pictures import pictures as pictures
 
@@ -196,13 +195,6 @@ def test_the_figures_play_the_networks_of_the_paper_at_its_scale(name: str) -> N
         model = experiment_of(dict(base), settings=trial.settings).model
         assert model.options["architecture"].startswith("paper-")
         assert (model.options["rate"], model.personal.kind) == (0.0001, None)
-
-
-@pytest.mark.parametrize("helper", ["synthetic", "real", "absent", "classifier"])
-def test_polymnist_keeps_its_released_models_at_the_scale_of_the_paper(helper: str) -> None:
-    released = RECORDED / "0.5.0/experiments/polymnist.yaml"
-    settings = ["scale=paper", f"helper={helper}"]
-    assert load_experiment("polymnist", settings).model == load_experiment(released, settings).model
 
 
 def test_nested_conditions_of_a_variant_must_all_hold(small: str) -> None:

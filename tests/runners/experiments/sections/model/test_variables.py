@@ -9,7 +9,6 @@ from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.messages import Message
 from nashgossip.games import load_dataset
 from nashgossip.games.data.errors import DatasetCorrupt
-from nashgossip.runners._compat.stored_settings import with_stored_variables
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.model.kinds import find_kind
 
@@ -82,11 +81,8 @@ def test_other_models_send_and_generate_all_variables_that_they_list(bridge):
     run = bridge(LISTED, LABELLED)
     assert set(run.game.edge_space("ear", "both").names) == {"image", "sound", "label"}
     assert [spec.awaits for spec in run.game.specs.values()] == [(), (), ()]
-    games = run.game, bridge(LISTED, LABELLED, "model.rules_version=1").game
-    outcomes = [runners.play(game, moves=3, keep_states=True) for game in games]
-    rows, released = (runners.generate(outcome, "eye", rows=30).batches["eye"] for outcome in outcomes)
-    assert "sound" in rows.space
-    assert rows.digest() == released.digest()
+    outcome = runners.play(run.game, moves=3, keep_states=True)
+    assert "sound" in runners.generate(outcome, "eye", rows=30).batches["eye"].space
 
 
 def test_listed_variables_do_not_mislead_players_without_labels(bridge):
@@ -120,13 +116,6 @@ def test_pooled_players_learn_from_all_variables_and_are_tested_on_their_own(bri
     run = bridge("data.pool=true", "alpha.self_weight=1", "play.moves=1")
     assert [set(rows.space.names) for rows in run.measurements.test["ear"]] == [{"sound", "label"}]
     assert accuracies(run) == (1, 1, 1)
-
-
-def test_stored_runs_model_and_send_everything(bridge):
-    assert with_stored_variables({"model": {"kind": "table"}})["model"]["rules_version"] == 1
-    assert with_stored_variables({"model": {"rules_version": 2}})["model"]["rules_version"] == 2
-    game = bridge("model.rules_version=1").game
-    assert (len(game.edge_space("ear", "both").names), game.specs["ear"].awaits) == (3, ())
 
 
 def test_a_missing_option_is_named_by_its_key(bridge):

@@ -9,7 +9,6 @@ import pytest
 
 from nashgossip.games.privacy import PrivacyWarning
 from nashgossip.runners import generate, load_experiment
-from nashgossip.runners._compat.stored_settings import with_stored_split
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
@@ -85,7 +84,7 @@ def test_a_private_player_waits_for_labels_only_if_their_absence_is_public():
     assert prepared({**ARRAYS, "players": {"0": {"file": "unlabelled.npz"}}}).game.specs[0].awaits == ("y",)
 
 
-def test_stored_runs_keep_their_split_and_a_run_without_a_budget_can_take_the_blind_one():
+def test_the_key_blind_chooses_the_split_with_and_without_a_budget():
     rng = np.random.default_rng(0)
     np.savez("rows.npz", x=rng.random((400, 8)) > 0.5, y=rng.integers(2, size=400))
     data = {**ARRAYS, "test_share": 0.2, "holdout": 0.2}
@@ -93,7 +92,7 @@ def test_stored_runs_keep_their_split_and_a_run_without_a_budget_can_take_the_bl
     def rows(data, **settings):
         return prepared(data, settings).game.specs[0].parts[0].digest()
 
-    assert rows(with_stored_split({"data": data})["data"]) == rows(data, privacy={})
+    assert rows({**data, "blind": False}) == rows(data, privacy={})
     assert rows(data) == rows({**data, "blind": True}, privacy={}) != rows(data, privacy={})
 
 

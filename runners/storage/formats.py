@@ -290,12 +290,6 @@ _DATA_RULES, _GRAPH_RULES = 45, 11
 _BUILT_IN = ("synthetic", "digits", "mnist", "fashion-mnist")
 """The sources that no reading rule has changed for an exponential family."""
 
-_OF_TRAINING = frozenset({"module_training", "standardised_counts"})
-_OF_SITES = frozenset({"ordered_sites", "site_names"})
-_OF_SOURCES = frozenset({"matched_units", "standardised_with_classes", "fitted_test_rows", "converted_time_zones"})
-_OF_DERIVING = frozenset({"derived_curves", "derived_per_player", "derived_from_descriptions", "derived_without_rules"})
-"""With `category_types`, these are the rules that the formats 8 to 10 added, by the experiments that they affect."""
-
 
 @dataclass(frozen=True)
 class StoredRules:
@@ -327,15 +321,7 @@ class StoredRules:
             return "its graph or its network was read under other rules"
         if has_family and data["source"] in _BUILT_IN and not (data["players"] or data["missing"] or data["test"]):
             return None
-        rules = {*self.stored["data"].get("reading_rules", ()), *_OF_TRAINING}
-        if not derives:
-            rules |= _OF_DERIVING
-        if not _has_own_graph(experiment):
-            rules |= _OF_SITES
-        if not (data["players"] or data["test"] or data["classes"] or data["encoders"]):
-            rules |= _OF_SOURCES
-            if data["source"] != "table" or str(data["file"]).lower().endswith((".csv", ".tsv")):
-                rules.add("category_types")
+        rules = {*self.stored["data"].get("reading_rules", ()), *_idle_rules(experiment, derives=derives)}
         first_rules = "rules_version" in self.stored["data"]["options"]
         if len(rules) < _DATA_RULES or first_rules or not self.stored["data"].get("holdout_gaps"):
             return "its rows were read or held out under other rules"
@@ -347,9 +333,12 @@ class StoredRules:
         has_all_variables = model.get("all_variables", model.get("rules_version", 1) == 1)
         if has_all_variables and model["family"] is None and (data["players"] or data["observed"] or data["missing"]):
             return "its players model variables that they have never seen"
-        by_node = "site_names" not in self.stored["data"].get("reading_rules", ()) and _has_own_graph(experiment)
-        if by_node and model["players"] and (data["player"] or data["players"]):
-            return "its settings name nodes where the current ones name sites"
+        rules = self.stored["data"].get("reading_rules", ())
+        if _has_own_graph(experiment) and (data["player"] or data["players"]):
+            if "site_names" not in rules and model["players"]:
+                return "its settings name nodes where the current ones name sites"
+            if "ordered_sites" not in rules and data["player"]:
+                return "its sites were assigned to the nodes in another order"
         return None
 
     def other_checkpoints(self) -> str | None:
@@ -362,6 +351,26 @@ class StoredRules:
         if before_5 or (before_8 and (has_black_boxes or not exchanges_rows or not has_one_graph)):
             return "its checkpoints have another layout"
         return None
+
+
+def _idle_rules(experiment: Mapping[str, Any], *, derives: bool) -> set[str]:
+    """Returns the rules of the formats 8 to 10 that change neither an experiment's rows nor its settings."""
+    data = experiment["data"]
+    idle = {"module_training", "standardised_counts"}
+    if not derives:
+        idle |= {"derived_curves", "derived_per_player", "derived_from_descriptions"}
+    weighting = [experiment["alpha"]["rule"], experiment["verifier"]["kind"], experiment["verifier"]["players"]]
+    weighting += [experiment["defence"][key] for key in ("screen", "trust", "clip", "players")]
+    if not derives or all(setting in (None, {}) for setting in weighting):
+        idle.add("derived_without_rules")
+    if not _has_own_graph(experiment) or not (data["player"] or data["players"]):
+        idle |= {"ordered_sites", "site_names"}
+    if not (data["players"] or data["test"] or data["classes"] or data["encoders"]):
+        idle |= {"matched_units", "standardised_with_classes", "fitted_test_rows", "converted_time_zones"}
+        is_untyped = str(data["file"]).lower().endswith((".csv", ".tsv", ".npz"))
+        if is_untyped or data["source"] in (*_BUILT_IN, "breast-cancer"):
+            idle.add("category_types")
+    return idle
 
 
 def _has_own_graph(experiment: Mapping[str, Any]) -> bool:

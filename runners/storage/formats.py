@@ -303,6 +303,12 @@ class StoredRules:
     stored: Mapping[str, Any]
     folder: RunPath
 
+    @property
+    def has_all_variables(self) -> bool:
+        """Whether black-box players modelled all variables of their data set, even those that their rows lack."""
+        model = self.stored["model"]
+        return model["family"] is None and bool(model.get("all_variables", model.get("rules_version", 1) == 1))
+
     def other_rows(self, experiment: Mapping[str, Any], *, derives: bool = False) -> str | None:
         """Returns why the current code may give the players other rows or noise, or None if it gives the same.
 
@@ -325,19 +331,18 @@ class StoredRules:
         first_rules = "rules_version" in self.stored["data"]["options"]
         if len(rules) < _DATA_RULES or first_rules or not self.stored["data"].get("holdout_gaps"):
             return "its rows were read or held out under other rules"
-        return self.other_models(experiment)
-
-    def other_models(self, experiment: Mapping[str, Any]) -> str | None:
-        """Returns why the current code may build other models from the same rows, or None if it builds the same."""
-        data, model = experiment["data"], self.stored["model"]
-        has_all_variables = model.get("all_variables", model.get("rules_version", 1) == 1)
-        if has_all_variables and model["family"] is None and (data["players"] or data["observed"] or data["missing"]):
+        if self.has_all_variables and (data["players"] or data["observed"] or data["missing"]):
             return "its players model variables that they have never seen"
-        rules = self.stored["data"].get("reading_rules", ())
-        if _has_own_graph(experiment) and (data["player"] or data["players"]):
-            if "site_names" not in rules and model["players"]:
+        return None
+
+    def other_sites(self) -> str | None:
+        """Returns why the current code may give the nodes other sites or models, or None if it gives the same."""
+        data = self.stored["data"]
+        rules = data.get("reading_rules", ())
+        if _has_own_graph(self.stored) and (data.get("player") or data["players"]):
+            if "site_names" not in rules and self.stored["model"]["players"]:
                 return "its settings name nodes where the current ones name sites"
-            if "ordered_sites" not in rules and data["player"]:
+            if "ordered_sites" not in rules and data.get("player"):
                 return "its sites were assigned to the nodes in another order"
         return None
 
@@ -360,7 +365,7 @@ def _idle_rules(experiment: Mapping[str, Any], *, derives: bool) -> set[str]:
     if not derives:
         idle |= {"derived_curves", "derived_per_player", "derived_from_descriptions"}
     weighting = [experiment["alpha"]["rule"], experiment["verifier"]["kind"], experiment["verifier"]["players"]]
-    weighting += [experiment["defence"][key] for key in ("screen", "trust", "clip", "players")]
+    weighting += [experiment["defence"][key] for key in ("kind", "screen", "trust", "clip", "players")]
     if not derives or all(setting in (None, {}) for setting in weighting):
         idle.add("derived_without_rules")
     if not _has_own_graph(experiment) or not (data["player"] or data["players"]):
@@ -368,7 +373,7 @@ def _idle_rules(experiment: Mapping[str, Any], *, derives: bool) -> set[str]:
     if not (data["players"] or data["test"] or data["classes"] or data["encoders"]):
         idle |= {"matched_units", "standardised_with_classes", "fitted_test_rows", "converted_time_zones"}
         is_untyped = str(data["file"]).lower().endswith((".csv", ".tsv", ".npz"))
-        if is_untyped or data["source"] in (*_BUILT_IN, "breast-cancer"):
+        if is_untyped or data["source"] in (*_BUILT_IN, "breast-cancer", "random-tables"):
             idle.add("category_types")
     return idle
 

@@ -19,8 +19,9 @@ from nashgossip.runners.storage.directory import FORMAT, format_of, write_format
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
+from .outputs import ARCHIVES, unpacked
 from .promises import REPLAYS, history_of, margin, newest_checkpoint, replays, require_history, require_same_start
-from .recorded import unpack_runs
+from .recorded import PUBLISHED, unpack_runs
 from .test_stored import copy, digest, invoke
 from .test_stored import resumable as resumable
 from .test_stored import stored as stored
@@ -142,6 +143,19 @@ def test_other_noise_is_refused_whatever_the_format_number(command, tmp_path):
     run = unpack_runs("39448aa", tmp_path) / "private"
     write_format(run)
     require_refusal(run, command[0], run, *command[1:])
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not PUBLISHED.is_dir(), reason="the published releases are not beside the checkout")
+def test_a_study_under_other_rules_is_shown_if_it_is_finished_and_otherwise_refused():
+    with unpacked(ARCHIVES["40f38197/published"]) as folders:
+        study = folders["study"]
+        before = digest(study)
+        assert invoke("study", study)[0] == 0
+        assert digest(study) == before
+        require_refusal(study, "study", study, "--set", "seeds=5")
+        max((study / "trials").iterdir()).unlink()
+        require_refusal(study, "study", study)
 
 
 def test_a_distance_that_a_release_did_not_record_has_no_first_value(sample, tmp_path):

@@ -259,10 +259,12 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
         remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
         raise GenerationError(f"{run.path} keeps no models; to create them, run: nashgossip {remedy}")
     rules = stored_rules(run.folder / "experiment.yaml")
-    if rules is not None and (reason := rules.other_models(run.experiment.model_dump())):
+    if rules is not None and (reason := rules.other_sites()):
         raise GenerationError(refusal(run.path, reason))
+    # The rows only determine the variables of the models here, so none may be hidden if the models had all.
+    settings = ["data.observed={}", "data.missing={}"] if rules is not None and rules.has_all_variables else []
     try:
-        game = build_game(on_present_devices(load_stored(run.folder, needs=GAME_INPUTS))[0])
+        game = build_game(on_present_devices(load_stored(run.folder, settings, needs=GAME_INPUTS))[0])
     except (OSError, ValueError) as error:
         raise GenerationError(
             f"{run.path} keeps its models only in checkpoints, which need the data of the experiment: {error}"

@@ -5,6 +5,7 @@ import warnings
 
 import networkx as nx
 import pytest
+import yaml
 from typer.testing import CliRunner
 
 from nashgossip.runners import (
@@ -157,15 +158,17 @@ def test_a_varied_key_holds_inside_a_varied_mapping(tmp_path):
 
 
 @pytest.mark.slow
-def test_trials_that_an_earlier_version_mislabelled_are_named_and_played_again(tmp_path):
+def test_mislabelled_trials_of_an_outdated_study_are_named_and_not_continued(tmp_path):
     vary = {"topology.arguments.n": [3, 4], "topology": [{"generator": "ring"}]}
     assert play_study(tmp_path, vary)[1] == []
-    file = tmp_path / "trials" / "000000.json"
-    trial = json.loads(file.read_text())
-    file.write_text(json.dumps({"row": trial["row"] | {"players": 8}, "curve": None}))
-    assert read_study(tmp_path).notes[0].startswith("1 trials were played by an earlier version")
-    assert study(tmp_path, jobs=1).table["players"].to_pylist() == [3, 4]
     assert read_study(tmp_path).notes == ()
+    for name in ("study.yaml", "played.yaml"):
+        content = yaml.safe_load((tmp_path / name).read_text())
+        del content["experiment"]["after_play"]
+        (tmp_path / name).write_text(yaml.safe_dump(content, sort_keys=False))
+    assert read_study(tmp_path).notes[0].startswith("2 trials were played by an earlier version")
+    with pytest.raises(StudyError, match="06947ab5"):
+        study(tmp_path, settings=["seeds=2"], jobs=1)
 
 
 def test_one_setting_cannot_be_varied_under_two_names(tmp_path):

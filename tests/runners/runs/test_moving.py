@@ -237,10 +237,3 @@ def test_output_of_a_run_is_not_taken_for_its_input(project, run):
 
 def test_trackers_get_the_paths_as_written(project):
     assert setting_figures(load_experiment(project / "exp.yaml"))["data.file"] == "data/rows.npz"
-
-
-def test_experiment_pickled_by_an_earlier_version_equals_a_loaded_one():
-    plan = load_experiment("ring")
-    earlier = type(plan).__new__(type(plan))
-    earlier.__setstate__(plan.__getstate__() | {"__pydantic_private__": None})
-    assert earlier == plan

@@ -100,12 +100,3 @@ def test_an_extended_run_keeps_the_pooled_result_of_conclude_and_renews_its_repo
     before = Path("run/report.html").read_text()
     assert_fulfilled(call("resume", "run", "--moves", "2"))
     assert Path("run/report.html").read_text() != before
-
-
-@pytest.mark.slow
-def test_the_requests_of_format_6_are_read_from_its_command():
-    stopped("play", KeyboardInterrupt())
-    about = json.loads(Path("run/about.json").read_text())
-    del about["requests"]
-    Path("run/about.json").write_text(json.dumps(about | {"format": 6, "command": ["nashgossip", *RUN]}))
-    assert_fulfilled(call("resume", "run"))

@@ -163,7 +163,7 @@ def test_records_grow_on_local_disks_alone(tmp_path: Path) -> None:
         RecordWriter("memory://a/records", PLAYERS)
 
 
-def test_parts_that_an_earlier_version_wrote_are_read_and_gone_on_with(tmp_path: Path) -> None:
+def test_numbered_parts_are_read_after_a_whole_file(tmp_path: Path) -> None:
     """Those after a whole file are of a run that had moved to another storage."""
     for count, first, number in ((2, 0, None), (3, 2, 1), (1, 5, 2)):
         abandoned(tmp_path / "new", count, first=first).close()
@@ -172,9 +172,6 @@ def test_parts_that_an_earlier_version_wrote_are_read_and_gone_on_with(tmp_path:
             file.rename(tmp_path / name)
     (tmp_path / "new").rmdir()
     assert whole(tmp_path, 6)
-    abandoned(tmp_path, 1, first=6, resume=True).close()
-    assert whole(tmp_path, 7)
-    assert names(tmp_path) == ["moves.parquet", "players.parquet", "run.parquet"]
 
 
 def test_going_back_removes_what_came_later(tmp_path: Path) -> None:

@@ -86,7 +86,7 @@ def test_answer_table_and_figure_name_the_rows_of_the_gain(graphs):
 def test_gains_on_different_or_unknown_rows_are_marked():
     mixed = made(gain_mean=[1, 2], gain_rows=["held_out", "test"])
     assert f"some {OWN_ROWS}, and some on the test rows" in printed(mixed)
-    assert "rows that an earlier version did not record" in printed(made(gain_mean=[1, 2]))
+    assert "rows that were not recorded" in printed(made(gain_mean=[1, 2]))
     assert "gain" not in printed(made(gain_mean=[None, None]))
 
 

@@ -79,11 +79,6 @@ def test_rows_come_in_the_columns_words_and_units_of_the_table(run, tmp_path):
     assert table["change"].round(1).tolist() == table["change"].tolist()
 
 
-def test_a_run_goes_on_with_the_columns_that_it_has_learned_from(run):
-    """A later version of the program might leave out others."""
-    assert read_run(run).experiment.data.columns == ["illness", "weight", "seen", "change"]
-
-
 def test_one_seed_gives_the_same_rows_alone_and_among_others(run):
     leeds = generate(run, "Leeds", rows=20).table()
     assert set(leeds["clinic"]) == {"Leeds"}

@@ -79,10 +79,6 @@ class PlayerStreams(MutableMapping[str, np.random.Generator]):
     def __delitem__(self, purpose: str) -> None:
         del self._streams[purpose]
 
-    def copy(self) -> dict[str, np.random.Generator]:
-        """Returns a dictionary of the same generators."""
-        return dict(self)
-
     def state(self, *, unused: bool = True) -> dict[str, Any]:
         """Returns the state of each stream. Without `unused`, a stream that was never created has the state None."""
         return {key: self[key].bit_generator.state if rng or unused else None for key, rng in self._streams.items()}

@@ -258,7 +258,7 @@ class Playthrough:
                 self._first_searches = parts.own_searches(self._game, observed, first=True)
             self._last = observed
             phase = monitor.phase
-            record = monitor._read(observed)
+            record = monitor.read(observed)
             changes = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
             measurement = monitor.measurements[-1] if observed.has_measurement and monitor.measurements else None
             yield Step(observed, record, measurement, changes)

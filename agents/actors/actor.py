@@ -26,7 +26,7 @@ from ..models.protocol import (
     note_activity,
 )
 from ..player import Player
-from ..player_loops import LoopProgress, begin_evaluation, loop_progress
+from ..player_loops import begin_evaluation, loop_progress
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
 from .compact import Compact
@@ -338,10 +338,6 @@ class PlayerActor:
     async def pulse(self) -> Pulse:
         """Returns what the actor is doing. It does not wait for a move, and may be called in any thread."""
         return Pulse(busy_players(), inactive_seconds(), loop_progress())
-
-    async def loop_progress(self) -> LoopProgress | None:
-        """Returns how many players have finished the latest move or evaluation. It does not wait for them."""
-        return loop_progress()
 
     async def published(self) -> Any:
         """Returns the archive of messages that the players have delivered, or None if there is no archive."""

@@ -134,12 +134,6 @@ class ViewTable(Sequence[PlayerView]):
         at = range(len(self))[at]
         return self._views.get(at) or self._views.setdefault(at, self._view(at))
 
-    def __add__(self, other: Sequence[PlayerView]) -> list[PlayerView]:
-        return [*self, *other]
-
-    def __radd__(self, other: Sequence[PlayerView]) -> list[PlayerView]:
-        return [*other, *self]
-
     @cached_property
     def _views(self) -> dict[int, PlayerView]:
         """The views that were accessed. They compare by identity, so `in` and `index` need the same objects again."""

@@ -84,10 +84,6 @@ class Monitor:
 
     def read(self, observed: Observation) -> Record:
         """Converts an observation into a record, adds it to the trace, and returns it."""
-        return self._read(replace(observed, players=observed.players))
-
-    def _read(self, observed: Observation) -> Record:
-        """Does the work of `read`, but leaves a table of players as it is, which is faster than a list."""
         record, means = self.reference.compare(observed)
         if means is not None and self.reference.phases is None and not self._arrays:
             self.late_means.add(observed.time, means)

@@ -53,7 +53,8 @@ class RunDirectory:
     """
 
     def __init__(self, path: RunPath, *, begun: bool) -> None:
-        self.path = path
+        self._path = path
+        self._absolute = path.absolute() if isinstance(path, Path) else path
         self.begun = begun
         self._locked = False
         self._mirror: Mirror | None = None
@@ -93,11 +94,6 @@ class RunDirectory:
             if self._absolute is self._path or self._path.absolute() == self._absolute:
                 return self._path
         return self._absolute
-
-    @path.setter
-    def path(self, path: RunPath) -> None:
-        self._path = path
-        self._absolute = path.absolute() if isinstance(path, Path) else path
 
     @property
     def folder(self) -> Path:

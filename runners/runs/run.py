@@ -1,6 +1,5 @@
 """Reading a run: its experiment, records and results."""
 
-import copy
 import logging
 from collections.abc import Sequence
 from contextlib import suppress
@@ -163,11 +162,6 @@ class Run:
         A relative path is returned as an absolute path if the working directory has changed.
         """
         return self._directory.path
-
-    @path.setter
-    def path(self, path: RunPath) -> None:
-        self._directory = copy.copy(self._directory)  # Copies of this run keep their path.
-        self._directory.path = path
 
     @property
     def folder(self) -> Path:

@@ -119,7 +119,7 @@ def simulate_run(
     moves = max(least, min(moves, max(_MOST_MOVES // len(game.players), _FEWEST)))
     try:
         for observed in stand_in.engine(stub_game(game, stand_in, real_messages=True), seed=0, moves=moves):
-            monitor._read(observed)
+            monitor.read(observed)
     except NoClosedFormError:
         return None
     prediction = replayed(monitor)

@@ -162,5 +162,5 @@ async def test_an_actor_reports_the_progress_of_its_latest_loop() -> None:
     game = undirected()
     crew = await connected(blueprints(game, 1), size=len(game.players), synchronous=True)
     await crew.play_rounds(1)
-    (progress,) = await crew.each("loop_progress")
-    assert progress[:4] == (1, "generating", len(game.players), len(game.players))
+    (pulse,) = await crew.each("pulse")
+    assert pulse.loop[:4] == (1, "generating", len(game.players), len(game.players))

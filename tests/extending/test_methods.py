@@ -329,11 +329,6 @@ def test_an_option_can_be_set_on_a_plain_name():
     assert (plan.alpha.rule, plan.network.latency.mean) == ({"kind": "trust", "options": {"rate": 0.5}}, 2)
 
 
-def test_released_short_keys_keep_their_meaning():
-    plan = load_experiment("ring", ["rule=self", "metrics=false"])
-    assert (plan.changes.rule, plan.cluster.metrics) == ("self", False)
-
-
 class TestState:
     VALUES = (
         {(0, "a"): [1, 2.5, None], "$array": {True}, 3: frozenset({(1,)})},

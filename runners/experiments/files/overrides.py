@@ -17,9 +17,6 @@ from ..left_out import says_default, with_default
 from ..sections.section import Section
 from .plain_yaml import YamlError, read_yaml
 
-_SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}
-"""The full key of each abbreviation that fits several keys."""
-
 _SYNONYMS = {
     f"{section}.{word}": f"{section}.{key}"
     for section, key in {"topology": "generator", "alpha": "scheme", "data": "source", "model": "kind"}.items()
@@ -166,8 +163,6 @@ def _full_key(key: str) -> str:
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
         return key
-    if key in _SHORT_KEYS:
-        return _SHORT_KEYS[key]
     ends = [name for name in keys if name.rsplit(".", 1)[-1] == key]
     if len(ends) == 1:
         return ends[0]

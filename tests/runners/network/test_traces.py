@@ -151,7 +151,3 @@ def test_a_damaged_gzip_file_is_named(key):
     for damaged in (packed[:10] + b"\xff" + packed[11:], packed[:-9], b"0,1"):
         with pytest.raises(ExperimentError, match="f.gz is not a whole gzip file"):
             prepare(plan(damaged, f"{key}=f.gz", name="f.gz"), examined=False)
-
-
-def test_the_short_key_columns_still_means_the_data():
-    assert load_experiment("ring", ["columns=[x]"]).data.columns == ["x"]

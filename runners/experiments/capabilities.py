@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from ...games import Exchange, FleetGame, Game, Gossip
-from ...games.fleet.game import NoShortcutError
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game_features import features_of
 from ..engines.capabilities import (
@@ -44,10 +43,6 @@ _SOMETIMES_IGNORED = {
     for support in supports.values()
     for name in support.ignored
 }
-
-
-class _FleetExperimentError(ExperimentError, NoShortcutError):
-    """The engine `fleet` does not support an experiment. Programs catch this as either of the two base classes."""
 
 
 def require_capabilities(experiment: Experiment, game: Game | FleetGame | None = None) -> None:
@@ -133,8 +128,7 @@ class _Check:
         part = self.setup.obstacle(refused[0])
         assert part is not None
         subjects = " and ".join(self._subject(name) for name in refused if self.setup.stops(part, name))
-        error = _FleetExperimentError if part.error is NoShortcutError else ExperimentError
-        raise error(f"{subjects}, which {part.part} does not support; {self._advice_if_refused()}")
+        raise ExperimentError(f"{subjects}, which {part.part} does not support; {self._advice_if_refused()}")
 
     def warning(self, key: str, name: str) -> str:
         """Returns the warning that a key of an ignored feature has no effect."""

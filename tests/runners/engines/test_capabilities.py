@@ -14,7 +14,7 @@ from typer.testing import CliRunner
 
 from nashgossip import Game, play
 from nashgossip.games import FleetGame, Gossip, game_features
-from nashgossip.games.fleet import FleetSchedule, NoShortcutError
+from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.game_features import FEATURES, features_of
 from nashgossip.runners import (
     Cluster,
@@ -249,7 +249,7 @@ def test_commands_refuse_before_they_write_anything(command, tmp_path, monkeypat
 
 
 def test_variables_models_and_size_are_checked_once_the_game_is_built():
-    with pytest.raises(NoShortcutError, match="gossip.encoding is 'compact-16', .*; set play.runner=virtual"):
+    with pytest.raises(ExperimentError, match="gossip.encoding is 'compact-16', .*; set play.runner=virtual"):
         prepare(plan_of(["play.runner=fleet", *EXAMPLES["rounding"]]))
     with pytest.raises(ValueError, match="a model without `get_parameters`.*; use the exchange 'data'$"):
         prepare(plan_of(["play.exchange=fedavg", *EXAMPLES["no parameters"]]))

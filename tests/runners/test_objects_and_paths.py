@@ -125,7 +125,12 @@ def test_a_loaded_run_is_drawn_without_its_directory(tmp_path):
 @pytest.mark.parametrize(
     ("name", "kind", "keys"),
     [
-        *((name, kind, {}) for name in OF_RUNS if name.startswith("draw") for kind in ("run", "outcome")),
+        *(
+            (name, kind, {})
+            for name in OF_RUNS
+            if name.startswith("draw") and name != "draw_influence"
+            for kind in ("run", "outcome")
+        ),
         *(("draw_figure", "study", {"kind": kind}) for kind in ("lines", "dots", "scatter")),
         ("draw_figure", "study", {"kind": "curves", "y": "error_rms"}),
         ("draw_figure", "study", {"kind": "map", "x": KEY, "y": ["replicate", "nash_gap_max", "nash_gap_max"]}),
@@ -135,8 +140,7 @@ def test_a_figure_is_drawn_on_the_given_axes_alone(made, name, kind, keys):
     figure, before = Figure(), dict(mpl.rcParams.copy())
     ax, other = figure.subplots(2)
     other.set_title(r"$\alpha$")
-    draw = draw_influence if name == "draw_influence" else getattr(runners, name)
-    assert draw(made[kind], ax=ax, **keys) is None
+    assert getattr(runners, name)(made[kind], ax=ax, **keys) is None
     assert (ax.has_data(), other.has_data(), figure.texts) == (True, False, [])
     assert other.title.get_parse_math()
     assert ax.xaxis.label.get_parse_math()

@@ -1,7 +1,6 @@
 """Figures of square matrices: the influence between players, and the resemblance between columns."""
 
 import numpy as np
-from matplotlib.axes import Axes
 from numpy.typing import NDArray
 
 from ....games import Game
@@ -18,7 +17,7 @@ _MOST_ROWS = 200
 
 
 @plain_texts
-def draw_influence(run: Game | Outcome | Stored, *, ax: Axes | None = None) -> Picture | None:
+def draw_influence(run: Game | Outcome | Stored) -> Picture | None:
     """Draws the influence matrix B as a heat map, or summarises its rows if there are more than 200 players.
 
     Row i describes player i's model at the equilibrium. The row holds the share of each player's data in that model,
@@ -27,7 +26,6 @@ def draw_influence(run: Game | Outcome | Stored, *, ax: Axes | None = None) -> P
 
     Arguments:
         run: a `Game`, an `Outcome`, a `Run` or its directory.
-        ax: the axes to draw on, instead of returning a new figure.
     """
     graph = (run if isinstance(run, Game | Outcome) else as_run(run)).graph
     if graph is None:
@@ -36,24 +34,24 @@ def draw_influence(run: Game | Outcome | Stored, *, ax: Axes | None = None) -> P
     try:
         if len(players) > _MOST_ROWS:
             sample = np.random.default_rng(0).choice(len(players), _MOST_ROWS, replace=False)
-            return _cumulative_shares(influence(graph, listeners=[players[k] for k in sample]), ax)
+            return _cumulative_shares(influence(graph, listeners=[players[k] for k in sample]))
         shares = influence(graph)
     except UnanchoredError:
         return None
     names = [title_of(graph, player) for player in players] if len(players) <= MOST_NAMED else []
-    figure, (panel,) = bare_picture((5.4, 4.6), ax=ax)
+    figure, (panel,) = bare_picture((5.4, 4.6))
     draw_matrix(panel, shares, names, names, "influence (share of the model)")
     panel.set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
     figure.shows = "the share of each player's data (column) in each player's model (row) at equilibrium"
     return figure
 
 
-def _cumulative_shares(rows: NDArray[np.float64], ax: Axes | None) -> Picture:
+def _cumulative_shares(rows: NDArray[np.float64]) -> Picture:
     """Draws the sum of the k largest entries against k, for some rows of the influence matrix, `[n, N]`."""
     sums, count = np.sort(rows, axis=1)[:, ::-1].cumsum(axis=1), rows.shape[1]
     low, median, high = np.quantile(sums, (0.05, 0.5, 0.95), axis=0)
     k = np.arange(1, count + 1)
-    figure, (panel,) = new_picture(5.4, 4.0, ax=ax)
+    figure, (panel,) = new_picture(5.4, 4.0)
     panel.plot(k, median, label=f"median of {len(rows)} random players")
     panel.fill_between(k, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")
     panel.plot(k, k / count, color="black", linestyle="--", linewidth=0.8, label=f"equal shares of all {count:,}")

@@ -25,7 +25,7 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
     isolate the effect of the messages, set `alpha.self_weight=1` in a second run of the same length, and compare the
     two runs. The first panel is left out if the outcome has no samples from the start, as after resuming.
 
-    For a `Run` or its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
+    For a `Run` or its directory, the stored sample sheets are drawn instead, from the first to the last.
 
     With several modalities, each variable gets a block with the players that generate it. Images and log-mel
     spectrograms are drawn as samples, and other features as class means. If the rows have a second categorical
@@ -36,7 +36,7 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
     two show its start and its end. Several modalities need two axes for each block.
     """
     if not isinstance(outcome, Outcome):
-        return _sheets(as_run(outcome), _MOST_SHEETS, ax)
+        return _sheets(as_run(outcome), ax)
     if not outcome.after:  # as for a game of arrays, whose millions of players must not be listed
         return None
     sides = _sides(outcome, len(panels_in(ax)))
@@ -75,39 +75,18 @@ def _training(time: float) -> str:
     return f"{moves} {'move' if moves == '1' else 'moves'} of training per player"
 
 
-@plain_texts
-def draw_sheets(run: Stored, most: int = _MOST_SHEETS, *, ax: Panels | None = None) -> Picture | None:
-    """Draws a run's stored sample sheets (grids of generated images) side by side, with the players' names.
-
-    The first and the last sheet are always included.
-
-    Arguments:
-        run: a run, its directory or its URL.
-        most: the largest number of sheets to show. They are evenly spaced.
-        ax: axes to draw on instead of a new figure, one for each sheet. A single one shows the last sheet.
-
-    Returns:
-        The figure, or None if the run has no sheets because its players generated no images or were not evaluated.
-
-    Raises:
-        ValueError: `most` is below 2.
-    """
-    if most < 2:
-        raise ValueError(f"most is {most}, expected at least 2 sheets")
-    return _sheets(run, most, ax)
-
-
-def _sheets(run: Stored, most: int, ax: Panels | None) -> Picture | None:
-    sheets = read_sheets(run.folder if isinstance(run, Run) else run)
+def _sheets(run: Run, ax: Panels | None) -> Picture | None:
+    """Draws evenly spaced sample sheets of a run side by side, or returns None if it has stored none."""
+    sheets = read_sheets(run.folder)
     if not sheets:
         return None
-    most = len(panels_in(ax)) or most
+    most = len(panels_in(ax)) or _MOST_SHEETS
     kept = [len(sheets) - 1] if most == 1 else list(evenly_spaced(len(sheets), most))
     images = [np.asarray(Image.open(io.BytesIO(sheets[k].png)).convert("RGB")) for k in kept]
     height = max(3.4, 0.25 * len(sheets[0].players))
     width = height * images[0].shape[1] / images[0].shape[0]
     figure, panels = bare_picture((len(kept) * width + 0.4, height + 0.4), len(kept), ax=ax)
     for panel, k, image in zip(panels, kept, images, strict=True):
-        title = run.clock.count(sheets[k].time) if isinstance(run, Run) else f"time {sheets[k].time:g}"
+        title = run.clock.count(sheets[k].time)
         show_image(panel, image, sheets[k].players if k == kept[0] else (), title)
     return figure

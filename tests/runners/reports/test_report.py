@@ -35,9 +35,9 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.reports import draw_sheets
 from nashgossip.runners.reports.layout import drawing_of
 from nashgossip.runners.reports.plots.matrices import draw_influence
+from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.runners.reports.run_page import chosen_records, players_table, render_report
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, RunWriter
 from nashgossip.runners.runs.samples import draw_sheet, read_sheets, write_sheet
@@ -288,12 +288,10 @@ def test_sheets_of_samples_come_in_the_order_of_their_times(tmp_path: Path) -> N
     assert {sheet.players for sheet in sheets} == {tuple(map(str, range(10)))}
     assert len({sheet.png for sheet in sheets}) == 4
     assert read_sheets(str(run)) == sheets
-    figure = draw_sheets(run, most=2)
+    figure = draw_samples(run)
     assert figure is not None
-    assert [panel.get_title() for panel in figure.axes] == ["time 0", "time 6"]
+    assert [panel.get_title() for panel in figure.axes] == [read_run(run).clock.count(t) for t in (0, 2, 4, 6)]
     assert [label.get_text() for label in figure.axes[0].get_yticklabels()] == [str(k) for k in range(10)]
-    with pytest.raises(ValueError, match="most is 1, expected at least 2 sheets"):
-        draw_sheets(run, most=1)
     shown = data_of(render_report(read_run(run)))["sheets"]
     assert [sheet["time"] for sheet in shown] == [0.0, 2.0, 4.0, 6.0]
     assert all(sheet["url"].startswith("data:image/png;base64,iVBOR") for sheet in shown)
@@ -315,7 +313,7 @@ def test_sheets_show_colours_and_nothing_where_there_are_no_images(tmp_path: Pat
     assert read_sheets(tmp_path) == [sheet]
     family = Gaussian((2,))
     assert draw_sheet(0.0, {"a": family.sample(np.zeros(2), 5, rng)}, None) is None
-    assert draw_sheets(tmp_path / "nowhere") is None
+    assert not read_sheets(tmp_path / "nowhere")
 
 
 def contrast(one: str, other: str) -> float:

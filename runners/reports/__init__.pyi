@@ -1,1 +1,0 @@
-from .plots.samples import draw_sheets as draw_sheets

@@ -14,7 +14,6 @@ import numpy as np
 from ._support.names import require_name
 from ._support.phrases import counted
 from .changing import GraphSequence, SequenceError, sequence
-from .changing import Recurrence as Recurrence
 from .graph import AnyGraph, DiGraph, is_nonnegative, name_some
 from .matrices import self_weights
 from .schemes import Scheme, attach_alpha, keep_company

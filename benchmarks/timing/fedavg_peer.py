@@ -41,7 +41,8 @@ from nashgossip.agents.models.neural.classification.classifier import TorchClass
 from nashgossip.agents.models.neural.classification.cnn import cnn
 from nashgossip.games import Batch
 from nashgossip.runners import load_experiment
-from nashgossip.runners.experiments.prepare import build_measurements, prepare
+from nashgossip.runners.experiments.measurements import build_measurements
+from nashgossip.runners.experiments.prepare import prepare
 
 SHAPE, CLASSES = (1, 28, 28), 10
 ONE_THREAD = dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"), "1")

@@ -11,11 +11,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.notes import Note, as_note
+from ...topology._support.phrases import counted
 from ..metadata.columns import Column
 from ..space import Batch, describe_variables
 from ..variables.variable import is_numeric_scalar
 from .coding import Coding
-from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, counted, numbered, require_option
+from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_option
 from .origin import Origin
 from .preprocessing.columns.columns import Table, alike
 from .preprocessing.columns.conversion import Conversion

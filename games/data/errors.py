@@ -8,7 +8,6 @@ from pathlib import Path
 
 from ...topology._support.ignored import warn_caller
 from ...topology._support.phrases import abridged as abridged
-from ...topology._support.phrases import counted as counted
 from ..errors import DatasetError as DatasetError
 
 

@@ -20,8 +20,7 @@ from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encod
 from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start
 from .blocks import block_rows
-from .support import AS_ARRAYS
-from .support import NoShortcutError as NoShortcutError
+from .support import AS_ARRAYS, NoShortcutError
 
 _ROW_SUM = 1e-6
 """The tolerance within which the weights α of a player must sum to 1."""

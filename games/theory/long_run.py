@@ -16,7 +16,8 @@ from typing import Any, Literal
 import numpy as np
 
 from ...topology import listening_matrix, self_weights
-from ...topology.recurring import Cycle, Draws, Recurrence
+from ...topology.changing import Recurrence
+from ...topology.recurring import Cycle, Draws
 from ..families.base import Array
 from ..game import Game, specs_of, step_sizes
 from .covariance import lyapunov_series, solve_affine

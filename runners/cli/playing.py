@@ -21,12 +21,12 @@ from ...topology._support.phrases import Detail, error_text
 from ..after_play.fulfilling import Fulfilled, fulfil
 from ..after_play.price_of_privacy import WithoutBudget, price_of_privacy
 from ..answers.content import Answer
+from ..engines.checkpointing import Interrupted
 from ..engines.cluster.errors import StartError, TooLargeError
 from ..evaluation.outcome import Outcome
 from ..experiments.files.loading import load_stored
 from ..experiments.prepare import Prepared
 from ..running import play_experiment, prepare_run
-from ..runs.checkpointing import Interrupted
 from ..runs.continuing import require_same_rules
 from ..runs.driver_scores import require_pooling
 from ..runs.leaks.first_messages import measures_leak

@@ -11,7 +11,7 @@ import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.checks.findings import findings_of
-from ...games.data.errors import PICKLE_SUFFIXES, counted, warn_misread
+from ...games.data.errors import PICKLE_SUFFIXES, warn_misread
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.pipeline import PreparedData, preprocess
@@ -28,7 +28,7 @@ from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
 from ...topology._support.notes import Note, Remedy, as_note, has_kind
-from ...topology._support.phrases import Detail
+from ...topology._support.phrases import Detail, counted
 from .conditions import require_game
 from .default_models import DATA_ONLY
 from .experiment import Experiment, ExperimentError, inputs_of

@@ -38,23 +38,20 @@ from .capabilities import simulates_time
 from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
-from .examiner import build_examiner as build_examiner
-from .examiner import with_groups
+from .examiner import build_examiner, with_groups
 from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, known_sites, with_all_given
 from .forecasting import forecast_moves
-from .measurements import build_measurements as build_measurements
 from .measurements import measurements_with
 from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
 from .rows_in_use import rows_in_use
 from .schema_draft import SchemaDraft, draft_for_review
-from .sections.changes.building import build_changes as build_changes
+from .sections.changes.building import build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
 from .sections.data.loading import checked_tests, warn_of
 from .sections.data.players import names_in
 from .sections.data.preprocessors import summarised_preprocessors
-from .sections.network.building import build_network as build_network
-from .sections.network.building import network_notes
+from .sections.network.building import build_network, network_notes
 from .sections.network.coverage import event_notes
 from .sections.network.timeline import Timeline, read_timeline
 from .sections.player_names import reporting_ambiguities

@@ -8,7 +8,6 @@ from typing import Any
 
 from ..engines.base import BaseEngine
 from ..engines.checkpointing import Checkpointing, RunStorage
-from ..engines.checkpointing import Interrupted as Interrupted
 from ..experiments.experiment import Experiment
 from .record_tables.records import read_trace
 from .run import Run

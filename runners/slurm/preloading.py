@@ -8,7 +8,8 @@ from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology._support.notes import is_caused_by
 from ...topology._support.phrases import on_one_line
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
-from ..experiments.prepare import build_measurements, prepare
+from ..experiments.measurements import build_measurements
+from ..experiments.prepare import prepare
 from ..experiments.sections.model.entries import all_generators_of
 from ..experiments.sections.model.kinds import HUB_NAME
 from ..experiments.sections.model.lookup import kind_tags

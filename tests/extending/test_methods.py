@@ -29,7 +29,7 @@ from nashgossip.runners import (
 )
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import Simulation
-from nashgossip.runners.runs.checkpointing import Interrupted
+from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.runs.session import Session
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.studies.columns.metric_references import stored_entries

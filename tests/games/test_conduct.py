@@ -22,7 +22,8 @@ from nashgossip.games.adversaries import (
     Verifier,
     clipped,
 )
-from nashgossip.games.fleet.game import FleetGame, NoShortcutError
+from nashgossip.games.fleet.game import FleetGame
+from nashgossip.games.fleet.support import NoShortcutError
 from nashgossip.topology import UnknownNameError, attach_alpha, generate_graph
 
 FAMILY = Gaussian((2,))

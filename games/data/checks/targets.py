@@ -5,8 +5,9 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from ....topology._support.notes import Note, Remedy
+from ....topology._support.phrases import counted
 from ..dataset import Dataset
-from ..errors import abridged, counted
+from ..errors import abridged
 from ..pipeline import PreparedData
 from ..preprocessing.classes import classes_of
 from ..preprocessing.columns.number_cells import number_in

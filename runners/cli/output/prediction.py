@@ -6,10 +6,10 @@ from typing import Any
 import numpy as np
 from rich.table import Table
 
-from ....games.data.errors import counted
 from ....games.game import title_of
 from ....games.phases import Change
 from ....topology import UnanchoredError, effective_sources, influence, self_weights
+from ....topology._support.phrases import counted
 from ....topology.graph import first_names
 from ...answers.amounts import number, shrinkage
 from .cells import MOST_LISTED, bare_table, one_line

@@ -13,7 +13,8 @@ from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
 from ....games.theory.replays.replay import expected_means, replay
 from ....topology import listening_matrix, self_weights
-from ....topology.recurring import Cycle, Recurrence
+from ....topology.changing import Recurrence
+from ....topology.recurring import Cycle
 from ...engines.base import BaseEngine
 from ...engines.local.pilot import pilot_of
 from ..diagnosis.findings import Finding

@@ -17,7 +17,7 @@ from nashgossip.games import Bernoulli, ExponentialFamily, Game, Gaussian, Gossi
 from nashgossip.games.adversaries import ATTACKS, Poisoner
 from nashgossip.games.checks.rounding_warning import RoundingWarning
 from nashgossip.games.families import GaussianDiagonal, Poisson
-from nashgossip.games.fleet.game import NoShortcutError
+from nashgossip.games.fleet.support import NoShortcutError
 from nashgossip.games.messages.encoding import Encoding, message_bytes
 from nashgossip.runners import Link, Network, build_game, load_experiment, play
 from nashgossip.runners.engines.fleet.simulation import fleet

@@ -9,7 +9,7 @@ from nashgossip import games
 from nashgossip.games import Bernoulli, ClassConditional, Game, Gaussian, Gossip, PlayerSpec, predict
 from nashgossip.games.checks.rounding_warning import RoundingWarning
 from nashgossip.games.families.real import GaussianDiagonal, GaussianFull
-from nashgossip.games.fleet.game import NoShortcutError
+from nashgossip.games.fleet.support import NoShortcutError
 from nashgossip.games.theory import expected_regrets
 from nashgossip.runners import Duration, ExperimentError, Network, Virtual, load_experiment, play
 from nashgossip.runners.convergence.diagnosis.confirmation import distances

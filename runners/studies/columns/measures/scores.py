@@ -9,7 +9,8 @@ import numpy as np
 from .....agents.metrics.declaration import FRACTION, NON_NEGATIVE, Count, Declaration, Number
 from .....agents.metrics.measures import HELD_OUT
 from ....answers.columns import PLAYER_COLUMNS, Column, aggregated_players, player_columns
-from ....evaluation.outcome import Outcome, PlayerOutcome
+from ....evaluation.outcome import Outcome
+from ....evaluation.player_outcome import PlayerOutcome
 from ....scoring.honest_scores import honest, honest_measurements
 from ..curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
 from .declaration import Figures, fills

@@ -11,7 +11,8 @@ from nashgossip.runners import build_game, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of
-from nashgossip.runners.experiments.prepare import build_measurements, prepare
+from nashgossip.runners.experiments.measurements import build_measurements
+from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import answer_here, build_lean_game
 
 

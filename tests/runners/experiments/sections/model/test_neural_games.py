@@ -17,8 +17,9 @@ from nashgossip.games import BatchError, Game, Gaussian, Space, SpaceError, Vari
 from nashgossip.games.data import load_digits
 from nashgossip.runners import ExperimentError, build_game, load_experiment, load_study, play
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.experiments.examiner import build_examiner
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of
-from nashgossip.runners.experiments.prepare import build_examiner, build_measurements
+from nashgossip.runners.experiments.measurements import build_measurements
 from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.runners.studies.definition.overwrites import overwrite_warnings

@@ -10,7 +10,8 @@ from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.conditions import require_play
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
 from nashgossip.runners.experiments.files.loading import load_experiment
-from nashgossip.runners.experiments.prepare import build_changes, build_network
+from nashgossip.runners.experiments.sections.changes.building import build_changes
+from nashgossip.runners.experiments.sections.network.building import build_network
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network, Partition
 from nashgossip.topology import GraphFileError, GraphSequence, SequenceError

@@ -1,6 +1,11 @@
-"""Loads several files as parts of one table, as the pipeline does for the files of sites."""
+"""Loads one table file, or several as parts of one table, as the pipeline does."""
 
-from nashgossip.games.data.readers.tables.table import cells_of, datasets_of_cells
+from nashgossip.games.data.readers.tables.table import cells_of, dataset_of_cells, datasets_of_cells
+
+
+def load_table(file, label=None, *, header=None, encoding=None, sheet=None, **options):
+    cells = cells_of({"file": file, "header": header, "encoding": encoding, "sheet": sheet, **options})
+    return dataset_of_cells(cells, label, **options)
 
 
 def load_tables(files):

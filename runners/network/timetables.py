@@ -64,7 +64,7 @@ def read_events(
     come before the player column. A table with a header may have other columns too.
 
     Arguments:
-        file: a text file with any usual separator and encoding, or a table in another format of `load_table`.
+        file: a text file with any usual separator and encoding, or a table in another format of `cells_of`.
         known: the names of the events, in lower case.
         plain_until: a threshold for recognising Unix times. Numbers are read as Unix times only if all of them exceed
             it.

@@ -10,10 +10,11 @@ from PIL import Image
 
 from nashgossip.games import Dataset, split_dataset
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.data.readers.texts import load_texts
 from nashgossip.runners import Routes
 from nashgossip.runners.experiments.files.item_files import with_item_files
+
+from ..tables import load_table
 
 LONG = "x" * 120_000
 NAMES = ["north", "south"] * 500 + [LONG]

@@ -395,23 +395,6 @@ SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
 }
 
 
-def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None = None) -> NDArray[np.int64]:
-    """Returns how many rows each player has in each class, `[players, classes]`.
-
-    Arguments:
-        labels: the class of each row, `[n]`.
-        parts: the row indices of each player.
-        classes: the number of classes; None for the largest label plus one.
-
-    >>> class_counts([0, 0, 1, 2], [np.array([0]), np.array([1, 2])])
-    array([[1, 0, 0],
-           [1, 1, 0]])
-    """
-    labels = _check_labels(labels)
-    number = int(labels.max()) + 1 if classes is None else classes
-    return np.stack([np.bincount(labels[rows], minlength=number) for rows in parts])
-
-
 def natural_key(name: str) -> list[tuple[int, int, str]]:
     """Returns a key for natural sorting, in which clinic 9 comes before clinic 10."""
     return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]

@@ -59,7 +59,7 @@ def load_texts(
 
     Arguments:
         file: a text file, a folder that is searched recursively for text files, a table with a column of texts (see
-            `load_table`), or a folder that `save_to_disk` of Hugging Face's `datasets` wrote.
+            `cells_of`), or a folder that `save_to_disk` of Hugging Face's `datasets` wrote.
         label: the column with the class of each text, which becomes the variable `label`. Text files have the columns
             `folder` (the top-level subfolder) and `file`. Hugging Face data sets with several splits have the column
             `split`. If there are several subfolders, the default is `folder`, and files outside them are skipped.

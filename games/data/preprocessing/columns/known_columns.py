@@ -29,7 +29,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
 
     Arguments:
         table: the cells. Its columns have the names of the variables, and others are skipped.
-        options: those of `load_table`.
+        options: those of `dataset_of`.
 
     Raises:
         DatasetCorrupt: the table has another class or another unit, or a numeric column holds only texts.

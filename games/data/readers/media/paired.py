@@ -42,7 +42,7 @@ def dataset_of_paired(
     """Converts a table in which a column may hold texts, or the paths of recordings or images relative to `folder`.
 
     Paths are recognised by their suffixes. Any other column in `encoders` holds texts. An empty cell is a missing
-    value. The remaining columns are read as by `load_table`, but numbers keep their own units unless a schema declares
+    value. The remaining columns are read as by `dataset_of`, but numbers keep their own units unless a schema declares
     them, so that the tables of several players agree without being read together. `Table.arrays` are read as by
     `load_npz`.
 
@@ -50,7 +50,7 @@ def dataset_of_paired(
         encoders: the encoder of each column by name, or None for the default; see `converted`.
         size, binarize, colour: how images are read; see `load_folder`.
         length: the number of bytes of a text without an encoder.
-        label, options: see `load_table`. A schema may declare columns that this table lacks.
+        label, options: see `dataset_of`. A schema may declare columns that this table lacks.
     """
     check_image_options(size, binarize, colour)
     require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")

@@ -34,7 +34,7 @@ _READERS: Mapping[str, Callable[[TableFile], Table]] = {
 }
 
 TABLE_SUFFIXES = tuple(_READERS)
-"""The file suffixes that `load_table` reads."""
+"""The file suffixes that `cells_of` reads."""
 
 _ROOM = 12
 """The memory that is needed to read a table, as a multiple of the file's size."""
@@ -43,7 +43,7 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
-    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. For `wide`, `dropped`,
+    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `cells_of`. For `wide`, `dropped`,
     `schema`, `decimal` and `detailed_kinds`, see `TableFile`.
     """
     where = Path(file)

@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
-from pathlib import Path
 from statistics import mode
 from typing import Any
 
@@ -20,19 +19,11 @@ from .cells import read_cells
 from .column_names import width_options
 
 OF_FILES = ("file", "header", "encoding", "sheet")
-"""The arguments of `load_table` that find the cells in a file. The others interpret the cells."""
+"""The arguments of `cells_of` that find the cells in a file. The others interpret the cells."""
 
 
-def load_table(
-    file: str | Path,
-    label: str | None = None,
-    *,
-    header: bool | None = None,
-    encoding: str | None = None,
-    sheet: str | None = None,
-    **options: Any,
-) -> Dataset:
-    """Loads a table from a file, with one variable per column; see `dataset_of` for how columns are interpreted.
+def cells_of(arguments: Mapping[str, Any]) -> Table:
+    """Reads the raw cells of a table file. `arguments` holds the keys below, and the options of `dataset_of`.
 
     The separator, the encoding and the header are detected. Titles above the header, empty lines and empty columns are
     skipped. `Dataset.notes` lists what was skipped or guessed.
@@ -45,19 +36,11 @@ def load_table(
         encoding: the encoding of a text file, such as `cp1252`; None to detect it. With a `schema`, only Unicode
             encodings are detected.
         sheet: the sheet of a workbook; None for the sheet with the most cells.
-        label, options: see `dataset_of`.
 
     Raises:
         DatasetNotFound: the file cannot be opened.
         DatasetCorrupt: the file does not contain a valid table.
-        DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
-    cells = cells_of({"file": file, "header": header, "encoding": encoding, "sheet": sheet, **options})
-    return dataset_of_cells(cells, label, **options)
-
-
-def cells_of(arguments: Mapping[str, Any]) -> Table:
-    """Reads the raw cells of a file, given the arguments of `load_table`."""
     return read_cells(**only(arguments, OF_FILES), **width_options(arguments), **reading_options(arguments))
 
 
@@ -73,12 +56,12 @@ def datasets_of_cells(cells: Sequence[Table], files: Sequence[Mapping[str, Any]]
     """Converts several tables as parts of one, so that they share their categories and their scaling.
 
     Arguments:
-        files: the arguments of `load_table` for each table. The label column and the player column get the names that
+        files: the arguments of `cells_of` for each table. The label column and the player column get the names that
             they have in the first one. If a table lacks a column, that column is empty in its rows.
 
     Raises:
         DatasetOptionError: the files have different options for interpreting the columns.
-        DatasetCorrupt, UnknownNameError: see `load_table`.
+        DatasetCorrupt, UnknownNameError: see `dataset_of`.
     """
     options = _common_options(files)
     tables: list[Table] = []

@@ -11,7 +11,7 @@ from .column_names import require_few_columns
 
 @dataclass(frozen=True)
 class TableFile:
-    """The content of a file and the options for reading it; see `load_table`."""
+    """The content of a file and the options for reading it; see `cells_of`."""
 
     name: str
     suffix: str

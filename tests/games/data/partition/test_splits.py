@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 from nashgossip.games import Dataset, Space, Variable, split_dataset
 from nashgossip.games.data import (
     SplitError,
-    class_counts,
     holdout,
     load_digits,
     split_by_label,
@@ -37,6 +36,12 @@ SPLITS: dict[str, Callable[[Rng], list[Any]]] = {
 
 seeds = st.integers(0, 2**32 - 1)
 label_lists = st.lists(st.integers(0, 5), min_size=1, max_size=80)
+
+
+def class_counts(labels, parts, classes=None):
+    """Returns how many rows each player has in each class, `[players, classes]`."""
+    labels = np.asarray(labels)
+    return np.stack([np.bincount(labels[rows], minlength=classes or labels.max() + 1) for rows in parts])
 
 
 def rng_of(seed: int = 0) -> Rng:
@@ -141,7 +146,6 @@ def test_labels_must_be_classes(labels: Any) -> None:
     for split in (
         lambda: split_by_label(labels, 1, rng_of(), classes_per_player=1),
         lambda: split_dirichlet(labels, 1, rng_of(), concentration=1.0),
-        lambda: class_counts(labels, []),
     ):
         with pytest.raises(SplitError, match=r"the labels have shape .*, expected \[n\] of integers 0, 1, …"):
             split()

@@ -14,7 +14,8 @@ from nashgossip.games import Dataset, load_dataset, split_dataset
 from nashgossip.games.data import DatasetCorrupt, DatasetError, DatasetOptionError, SplitError, load_npz
 from nashgossip.games.data.readers.media.images import load_images
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
-from nashgossip.games.data.readers.tables.table import load_table
+
+from ....tables import load_table
 
 PIXELS = np.random.default_rng(0).integers(0, 256, (6, 5, 4, 3), np.uint8)
 LABELS = np.array([0, 1, 2, 0, 1, 0])

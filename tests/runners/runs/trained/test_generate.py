@@ -16,13 +16,13 @@ from typer.testing import CliRunner
 from nashgossip.agents import JointTable
 from nashgossip.games import Dataset, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data import Alphabet
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.metadata.columns import Column
 from nashgossip.runners import generate, play, read_run, run_experiment, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import GenerationError, Synthetic
 from nashgossip.topology import UnknownNameError, attach_alpha
 
+from ....tables import load_table
 from ...cli.pictures import no_pictures as no_pictures
 
 FORMATS = ("csv", "tsv", "xlsx", "jsonl", "parquet")

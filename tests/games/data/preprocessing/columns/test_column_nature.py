@@ -6,8 +6,9 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.preprocessing.columns.stored_types import typed_frame
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.metadata.columns import Column
+
+from .....tables import load_table
 
 DAYS = pd.date_range("2022-01-05", periods=24, freq="17D")
 

@@ -8,7 +8,8 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.readers.tables.cells import read_cells
-from nashgossip.games.data.readers.tables.table import load_table
+
+from .....tables import load_table
 
 SYLLABLES = ["Bra", "Tol", "Mek", "Zan", "Orv", "Quil"]
 NAMES = [f"{a}na {b}wick" for a, b in itertools.product(SYLLABLES, repeat=2)]

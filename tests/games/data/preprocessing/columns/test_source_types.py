@@ -7,8 +7,9 @@ import numpy as np
 import pandas as pd
 
 from nashgossip.games.data.preprocessing.columns.source_types import source_frame
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.metadata.columns import Column
+
+from .....tables import load_table
 
 K = np.arange(48) % 12
 STAMPS = pd.Series(pd.Timestamp("2020-01-01") + pd.to_timedelta(K * 7, unit="h")).dt.as_unit("us")

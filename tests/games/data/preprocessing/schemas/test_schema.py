@@ -7,11 +7,10 @@ import pytest
 from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetOptionError
 from nashgossip.games.data.preprocessing.schemas.schema import Schema
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.metadata.columns import Column
 from nashgossip.topology import UnknownNameError
 
-from .....tables import load_tables
+from .....tables import load_table, load_tables
 
 COLUMNS = {
     "name": {"kind": "identifier"},

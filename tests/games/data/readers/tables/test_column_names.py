@@ -5,7 +5,7 @@ from itertools import product
 import pandas as pd
 import pytest
 
-from nashgossip.games.data.readers.tables.table import load_table
+from .....tables import load_table
 
 NAMES = [f"{first}a {last}son" for first, last in product("ABCDE", "FGHIJKLM")]
 

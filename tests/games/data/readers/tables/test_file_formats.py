@@ -11,10 +11,9 @@ import pytest
 
 from nashgossip.games.data.errors import DatasetNotFound
 from nashgossip.games.data.preprocessing.columns.stored_types import typed_frame
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.runners.storage.export import write_table
 
-from .....tables import load_tables
+from .....tables import load_table, load_tables
 
 N = 24
 STAMPS = pd.date_range("2024-03-01 08:30:15", periods=N, freq="49h", unit="us")

@@ -14,8 +14,9 @@ from nashgossip.games.data.preprocessing.matching import with_parts
 from nashgossip.games.data.readers.arrays.items import arrays_of_items, class_numbers
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.tables.cells import read_cells
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.data.readers.texts import load_texts
+
+from .....tables import load_table
 
 LABELS = [2, -1, 0, 1, -1, 2]
 

@@ -14,9 +14,8 @@ from nashgossip.games.data.errors import DatasetCorrupt, DatasetOptionError
 from nashgossip.games.data.partition.dividing import split_dataset
 from nashgossip.games.data.partition.owners import owner_notes, split_by_owner
 from nashgossip.games.data.partition.splits import SplitError
-from nashgossip.games.data.readers.tables.table import load_table
 
-from .....tables import load_tables
+from .....tables import load_table, load_tables
 
 RIVERS = (
     "station,state,depth,fish\n"

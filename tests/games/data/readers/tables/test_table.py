@@ -12,8 +12,9 @@ from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, Datase
 from nashgossip.games.data.partition.owners import split_by_owner
 from nashgossip.games.data.partition.splits import SplitError
 from nashgossip.games.data.readers.media.images import load_images
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.topology import UnknownNameError
+
+from .....tables import load_table
 
 ROWS = pd.DataFrame(
     {

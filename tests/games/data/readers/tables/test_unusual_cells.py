@@ -6,9 +6,10 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt
-from nashgossip.games.data.readers.tables.table import load_table
 from nashgossip.games.data.readers.texts import load_texts
 from nashgossip.games.metadata.texts import decode_texts
+
+from .....tables import load_table
 
 AMOUNTS = list(range(1, 41))
 STAMPS = pd.date_range("2024-01-15 08:32:21", periods=30, freq="251h")

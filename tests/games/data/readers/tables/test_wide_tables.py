@@ -6,9 +6,8 @@ import pytest
 
 from nashgossip.games.data.errors import DatasetOptionError
 from nashgossip.games.data.readers.tables import column_names
-from nashgossip.games.data.readers.tables.table import load_table
 
-from .....tables import load_tables
+from .....tables import load_table, load_tables
 
 FRAME = pd.DataFrame(np.random.default_rng(0).normal(size=(6, 8)).round(2), columns=list("abcdefgh"))
 

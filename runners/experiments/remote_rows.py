@@ -154,16 +154,6 @@ def _by_player(graph: Any, specs: Sequence[PlayerSpec]) -> dict[Hashable, Player
     return dict(zip(graph, specs, strict=True))
 
 
-def answer_here(experiment_yaml: str, players: list[Hashable] | None, draws: bool = True) -> list[PlayerSpec]:
-    """Reads the data in the current process, and returns the players' specifications without their rows.
-
-    This function implements `SpecReader`. If `players` is None, the result covers all players.
-    """
-    if players is None:
-        return summaries(experiment_yaml, draws)
-    return [summary_here(experiment_yaml, player, draws) for player in players]
-
-
 def summaries(experiment_yaml: str, draws: bool = True) -> list[PlayerSpec]:
     """Reads all data in this process, and returns all specifications without rows, in the order of the graph.
 

@@ -26,12 +26,13 @@ from nashgossip.runners.engines import functions
 from nashgossip.runners.experiments.engine_settings import automatic_clock
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.defence import OneDefenceSection
 from nashgossip.runners.experiments.sections.privacy.keys import OnePrivacySection
 from nashgossip.runners.experiments.sections.verifier.keys import OneVerifierSection
 from nashgossip.topology import IgnoredSettingWarning, attach_alpha, trust, write_graph
 from nashgossip.topology._support import names
+
+from ...summaries import answer_here
 
 ARRAYS = "topology={generator: array_k_out, arguments: {n: 4, k: 2}}"
 ENGINES = {

@@ -26,7 +26,6 @@ from nashgossip.runners.experiments import build_lean_game
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import (
-    answer_here,
     forget_specs,
     lean_game,
     spec_here,
@@ -35,6 +34,8 @@ from nashgossip.runners.experiments.remote_rows import (
     summary_here,
 )
 from nashgossip.topology import UnknownNameError
+
+from ...summaries import answer_here
 
 NAMES = ("ann", "bob", "cyd")
 

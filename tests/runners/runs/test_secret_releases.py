@@ -17,12 +17,12 @@ from nashgossip.games.releases.secret_noise import SecretGenerator
 from nashgossip.runners import build_game, load_experiment, read_run, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.runs.run import Run
 from nashgossip.runners.runs.session import Session, new_run
 from nashgossip.runners.storage.releases import RELEASES
 from nashgossip.runners.storage.tree_files import read_tree
 
+from ...summaries import answer_here
 from ...trees import frozen
 from ..cli.pictures import no_layout as no_layout
 from ..cli.pictures import no_pictures as no_pictures

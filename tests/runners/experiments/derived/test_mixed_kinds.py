@@ -14,10 +14,10 @@ from nashgossip.runners.experiments.experiment import derives_per_player
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
 from nashgossip.runners.experiments.files.python_values import setting_texts
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.studies.definition.drafting import draft_study
 from nashgossip.runners.studies.definition.study_file import parse_study
 
+from ....summaries import answer_here
 from ...cli.pictures import no_pictures as no_pictures
 from .test_table_options import HALVES, experiment
 

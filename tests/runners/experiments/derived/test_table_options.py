@@ -8,8 +8,8 @@ from scipy.stats import norm
 from nashgossip.runners import load_experiment, run_experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here
 
+from ....summaries import answer_here
 from ...cli.pictures import no_pictures as no_pictures
 
 ROWS = 2400

@@ -13,8 +13,10 @@ from nashgossip.runners import ExperimentError, build_game, load_experiment, loa
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import written_content
 from nashgossip.runners.experiments.prepare import deployment_of, prepare
-from nashgossip.runners.experiments.remote_rows import answer_here, spec_sources
+from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.topology import self_weights
+
+from ....summaries import answer_here
 
 SITES = {
     "from 0": ["0", "1", "2", "3"],

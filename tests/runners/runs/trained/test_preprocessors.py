@@ -10,9 +10,11 @@ import pytest
 from nashgossip.runners import classify, generate, load_personal, run_experiment
 from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here, lean_plan_and_game, spec_sources
+from nashgossip.runners.experiments.remote_rows import lean_plan_and_game, spec_sources
 from nashgossip.runners.runs.run import RunDirectoryError
 from nashgossip.runners.runs.trained.preprocessors import game_with_rows
+
+from ....summaries import answer_here
 
 RNG = np.random.default_rng(0)
 SICK = RNG.random(90) < 0.5

@@ -20,8 +20,9 @@ from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.data.loading import load_tests, prepared_data
+
+from .....summaries import answer_here
 
 PLAYERS = [0, 1]
 RIDGE = {"personal": {"kind": "sklearn.linear_model:Ridge"}}

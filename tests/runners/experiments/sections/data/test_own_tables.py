@@ -13,7 +13,9 @@ from nashgossip.runners.experiments.experiment import Experiment, ExperimentErro
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of
 from nashgossip.runners.experiments.measurements import build_measurements
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here, build_lean_game
+from nashgossip.runners.experiments.remote_rows import build_lean_game
+
+from .....summaries import answer_here
 
 
 def plan(data: dict, *players: str, **settings) -> Experiment:

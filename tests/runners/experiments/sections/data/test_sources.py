@@ -17,8 +17,10 @@ from nashgossip.games.data.readers.media.audio import read_audio
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here, lean_plan_and_game, spec_sources
+from nashgossip.runners.experiments.remote_rows import lean_plan_and_game, spec_sources
 from nashgossip.topology._support import names
+
+from .....summaries import answer_here
 
 soundfile = pytest.importorskip("soundfile")
 

@@ -25,13 +25,14 @@ from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import Victim
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments import build_lean_game
-from nashgossip.runners.experiments.remote_rows import answer_here, summaries
+from nashgossip.runners.experiments.remote_rows import summaries
 from nashgossip.runners.experiments.sections.privacy.budgets import with_new_noise
 from nashgossip.runners.runs.record_tables.record_schemas import PLAYER_SCHEMA
 from nashgossip.runners.studies.columns.measures.played import Played
 from nashgossip.runners.studies.columns.measures.section import measured
 
 from .....small_runs import run, small
+from .....summaries import answer_here
 from ....cli.pictures import no_pictures as no_pictures
 
 SMALL = """\

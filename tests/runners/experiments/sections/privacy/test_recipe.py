@@ -14,9 +14,10 @@ from nashgossip.games.variables.variable import Units
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.derived import choice
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import answer_here
 from nashgossip.runners.experiments.sections.privacy.notes import class_notes, recipe_notes
 from nashgossip.runners.experiments.without_budget import is_cheap, settings_without_budget
+
+from .....summaries import answer_here
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 

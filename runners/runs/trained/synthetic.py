@@ -115,7 +115,7 @@ class Synthetic:
         variables are written to `others.npz` in the folder, in the order of these numbers.
 
         In CSV and TSV files, an apostrophe is put before any text that a spreadsheet would interpret as a formula, as
-        OWASP advises. The reader of tables removes the apostrophe again. Numbers are not changed. A warning is logged if text
+        OWASP advises. The reader removes the apostrophe again. Numbers are not changed. A warning is logged if text
         or names had to be changed.
 
         Raises:

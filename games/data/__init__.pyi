@@ -4,7 +4,6 @@ from .errors import DatasetNotFound as DatasetNotFound
 from .errors import DatasetOptionError as DatasetOptionError
 from .partition.shards import holdout as holdout
 from .partition.splits import SplitError as SplitError
-from .partition.splits import class_counts as class_counts
 from .partition.splits import split_by_label as split_by_label
 from .partition.splits import split_dirichlet as split_dirichlet
 from .partition.splits import split_iid as split_iid

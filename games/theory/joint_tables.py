@@ -362,13 +362,11 @@ class Linearised:
         step: the update matrix A, `[D, D]`.
         drive: the covariance of the noise η M ε that each round adds, `[D, D]`.
         owner: the index of the player that each cell belongs to, `[D]`.
-        possible: a mask over the cells of all tables. The mask marks the D cells with a probability above 0.
     """
 
     step: Array
     drive: Array
     owner: NDArray[np.intp]
-    possible: NDArray[np.bool_] | None = None
 
     @staticmethod
     def of(game: TableGame, tables: Sequence[Array]) -> "Linearised":
@@ -399,7 +397,7 @@ class Linearised:
         possible = np.concatenate(tables) > 0  # noise cannot reach cells of probability 0
         kept = np.ix_(possible, possible)
         owner = np.repeat(np.arange(len(sizes)), sizes)[possible]
-        return Linearised(step[kept], (gain @ noise @ gain.T)[kept], owner, possible)
+        return Linearised(step[kept], (gain @ noise @ gain.T)[kept], owner)
 
     @property
     def tangent(self) -> Array:

@@ -2,7 +2,6 @@
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from typing import Any, final
 
 import numpy as np
@@ -213,25 +212,6 @@ class IdentifierError(ValueError):
     """
 
 
-@dataclass(frozen=True, eq=False)
-class LanguageShares:
-    """The estimated proportions of languages among words, with their uncertainty.
-
-    Arguments:
-        shares: the proportions, `[k]`, which sum to 1.
-        covariance: the covariance of the estimates, `[k, k]`, from the observed Fisher information. Its entries are 0
-            for languages whose estimate is 0.
-    """
-
-    shares: Array
-    covariance: Array
-
-    @property
-    def errors(self) -> Array:
-        """The standard errors of the proportions, `[k]`."""
-        return np.asarray(np.sqrt(np.maximum(np.diag(self.covariance), 0.0)))
-
-
 @final
 class LanguageIdentifier:
     """Estimates the proportions of languages among words by maximum likelihood. It is used only for evaluation.
@@ -253,7 +233,7 @@ class LanguageIdentifier:
     Create it with `LanguageIdentifier.train`. `runners.Examiner` uses it to classify words.
 
     Source: A. P. Dempster, N. M. Laird and D. B. Rubin, *Maximum likelihood from incomplete data via the EM algorithm*,
-    1977; for the errors T. A. Louis, *Finding the observed information matrix when using the EM algorithm*, 1982.
+    1977.
 
     >>> from nashgossip.games.data import Alphabet
     >>> latin = Alphabet("latin", "abc")
@@ -334,21 +314,13 @@ class LanguageIdentifier:
                 logs[:, c] = model.log_density(rows)
         return logs[place.reshape(-1)]
 
-    def estimate(self, batch: Batch) -> LanguageShares:
-        """Estimates the proportions of the languages among the words, with their standard errors.
-
-        Raises:
-            IdentifierError: the batch has no words, or none in a known script.
-        """
-        return _estimate(self.log_likelihoods(batch))
-
     def shares(self, batch: Batch) -> Array | None:
-        """Estimates the proportion of each language among the words, `[languages]`, without standard errors.
+        """Estimates the proportion of each language among the words, `[languages]`.
 
         The result is None if no word is in a known script.
         """
         logs = self._usable_logs(batch)
-        return None if logs is None else _estimate(logs).shares
+        return None if logs is None else _estimate(logs)
 
     def classes(self, batch: Batch) -> NDArray[np.int64] | None:
         """Returns the most probable language of each row, `[n]`.
@@ -360,7 +332,7 @@ class LanguageIdentifier:
         if logs is None:
             return None
         with np.errstate(divide="ignore"):
-            return np.asarray((logs + np.log(_estimate(logs).shares)).argmax(axis=1))
+            return np.asarray((logs + np.log(_estimate(logs))).argmax(axis=1))
 
     def _usable_logs(self, batch: Batch) -> Array | None:
         """Returns `log_likelihoods`, or None if the batch has no word whose language can be identified."""
@@ -394,11 +366,9 @@ def _respelled(
     return None
 
 
-def _estimate(log_likelihoods: Array) -> LanguageShares:
-    """Returns the maximum-likelihood language proportions, with the inverse observed information as covariance."""
+def _estimate(log_likelihoods: Array) -> Array:
+    """Returns the maximum-likelihood language proportions. At least one word must have a finite likelihood."""
     logs = log_likelihoods[np.isfinite(log_likelihoods).any(axis=1)]  # an empty word is of no language
-    if not len(logs):
-        raise IdentifierError("got no words, expected at least one that is not empty")
     p = np.exp(logs - logs.max(axis=1, keepdims=True))
     shares = np.full(p.shape[1], 1.0 / p.shape[1])
     for _ in range(_STEPS):
@@ -406,12 +376,4 @@ def _estimate(log_likelihoods: Array) -> LanguageShares:
         if np.abs(moved - shares).max() < _CLOSE:
             break
         shares = moved
-    shares = moved / moved.sum()
-    # The covariance is restricted to the plane on which the proportions sum to 1, and to the non-zero proportions.
-    free = np.flatnonzero(shares > 1e-6)
-    ratios = p[:, free] / (p @ shares)[:, None]
-    inverse = np.linalg.pinv(ratios.T @ ratios)
-    sums = inverse.sum(axis=1)
-    covariance = np.zeros((len(shares), len(shares)))
-    covariance[np.ix_(free, free)] = inverse - np.outer(sums, sums) / sums.sum()
-    return LanguageShares(shares, covariance)
+    return np.asarray(moved / moved.sum())

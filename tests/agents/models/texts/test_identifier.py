@@ -1,6 +1,7 @@
 """The identifier on mixtures that are known, and what it cannot be trained on."""
 
 import re
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -36,6 +37,21 @@ def ear(lexicon: Lexicon) -> LanguageIdentifier:
     return LanguageIdentifier.train(lexicon.dataset(20_000, seed=1).batch, "language")
 
 
+def estimate(ear: LanguageIdentifier, batch: Batch) -> SimpleNamespace:
+    """Returns the estimated `shares`, and their standard `errors` from the observed Fisher information."""
+    shares, logs = ear.shares(batch), ear.log_likelihoods(batch)
+    logs = logs[np.isfinite(logs).any(axis=1)]
+    p = np.exp(logs - logs.max(axis=1, keepdims=True))
+    # The covariance is restricted to the plane on which the proportions sum to 1, and to the non-zero proportions.
+    free = np.flatnonzero(shares > 1e-6)
+    ratios = p[:, free] / (p @ shares)[:, None]
+    inverse = np.linalg.pinv(ratios.T @ ratios)
+    sums = inverse.sum(axis=1)
+    variances = np.zeros(len(shares))
+    variances[free] = np.diag(inverse) - sums**2 / sums.sum()
+    return SimpleNamespace(shares=shares, errors=np.sqrt(np.maximum(variances, 0.0)))
+
+
 def mixed(batch: Batch, counts: NDArray[np.int64], rng: np.random.Generator) -> Batch:
     """So many rows of each language, without their labels."""
     rows = [rng.choice(np.flatnonzero(batch["language"] == c), k, replace=False) for c, k in enumerate(counts)]
@@ -50,9 +66,9 @@ def test_known_mixtures_are_found_within_their_errors(lexicon: Lexicon, ear: Lan
     for _ in range(30):
         counts = rng.multinomial(1500, rng.dirichlet(np.full(4, 2.0)))
         heard = mixed(fresh, counts, rng)
-        found = ear.estimate(heard)
+        found = estimate(ear, heard)
         assert found.shares.sum() == pytest.approx(1)
-        # the composition is fixed, so that the error is that of telling the words apart alone: at most the stated one
+        # the composition is fixed, so that the error is that of telling the words apart alone: at most the computed one
         scores.append((found.shares - counts / 1500) / np.maximum(found.errors, 1e-9))
         hard = np.bincount(ear.log_likelihoods(heard).argmax(axis=1), minlength=4) / 1500
         naive.append((hard - counts / 1500) / found.errors)
@@ -63,28 +79,14 @@ def test_known_mixtures_are_found_within_their_errors(lexicon: Lexicon, ear: Lan
     assert np.abs(np.array(naive)).max() > 4.5, "each word for its likeliest language is biased"
 
 
-@pytest.mark.slow
-def test_stated_errors_are_those_of_samples(lexicon: Lexicon, ear: LanguageIdentifier) -> None:
-    rng = np.random.default_rng(5)
-    fresh = lexicon.dataset(6000, seed=3).batch
-    truth = np.array([0.5, 0.3, 0.15, 0.05])
-    found = [ear.estimate(mixed(fresh, rng.multinomial(800, truth), rng)) for _ in range(60)]
-    z = np.array([(f.shares - truth) / f.errors for f in found])
-    assert (z**2).mean() == pytest.approx(1, abs=5 * np.sqrt(2 / 180))
-    assert np.abs(z.mean(axis=0) * np.sqrt(60)).max() < 4.5
-    covariance = found[0].covariance
-    assert covariance.sum() == pytest.approx(0, abs=1e-9), "the shares sum to 1"
-
-
 def test_a_language_that_is_not_there_gets_nothing(lexicon: Lexicon, ear: LanguageIdentifier) -> None:
     rng = np.random.default_rng(1)
     heard = mixed(lexicon.dataset(2000, seed=4).batch, np.array([900, 600, 0, 0]), rng)
-    found = ear.estimate(heard)
+    found = estimate(ear, heard)
     assert found.shares[2:] == pytest.approx(0, abs=0.02)
     told = ear.classes(heard)
     assert told.shape == (1500,)
     assert (told[:900] == 0).mean() > 0.6
-    assert ear.shares(heard) == pytest.approx(found.shares)
 
 
 def spelled(lexicon: Lexicon) -> Batch:
@@ -107,7 +109,7 @@ def test_languages_are_looked_for_in_a_script_that_they_reach_by_another(lexicon
     for variable in (LATIN.variable(LENGTH), CYRILLIC.variable(LENGTH)):
         counts = np.array([400, 500, 350, 250])
         rows = np.concatenate([rng.choice(np.flatnonzero(batch["language"] == c), k) for c, k in enumerate(counts)])
-        found = ear.estimate(Space((variable,)).batch({variable.name: everything[rows]}))
+        found = estimate(ear, Space((variable,)).batch({variable.name: everything[rows]}))
         assert (np.abs(found.shares - counts / 1500) < 4.5 * found.errors).all()
 
 
@@ -117,7 +119,7 @@ def test_a_script_that_nobody_bridges_has_no_such_language(lexicon: Lexicon) -> 
     space = Space((Variable("language", "categorical", categories=3), *tuple(keep.space)[1:]))
     ear = LanguageIdentifier.train(space.batch({**keep.arrays, "language": keep["language"] - 1}), "language")
     latin = keep.restrict(Space((LATIN.variable(LENGTH),))).select(np.flatnonzero(keep["language"] == 2))
-    found = ear.estimate(latin)
+    found = estimate(ear, latin)
     assert found.shares[0] == 0
     assert np.isneginf(ear.log_likelihoods(latin)[:, 0]).all()
     assert found.shares.sum() == pytest.approx(1)
@@ -133,13 +135,10 @@ def test_what_it_cannot_do_is_refused(lexicon: Lexicon, ear: LanguageIdentifier)
     with pytest.raises(IdentifierError, match="language 3 has no words, expected some of every language"):
         LanguageIdentifier.train(batch.select(np.flatnonzero(batch["language"] < 3)), "language")
     blank = Space((latin,)).batch({"latin": np.full((2, LENGTH), (latin.categories or 0) - 1)})
-    for nothing in (batch.select(slice(0, 0)), blank):
-        with pytest.raises(IdentifierError, match="got no words, expected at least one that is not empty"):
-            ear.estimate(nothing)
     other = Space((Variable("greek", "categorical", (3,), categories=3),)).batch({"greek": [[0, 1, 2]]})
     with pytest.raises(IdentifierError, match=re.escape("got a batch over greek, expected one with latin")):
-        ear.estimate(other)
-    for nothing in (blank, other):  # an examiner shows none then
+        ear.log_likelihoods(other)
+    for nothing in (batch.select(slice(0, 0)), blank, other):  # an examiner shows none then
         assert ear.shares(nothing) is None
         assert ear.classes(nothing) is None
 
@@ -154,7 +153,7 @@ def test_real_languages_are_told_within_their_errors() -> None:
     z = []
     for _ in range(8):
         counts = rng.multinomial(2000, rng.dirichlet(np.full(5, 2.0)))
-        found = ear.estimate(mixed(fresh, counts, rng))
+        found = estimate(ear, mixed(fresh, counts, rng))
         z.append((found.shares - counts / 2000) / found.errors)
     assert np.abs(z).max() < 4.5
     assert (np.array(z) ** 2).mean() < 1.5

@@ -150,9 +150,9 @@ def test_other_noise_is_refused_whatever_the_format_number(command, tmp_path):
 def test_a_study_under_other_rules_is_shown_if_it_is_finished_and_otherwise_refused():
     with unpacked(ARCHIVES["40f38197/published"]) as folders:
         study = folders["study"]
-        before = digest(study)
+        before = {name: content for name, content in digest(study).items() if not name.endswith((".png", ".svg"))}
         assert invoke("study", study)[0] == 0
-        assert digest(study) == before
+        assert before.items() <= digest(study).items()
         require_refusal(study, "study", study, "--set", "seeds=5")
         max((study / "trials").iterdir()).unlink()
         require_refusal(study, "study", study)

@@ -13,7 +13,8 @@ from ...topology import require_name
 from ..convergence.diagnosis.findings import Finding
 from ..convergence.measurement import Measurement as Measurement
 from ..convergence.mmd.source_shares import SourceShares
-from ..convergence.trace import Record, aggregates_of
+from ..convergence.trace import Record as Record
+from ..convergence.trace import aggregates_of
 from ..convergence.weight_trace import Share, weights_frame
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite

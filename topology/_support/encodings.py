@@ -37,12 +37,12 @@ _PUNCTUATION = re.compile(
 _CENTRAL_ALPHABETS = ("ąćęłńóśźż", "áčďéěíňóřšťúůýž", "áäčďéíĺľňóôŕšťúýž", "čćđšž")
 
 
-def encoding_of(data: bytes, *, european_first: bool = True) -> str | None:
+def encoding_of(data: bytes) -> str | None:
     """Returns the name of the encoding of a text, for `bytes.decode`, or None if the data is not text.
 
     UTF-8, UTF-16 and UTF-32 are recognised reliably. Other encodings are guessed from the characters and may be
-    confused with a related encoding, so callers should report the guess to the user. With `european_first`, Western
-    and Central European encodings are recognised by their alphabets before others are tried.
+    confused with a related encoding, so callers should report the guess to the user. Western and Central European
+    encodings are recognised by their alphabets before others are tried.
 
     >>> encoding_of("Zürich,Genève".encode("cp1252")), encoding_of(bytes(8))
     ('cp1252', None)
@@ -56,9 +56,9 @@ def encoding_of(data: bytes, *, european_first: bool = True) -> str | None:
         return None if even and odd else "utf-16-be" if even else "utf-16-le"
     if _is_utf8(data):
         return "utf-8"
-    if not _NOT_WESTERN.search(data) or (european_first and _is_western(data)):
+    if not _NOT_WESTERN.search(data) or _is_western(data):
         return "cp1252"
-    if european_first and _is_central(start):
+    if _is_central(start):
         return "cp1250"
     from charset_normalizer import from_bytes
 

@@ -109,7 +109,7 @@ _DECLARED = re.compile(rb"""^\s*<\?xml[^>]*?encoding\s*=\s*["']([\w.-]+)["'][^>]
 
 def _in_utf8(data: bytes) -> bytes:
     """Converts XML to UTF-8 and removes its encoding declaration, which is often wrong after a file was edited."""
-    if data.isascii() or (encoding := encoding_of(data, european_first=False)) is None:
+    if data.isascii() or (encoding := encoding_of(data)) is None:
         return data
     declared = _DECLARED.search(data)
     guessed = encoding not in ("utf-8", "utf-8-sig", "utf-16", "utf-32")

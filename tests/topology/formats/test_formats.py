@@ -256,6 +256,13 @@ def test_other_encodings(tmp_path, name, encoding):
     assert list(read(tmp_path, name, text.encode(encoding))) == ["Köln", "Ulm", "Bünde"]
 
 
+def test_graphml_in_a_central_european_encoding(tmp_path):
+    towns = ["Łódź", "Gdańsk", "Białystok"]
+    nodes = "".join(f'<node id="{town}"/>' for town in towns)
+    text = f'<graphml xmlns="http://graphml.graphdrawing.org/xmlns"><graph>{nodes}</graph></graphml>'
+    assert list(read(tmp_path, "towns.graphml", text.encode("cp1250"))) == towns
+
+
 @pytest.mark.parametrize(
     ("other", "expected"),
     [

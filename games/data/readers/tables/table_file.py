@@ -27,7 +27,7 @@ class TableFile:
     detailed_kinds: bool = True
     is_data_set: bool = True
     """Whether the rows are training data, and not events or latencies. Only then are labelled amounts, missing class
-    labels, pairs of integers and European alphabets recognised."""
+    labels and pairs of integers recognised."""
     is_header: Callable[[Sequence[str]], bool] | None = None
     """A function that decides whether the first row is a header. If given, it replaces the automatic detection."""
     separator: str | None = None
@@ -54,7 +54,7 @@ class TableFile:
 
         The result is None if no encoding was specified and the content is not text.
         """
-        encoding = self.encoding or encoding_of(self.data, european_first=self.is_data_set)
+        encoding = self.encoding or encoding_of(self.data)
         is_guess = self.encoding is None and encoding is not None and not encoding.startswith("utf")
         if is_guess and self.usual_encoding is not None:
             return self.usual_encoding

@@ -303,6 +303,8 @@ def _distilled(
     """
     label = next(iter(datasets.values())).label
     whole = [rows for rows in data if isinstance(rows, Batch)]
+    if len(whole) < len(data):
+        raise ExperimentError("data.distil needs rows without missing values; fill them in, or drop their columns")
     if label is None or any(label not in rows.space for rows in whole):
         raise ExperimentError("data.distil needs models with a label; set model.options.label")
     here, _ = on_present_devices(experiment)

@@ -3,16 +3,19 @@
 It need not agree with a fresh run. `tests/runners/runs/test_resume.py` tests exact resumption within one version.
 """
 
+import json
 from functools import cache
 
 import numpy as np
 import pyarrow.parquet as pq
 import pytest
 import yaml
+from typer.testing import CliRunner
 
 from nashgossip.agents import ExponentialFamilyModel, Player
 from nashgossip.agents.streams import PlayerStreams
 from nashgossip.runners import read_run
+from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.runs.axes import records_with_axes
 from nashgossip.runners.storage.directory import FORMAT, format_of, write_format
@@ -156,6 +159,14 @@ def test_a_study_under_other_rules_is_shown_if_it_is_finished_and_otherwise_refu
         require_refusal(study, "study", study, "--set", "seeds=5")
         max((study / "trials").iterdir()).unlink()
         require_refusal(study, "study", study)
+
+
+def test_a_finished_run_that_cannot_continue_is_still_shown(tmp_path):
+    run = unpack_runs("39448aa", tmp_path) / "private"
+    before = digest(run)
+    shown = CliRunner().invoke(app, ["conclude", str(run), "--json"])
+    assert (shown.exit_code, json.loads(shown.stdout)) == (0, read_run(run).summary)
+    assert digest(run) == before
 
 
 def test_a_distance_that_a_release_did_not_record_has_no_first_value(sample, tmp_path):

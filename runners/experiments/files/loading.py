@@ -105,7 +105,8 @@ def load_experiment(
         raise UnknownNameError("experiment", source, experiment_names())
     search = replace(search_beside(where), pinned=pinned_inputs(where, settings))
     experiment = _load_file(where, settings, search, to_play=to_play, source=source)
-    if experiment.data.where != "players":  # Otherwise this process must not read the files.
+    only_describes_run = not to_play and is_stored_file(where)  # Its checksums choose among namesakes.
+    if experiment.data.where != "players" and not only_describes_run:  # This process must not read the players' files.
         warn_of_namesakes(inputs_of(experiment), paths_in_settings(settings))
     return experiment
 

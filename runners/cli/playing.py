@@ -27,8 +27,6 @@ from ..evaluation.outcome import Outcome
 from ..experiments.files.loading import load_stored
 from ..experiments.prepare import Prepared
 from ..running import play_experiment, prepare_run
-from ..runs.continuing import require_same_rules
-from ..runs.directory import RunDirectoryError
 from ..runs.driver_scores import require_pooling
 from ..runs.leaks.first_messages import measures_leak
 from ..runs.progress import ProgressDisplay
@@ -98,13 +96,6 @@ def conclude_run(
     """
 
     with term.request():
-        try:
-            require_same_rules(directory)
-        except RunDirectoryError:
-            if pooled or not directory.ended or (answer := directory._answer()) is None:
-                raise
-            term.answer(directory.summary or {}, [short_summary(answer)])  # The stored results need no rows.
-            return
         changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
         ready = prepare_run(stack, load_stored(directory.folder, changes, to_play=True))
         if pooled:

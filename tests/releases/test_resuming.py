@@ -113,10 +113,12 @@ def require_equally_good(run, outcomes):
 
 def require_refusal(run, *words):
     """Asserts that a command refuses a folder, names the commit that can finish it, and changes nothing."""
+    (run / ".lock").unlink(missing_ok=True)
     before = digest(run)
     code, said = invoke(*words)
     assert (code, "commit 06947ab5" in said) == (2, True), said
     assert digest(run) == before
+    assert not (run / ".lock").exists()
 
 
 @pytest.mark.slow

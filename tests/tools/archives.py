@@ -10,7 +10,7 @@ subfolder `cache` stands in for the cache of its author. These files beside an a
 - `expected.json` has the number of records or trials in each folder, and the summary of each run. A killed run is first
   played to its planned end. Its counts must stay, and its scores may be worse only within standard errors. Other
   differences are printed, because random numbers may change between versions.
-- `programs/NAME.py` must print `programs/NAME.txt` in a fresh copy of the archive.
+- `programs/NAME.py` of the last release must print `programs/NAME.txt` in a fresh copy of the archive.
 
 A run or study of an outdated format may be refused instead, if that leaves its files unchanged.
 Every resumed run must keep its private releases, and in one process also its records up to its newest checkpoint.
@@ -37,9 +37,10 @@ from nashgossip.runners.runs.continuing import require_same_rules
 from nashgossip.runners.runs.directory import RunDirectoryError
 from nashgossip.runners.storage.formats import LAST_WITH_RULES
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "releases"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from promises import history_of, is_worse, require_history
+from tests.releases.last_release import COMMIT
+from tests.releases.promises import history_of, is_worse, require_history
 
 COUNTS = ("records", "moves", "messages", "personal_models", "epsilon_max")
 
@@ -79,7 +80,7 @@ def check_release(archive, pattern):
                     passed = passes(release, check, path, expected.get(path.name, {}))
                 yield passed
     for program in sorted(release.glob("programs/*.py")):
-        if program.match(pattern):
+        if release.name == COMMIT and program.match(pattern):
             with unpacked(archive):
                 yield passes(release, check_program, program)
 
@@ -152,7 +153,7 @@ def is_refused(path):
     try:
         require_same_rules(run, resumes=True)
     except RunDirectoryError:
-        assert run.about.get("format", 0) < 10, "a run of the last release is refused"
+        assert run.about.get("format", 0) < 10, "a run with the rules of 0.10.0 is refused"
         before = contents(path)
         result = CliRunner().invoke(app, ["resume", str(path), "--moves", str(10**7)])
         assert (result.exit_code, LAST_WITH_RULES in result.stderr) == (2, True), result.stderr

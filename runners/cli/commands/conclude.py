@@ -25,12 +25,22 @@ def conclude(
 
     Use this if the disk was full, or the process was killed, after the last move. It also shows a finished run again.
     """
+    from ...runs.continuing import require_same_rules
+    from ...runs.directory import RunDirectoryError
     from ...runs.run import Run
     from ...runs.writer import RunWriter
+    from ..output.answer import short_summary
     from ..playing import conclude_run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
             stored = Run.existing(directory)
+            try:
+                require_same_rules(stored)
+            except RunDirectoryError:
+                if pooled or not stored.ended or (answer := stored._answer()) is None:
+                    raise
+                term.answer(stored.summary or {}, [short_summary(answer)])  # The stored results need no rows.
+                return
             stack.enter_context(RunWriter(stored).lock())
         conclude_run(stack, stored, term, address=address, details=details, pooled=pooled)

@@ -17,6 +17,7 @@ from ..terminal import terminal
 
 if TYPE_CHECKING:
     from ...experiments.experiment import Experiment
+    from ...runs.run import Run
 
 _OF_PROCESSES = ("cluster.players_per_actor", "cluster.cpus", "play.workers")
 """The keys that decide the number and the size of the processes, on which simulated time does not depend."""
@@ -60,9 +61,11 @@ def resume(
             stored = Run.existing(directory)
             for setting in settings or []:
                 _require_changeable(setting, stored.experiment)
+            needs_moves = not _has_ended(stored, moves)
+            if needs_moves or stored._unfulfilled:  # This precedes the lock, which adds a file.
+                require_same_rules(stored, resumes=needs_moves)
             stack.enter_context(RunWriter(stored).lock())
-            played = stored.experiment.play.moves
-            has_ended = stored.ended and not stored._incomplete and (moves or played) <= played
+            has_ended = _has_ended(stored, moves)
             if has_ended and not stored._unfulfilled:
                 term.say(
                     f"{stored.path} has ended with the outcome “{outcome_label(str(stored.outcome))}”; nothing was "
@@ -75,10 +78,15 @@ def resume(
             conclude_run(stack, stored, term, address=address, details=details)
             return
         with term.request():
-            require_same_rules(stored, resumes=True)
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)
+
+
+def _has_ended(run: "Run", moves: int | None) -> bool:
+    """Returns whether a run has stored all results of its play, and `moves` does not extend it."""
+    played = run.experiment.play.moves
+    return run.ended and not run._incomplete and (moves or played) <= played
 
 
 def _require_changeable(setting: str, experiment: "Experiment") -> None:

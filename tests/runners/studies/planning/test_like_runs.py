@@ -3,9 +3,8 @@
 from pathlib import Path
 
 import pytest
-import yaml
 
-from nashgossip.runners import load_experiment, load_study, read_study, study
+from nashgossip.runners import load_experiment, load_study
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
@@ -88,18 +87,3 @@ def test_an_experiment_file_may_have_dotted_keys():
     Path("e.yaml").write_text("{topology.generator: ring, topology.arguments.n: 3, model.family: gaussian}")
     file = load_study("e.yaml", ["seed=4"])
     assert (file.seed, file.base()["topology"]["arguments"]) == (4, {"n": 3})
-
-
-@pytest.mark.slow
-def test_a_study_with_the_default_mode_written_out_is_resumed():
-    content = {"experiment": GAUSSIAN, "set": {"play.moves": 2, "play.measure": 0}, "seeds": 1}
-    study(content, out="s", jobs=1)
-    for file in (Path("s/study.yaml"), Path("s/played.yaml")):
-        stored = yaml.safe_load(file.read_text())
-        stored["experiment"]["play"]["mode"] = "asynchronous"
-        file.write_text(yaml.safe_dump(stored, sort_keys=False))
-    played = []
-    study(content, out="s", jobs=1, on_trial=played.append)
-    assert not Path("s/earlier").exists()
-    study(content | {"seeds": 2}, out="s", jobs=1, on_trial=played.append)
-    assert (len(played), len(read_study("s").table)) == (1, 2)

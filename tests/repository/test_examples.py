@@ -74,7 +74,7 @@ def test_curation_backfires_if_most_samples_come_from_the_other_model(run):
     assert mean_reward(curate, 0.8) < mean_reward(None, 0.8)
 
 
-@pytest.mark.slow
+@pytest.mark.exhaustive
 def test_resampling_by_a_detector_slows_the_rise_of_the_perplexity(run, capsys):
     pytest.importorskip("transformers")
     if reason := missing_data("sib200"):

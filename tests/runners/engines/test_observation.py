@@ -7,7 +7,6 @@ import pytest
 
 from nashgossip.agents.metrics.view_table import ViewTable
 from nashgossip.runners import Playthrough, Rounds, build_game, load_experiment, rounds, virtual
-from nashgossip.runners.convergence.reference.prediction import monitor_of
 
 
 @pytest.fixture(scope="module")
@@ -18,7 +17,7 @@ def game():
 @pytest.mark.parametrize("engine", [rounds, virtual, Rounds()])
 def test_players_are_a_list(game, engine):
     first, second, last = engine(game, seed=0, moves=2)
-    assert type(monitor_of(Rounds(), game).read(first).players) is list
+    assert type(first.players) is type(next(iter(Playthrough(game, moves=1))).record.players) is list
     assert type(pickle.loads(pickle.dumps(second)).players) is list
     assert dataclasses.asdict(last)["players"][0]["moves"] == 2
     assert last.players.copy() == last.players

@@ -108,6 +108,7 @@ class TreeModel:
             Rows that lack variables are never passed on. Do not use it if a neighbour sends real rows.
         target: the name of a numeric target. With `resample`, the new rows of a message are selected so that it, or
             else the label, is as predictable as in the private rows.
+        faithful: whether to model the private rows without protection, which suits only public data.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals. If it is
             adaptive, these describe how the columns depend on the label or the `target`, and need no declared bounds.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
@@ -143,6 +144,7 @@ class TreeModel:
         clusters: bool = False,
         resample: bool = False,
         target: str | None = None,
+        faithful: bool = False,
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
     ) -> None:
@@ -156,6 +158,7 @@ class TreeModel:
             raise ValueError(f"effect_scale is {effect_scale!r}, expected a positive number")
         self._effect_scale = effect_scale
         self._prior = prior
+        self._faithful = faithful
         self._clustered = clusters
         self._resamples = resample
         self._target = target or label

@@ -49,6 +49,7 @@ class TextNgramModel:
         label: the name of the class variable, or None.
         order: the n of the n-grams. By default, it is chosen from the first texts of each class: it rises from 3 to at
             most 8 while the likelihood of a held-out fifth of them rises. Higher orders copy more private text.
+        faithful: whether private texts are counted without protection, which suits public data.
 
     Raises:
         SpaceError: the space has other variables.
@@ -57,7 +58,9 @@ class TextNgramModel:
     model_tags = ModelTags(label=True, refits=True, few_exchanges=True)
     _model_description = Description(cost=Cost(start=1.0, move=0.1, value=5e-7), takes_texts=True)
 
-    def __init__(self, space: Space, *, label: str | None = None, order: int | None = None) -> None:
+    def __init__(
+        self, space: Space, *, label: str | None = None, order: int | None = None, faithful: bool = False
+    ) -> None:
         text, *others = (variable for variable in space if variable.name != label)
         if others or not is_text(text):
             raise SpaceError(
@@ -66,6 +69,7 @@ class TextNgramModel:
         self.space = space
         self.label = label
         self._text = text
+        self._faithful = faithful
         self._components: list[_Component] = []
         classes = space[label].categories or 1 if label else 1
         self._orders = np.full(classes, order or 0)  # 0 stands for an order that is still to be chosen.

@@ -249,9 +249,11 @@ def accountant_of(model: Any) -> Accountant | None:
 
 
 def lift_budget(model: Any) -> None:
-    """Makes a model train without its privacy budget, if it has one. Use it only on copies that send nothing."""
+    """Makes a model train without its privacy budget and its default protection. The model must then send nothing."""
     if accountant_of(model) is not None:
         model.accountant = None
+    if hasattr(model, "_faithful"):
+        model._faithful = True
 
 
 # --- calls of a model -------------------------------------------------------------------------------------------------

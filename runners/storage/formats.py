@@ -27,6 +27,8 @@ _SECTIONS = frozenset({"alpha", "gossip", "network", "cluster", "observe", "audi
 
 _RULE_KEYS = ("reading_rules", "rules_version")
 
+_PROTECTING = ("trees", "low-rank-mixture", "text-ngram")
+
 _RENAMED = {"play.looks": "play.measurements", "gossip.keep": "gossip.memory"}
 _RENAMED |= {old.partition(".")[2]: new for old, new in _RENAMED.items()}
 """The keys of format 1 in a study or a variant, in full and abbreviated, with their current names."""
@@ -58,6 +60,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None) -> d
     model = without(content["model"], "all_variables", *_RULE_KEYS)
     if "module_training" not in rules:
         model = _without_clusters(model)
+    model = _without_protection(model)
     gossip, cluster, changes = dict(content["gossip"]), without(content["cluster"], "lease"), dict(content["changes"])
     if not rules:  # No settings were derived, so the keys that did not exist yet have their general defaults.
         model["personal"] = {"kind": None, "curve": False, **model.get("personal", {})}
@@ -182,6 +185,15 @@ def _without_clusters(model: dict[str, Any]) -> dict[str, Any]:
         model = model | {"options": {"clusters": 1, **model.get("options", {})}}
     if model.get("players"):
         model = model | {"players": {name: _without_clusters(own) for name, own in model["players"].items()}}
+    return model
+
+
+def _without_protection(model: dict[str, Any]) -> dict[str, Any]:
+    """Gives the default generators the option `faithful`, because none protected its rows before format 11."""
+    if model.get("kind") in _PROTECTING and model.get("family") is None:
+        model = model | {"options": {**model.get("options", {}), "faithful": True}}
+    if model.get("players"):
+        model = model | {"players": {name: _without_protection(own) for name, own in model["players"].items()}}
     return model
 
 

@@ -103,6 +103,7 @@ class LowRankMixtureModel:
         resample: whether a player with a privacy budget sends rows of its release and received rows, by their weights.
             The mixture of all rows, which every public method uses, is then fitted only when it is needed. Rows that
             lack variables are never passed on. Do not use it if a neighbour sends real rows.
+        faithful: whether to fit the private rows without protection, which suits only public data.
         privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
             Without either, the variable's centres and scales are estimated within the budget.
         plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
@@ -143,6 +144,7 @@ class LowRankMixtureModel:
         rank: int = 20,
         covariance: Literal["auto", "pooled", "separate", "shared"] = "auto",
         resample: bool = False,
+        faithful: bool = False,
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
         bounds: Mapping[str, Sequence[float]] | None = None,
@@ -167,6 +169,7 @@ class LowRankMixtureModel:
         self._values = tuple(v for v in self._one_hot.space if v.name != label)
         self._label = None if label is None else space[label]
         self._covariance = covariance
+        self._faithful = faithful
         self._resamples = resample and self._one_hot.space == space
         self._pool: Pool | None = None
         self._mixture: Mixture | None = None

@@ -35,7 +35,7 @@ from nashgossip.agents.personal.training import train_personal
 from nashgossip.games import Batch, load_dataset
 from nashgossip.games.privacy import PrivacyWarning
 from nashgossip.runners import load_experiment
-from nashgossip.runners.audits.audit import membership_auc
+from nashgossip.runners.audits.audit import quick_membership
 from nashgossip.runners.engines.published import PublishedBatch
 from nashgossip.runners.experiments.prepare import Prepared, prepare
 
@@ -98,7 +98,7 @@ def _results(ready: Prepared, *, leak: bool) -> dict[str, float]:
         key: np.mean([_score(player, ready.measurements.test_of(player.name), alone) for player in scored])
         for key, alone in {"game": False, "alone": True}.items()
     }
-    return results | ({"leak": membership_auc(ready.experiment, ready.game, first)} if leak else {})
+    return results | ({"leak": quick_membership(ready.experiment, ready.game, first)[0]} if leak else {})
 
 
 def _rows_of(move: Any) -> Batch:

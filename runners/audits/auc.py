@@ -1,6 +1,6 @@
 """The strength of a membership inference attack: its AUC and true-positive rates, with intervals and tests."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
 from ...agents.metrics.scoring.comparison import share_below
-from .table_attacks import Matrix
+from .row_encoder import Matrix
 
 RATES = (0.01, 0.001)
 """The false-positive rates (FPR) at which the true-positive rate (TPR) is reported."""
@@ -23,7 +23,8 @@ _FEWEST_EACH = 2
 _DOUBT = 0.05
 """The probability that a confidence interval misses the true value."""
 
-_Z = float(-ndtri(_DOUBT / 2))
+_FOLDS = 5
+"""The number of folds in which the strongest attack is chosen."""
 
 _EDGE = 1e-12
 """The tolerance within which an AUC counts as exactly 0 or 1."""
@@ -49,6 +50,8 @@ class RowScores:
 @dataclass(frozen=True)
 class Strength:
     """The performance of a membership inference attack, with 95 % confidence intervals.
+
+    In an audit, the intervals hold for all attacks of a finding together.
 
     Arguments:
         members: the number of members (training rows, or their groups with `data.group`).
@@ -97,23 +100,25 @@ class AucTest(NamedTuple):
     null_spread: float
 
 
-def strength(scores: RowScores) -> Strength | None:
+def strength(scores: RowScores, *, attacks: int = 1) -> Strength | None:
     """Returns the strength of an attack on one player, or None with fewer than 8 members or 8 non-members.
 
     >>> result = strength(RowScores(np.arange(50.0) + 100, np.arange(50.0)))
     >>> result.auc, result.p < 1e-9
     (1.0, True)
     """
-    return pooled([scores])
+    return pooled([scores], attacks=attacks)
 
 
-def pooled(groups: Sequence[RowScores]) -> Strength | None:
+def pooled(groups: Sequence[RowScores], *, attacks: int = 1) -> Strength | None:
     """Returns the strength of an attack on several players, comparing each player's members with its own non-members.
 
     The AUC is the mean of the players' AUCs. True-positive rates use one threshold for all players.
 
     Arguments:
         groups: the scores of each player. Players with fewer than 2 members or 2 non-members are omitted.
+        attacks: the number of attacks whose intervals must hold together (Bonferroni), so that those of the strongest
+            are valid too.
 
     Returns:
         The strength, or None with fewer than 8 members or 8 non-members in total.
@@ -124,16 +129,15 @@ def pooled(groups: Sequence[RowScores]) -> Strength | None:
     overlap = _overlap(groups)
     variances = [overlap * _area(g)[1] for g in groups]
     sizes = [(len(g.members), len(g.others)) for g in groups]
-    members = np.concatenate([g.members for g in groups])
-    others = np.concatenate([g.others for g in groups])
-    estimates = {rate: _rate(members, others, rate) for rate in RATES}
+    members, others = _sides(groups)
+    doubt = _DOUBT / attacks
     return Strength(
         members=len(members),
         others=len(others),
         auc=test.auc,
-        auc_interval=_interval(test.auc, float(np.sum(variances)) / len(groups) ** 2, sizes, overlap),
-        rates={rate: share for rate, (share, _) in estimates.items()},
-        rate_intervals={rate: interval for rate, (_, interval) in estimates.items()},
+        auc_interval=_interval(test.auc, float(np.sum(variances)) / len(groups) ** 2, sizes, overlap, doubt),
+        rates={rate: share_found(groups, rate) for rate in RATES},
+        rate_intervals={rate: _rate_interval(members, others, rate, doubt) for rate in RATES},
         p=test.p,
         visible=min(1.0, 0.5 + float(ndtri(0.95) + ndtri(0.8)) * test.null_spread),
     )
@@ -156,6 +160,47 @@ def auc_test(groups: Sequence[RowScores]) -> AucTest | None:
     return AucTest(auc, p, null_spread)
 
 
+def share_found(groups: Sequence[RowScores], rate: float = RATES[0]) -> float | None:
+    """Returns the true-positive rate at a false-positive rate, or None with fewer than 1/`rate` non-members.
+
+    The threshold is the ⌊n · rate⌋-th largest score of the n non-members of all players. Its expected false-positive
+    rate is just below `rate`.
+
+    >>> share_found([RowScores(np.array([0.0, 98.5, 100.0, 101.0]), np.arange(100.0))])
+    0.5
+    """
+    members, others = _sides(groups)
+    k = int(len(others) * rate + 1e-9)
+    return float(np.mean(members > np.sort(others)[-k])) if k else None
+
+
+def strongest_attack(players: Sequence[Mapping[str, RowScores]]) -> tuple[float, float | None] | None:
+    """Estimates the AUC and the `share_found` of the strongest attack by cross-validation.
+
+    The largest AUC of several attacks exceeds 0.5 even without a leak, most of all with few rows. Here, the attack that
+    scores a fold of the rows is chosen on the other folds, which removes that bias.
+
+    Arguments:
+        players: each player's scores of the same rows by the same attacks.
+
+    Returns:
+        The estimates, or None with too few rows for `auc_test`.
+    """
+    ranked = [_large_enough([_ranks(one) for one in scores.values()]) for scores in players]
+    ranked = [attacks for attacks in ranked if attacks]
+    if auc_test([attacks[0] for attacks in ranked]) is None:
+        return None
+    by_attack = list(zip(*ranked, strict=True))
+    chosen = [int(np.argmax([_lead(attack, fold) for attack in by_attack])) for fold in range(_FOLDS)]
+    areas, parts = [], []
+    for attacks in ranked:
+        folds = [_fold(attacks[number], fold) for fold, number in enumerate(chosen)]
+        comparable = [one for one in folds if len(one.members) and len(one.others)]
+        areas.append(np.mean([share_below(one.members, one.others).mean() for one in comparable]))
+        parts += folds
+    return float(np.mean(areas)), share_found(parts)
+
+
 def exposure(scores: RowScores) -> float:
     """Returns the mean exposure in bits of the canaries, `scores.members`, among the decoys, `scores.others`.
 
@@ -174,6 +219,28 @@ def exposure(scores: RowScores) -> float:
     above = n - (np.searchsorted(decoys, scores.members, "left") + np.searchsorted(decoys, scores.members, "right")) / 2
     guess = float(np.mean(np.log2((n + 1) / np.arange(1, n + 2))))
     return float(np.mean(np.log2((n + 1) / (1 + above)))) - guess
+
+
+def _ranks(scores: RowScores) -> RowScores:
+    both = np.r_[scores.members, scores.others]
+    return RowScores(share_below(scores.members, both), share_below(scores.others, both))
+
+
+def _lead(players: Sequence[RowScores], fold: int) -> float:
+    """Returns by how much the members outrank the non-members outside a fold, summed over the players."""
+
+    def mean_outside(ranks: Matrix) -> float:
+        return float(np.delete(ranks, slice(fold, None, _FOLDS)).mean())
+
+    return sum(mean_outside(one.members) - mean_outside(one.others) for one in players)
+
+
+def _fold(scores: RowScores, fold: int) -> RowScores:
+    return RowScores(scores.members[fold::_FOLDS], scores.others[fold::_FOLDS])
+
+
+def _sides(groups: Sequence[RowScores]) -> tuple[Matrix, Matrix]:
+    return np.concatenate([g.members for g in groups]), np.concatenate([g.others for g in groups])
 
 
 def _overlap(players: Sequence[RowScores]) -> float:
@@ -206,14 +273,16 @@ def _area(scores: RowScores) -> tuple[float, float]:
     return float(above.mean()), float(above.var(ddof=1) / m + below.var(ddof=1) / n)
 
 
-def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]], overlap: float) -> Interval:
-    """Returns the 95 % confidence interval of a mean of AUCs, given DeLong's variance and the sizes of the groups.
+def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]], overlap: float, doubt: float) -> Interval:
+    """Returns the confidence interval of a mean of AUCs, given DeLong's variance and the sizes of the groups.
 
     Source: E. DeLong, D. DeLong and D. Clarke-Pearson, Comparing the Areas under Two or More Correlated Receiver
     Operating Characteristic Curves, 1988; R. Newcombe, Confidence Intervals for an Effect Size Measure Based on the
     Mann–Whitney Statistic, Part 2, 2006 (method 5).
     """
     from scipy.optimize import brentq
+
+    z = float(-ndtri(doubt / 2))
 
     def excess(x: float) -> float:
         """Returns `abs(auc - x)` minus the margin of error that would apply if x were the true AUC.
@@ -223,42 +292,40 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]], ove
         spread = sum(
             x * (1 - x) * (1 + ((m + n) / 2 - 1) * ((1 - x) / (2 - x) + x / (1 + x))) / (m * n) for m, n in sizes
         )
-        return abs(auc - x) - _Z * float(np.sqrt(overlap * spread)) / len(sizes)
+        return abs(auc - x) - z * float(np.sqrt(overlap * spread)) / len(sizes)
 
     inside = min(max(auc, _EDGE), 1 - _EDGE)
     low = 0.0 if auc <= _EDGE else float(brentq(excess, 0.0, inside))
     high = 1.0 if auc >= 1 - _EDGE else float(brentq(excess, inside, 1.0))
     if variance == 0 or inside != auc:
         return low, high
-    logit, reach = np.log(auc / (1 - auc)), _Z * np.sqrt(variance) / (auc * (1 - auc))
+    logit, reach = np.log(auc / (1 - auc)), z * np.sqrt(variance) / (auc * (1 - auc))
     ends = 1 / (1 + np.exp(-logit + np.array([reach, -reach])))
     return min(low, float(ends[0])), max(high, float(ends[1]))
 
 
-def _rate(members: Matrix, others: Matrix, rate: float) -> tuple[float | None, Interval | None]:
-    """Returns the true-positive rate at the false-positive rate `rate`, and its confidence interval.
+def _rate_interval(members: Matrix, others: Matrix, rate: float, doubt: float) -> Interval | None:
+    """Returns the confidence interval of `share_found`.
 
-    Take the k-th largest of n non-member scores as a threshold. Its false-positive rate follows Beta(k, n + 1 − k). The
-    estimate uses k = ⌊n · rate⌋, for which the expected false-positive rate is just below `rate`. Each end of the
-    interval is a Clopper-Pearson limit at another k. With high probability, the k of the lower end gives a
-    false-positive rate below `rate`, and the k of the upper end gives a false-positive rate above `rate`.
+    Take the k-th largest of n non-member scores as a threshold. Its false-positive rate follows Beta(k, n + 1 − k).
+    Each end of the interval is a Clopper-Pearson limit at its own k. With high probability, the k of the lower end
+    gives a false-positive rate below `rate`, and the k of the upper end gives one above `rate`.
     """
     from scipy.stats import beta, binom  # imported late, as it takes a second
 
-    m, n, k = len(members), len(others), int(len(others) * rate + 1e-9)
-    if k < 1:
-        return None, None
+    m, n = len(members), len(others)
+    if n * rate + 1e-9 < 1:
+        return None
     falling, rising = np.sort(others)[::-1], np.sort(members)
     low, high = 0.0, 1.0
-    strict = max(int(binom.ppf(_DOUBT / 4, n, rate)), 1)
-    left = _DOUBT / 2 - float(binom.cdf(strict - 1, n, rate))
+    strict = max(int(binom.ppf(doubt / 4, n, rate)), 1)
+    left = doubt / 2 - float(binom.cdf(strict - 1, n, rate))
     hits = m - int(np.searchsorted(rising, falling[strict - 1], "right"))
     if left > 0 and hits:
         low = float(beta.ppf(left, hits, m - hits + 1))
-    lax = int(binom.ppf(1 - _DOUBT / 4, n, rate)) + 1
+    lax = int(binom.ppf(1 - doubt / 4, n, rate)) + 1
     if lax <= n:
-        left = _DOUBT / 2 - float(binom.sf(lax - 1, n, rate))
+        left = doubt / 2 - float(binom.sf(lax - 1, n, rate))
         hits = m - int(np.searchsorted(rising, falling[lax - 1], "left"))
         high = float(beta.isf(left, hits + 1, m - hits)) if hits < m else 1.0
-    share = 1 - int(np.searchsorted(rising, falling[k - 1], "right")) / m
-    return share, (low, high)
+    return low, high

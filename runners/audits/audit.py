@@ -1,7 +1,7 @@
 """Membership inference attacks on each player's private rows. Attackers are placed at each distance in the graph.
 
 `audit_batches` attacks each player at each distance, and `_finding` assembles the results. The module `victims` chooses
-the targets, `row_attacks` and `table_attacks` have the attacks, `shadows` replays the game, and `gaps` imputes missing
+the targets, `membership` and `table_attacks` have the attacks, `shadows` replays the game, and `gaps` imputes missing
 values. `auc` has the confidence intervals and the tests, and `findings` has the verdict.
 """
 
@@ -13,6 +13,7 @@ import numpy as np
 
 from ...agents import ModelError
 from ...agents.models.protocol import limited_threads
+from ...agents.models.sampling import classes_of
 from ...agents.streams import keyed_stream
 from ...games import Batch, Game
 from ...games.checks.privacy_caveats import privacy_caveats
@@ -28,38 +29,33 @@ from ..runs.leaks.first_messages import measures_leak
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
 from ..storage.stored import Stored
-from .auc import FEWEST_ROWS, RowScores, auc_test, pooled, strength
-from .findings import ATTACKS, Audit, Finding, auc_bound, budgets_of, concluded, exposed, listed_attacks
+from .auc import FEWEST_ROWS, RowScores, auc_test, strongest_attack
+from .copied_rows import copies, reconstruction
+from .findings import LIKELIHOOD_RATIO, Audit, Finding, auc_bound, budgets_of, concluded, exposed, pooled_attacks
 from .gaps import MaskedRows
-from .groups import by_group, few_of_each_group, numbered, one_of_each_group
-from .membership.calibrated_distance import calibrated_distance, reference_messages
-from .membership.least_squares import least_squares
-from .membership.mixture_ratio import mixture_ratio, uses_mixture
-from .membership.projected_least_squares import projected_least_squares
-from .membership.row_attacks import (
-    MOST_ROWS,
-    copies,
-    density_ratio,
-    distances,
-    likelihood_ratio,
-    mahalanobis,
-    nearest,
-    reconstruction,
-    thinned_rows,
-)
-from .row_encoder import RowEncoder
+from .groups import by_membership, few_of_each_group, one_of_each_group
+from .membership.attacks import MOST_SENT, attack_player
+from .membership.likelihood_ratio import likelihood_ratio
+from .membership.moments import by_class, least_squares
+from .row_encoder import MOST_ROWS, Matrix, RowEncoder, distances, evenly_spaced_rows, thinned_rows
 from .shadows import shadow_games
-from .table_attacks import Matrix, attack_table, is_table
-from .victims import Victim, batches_by_sender, common_space, label_in, message_graph, row_count, victims_of
+from .table_attacks import attack_table, is_table
+from .victims import (
+    Victim,
+    batches_by_sender,
+    common_space,
+    earliest_messages,
+    label_in,
+    message_graph,
+    row_count,
+    victims_of,
+)
 
 _FARTHEST = 3
 """The default maximum distance in the graph between an attacker and its target."""
 
-_MOST_VARIED = 40_000
-"""The largest number of published rows from which covariances are computed."""
-
 _QUICK_ROWS = 200
-"""The largest number of held-out rows of a player that `membership_auc` scores."""
+"""The largest number of held-out rows of a player that `quick_membership` scores."""
 
 _SHADOWS = 32
 """The default number of shadow games."""
@@ -71,8 +67,8 @@ A shadow game is a replay of the run with a different split into training and he
 """
 
 _FIRST_MESSAGE = (
-    "A player's first message comes from its private rows alone, and can leak more than the later ones. To "
-    "audit it alone, play with audit.batches=1 and audit.stride=1000000."
+    "A player's first message comes from its private rows alone, and can leak more than the later ones. It was not "
+    "kept; to audit it, play with audit.batches=1 and audit.stride=1000000."
 )
 
 _ONLY_FIRST = (
@@ -207,7 +203,7 @@ def audit_batches(
         on_step(number, len(units), f"{what} of {unit}")
         with limited_threads(1):
             findings.append(_finding(unit, keyed_stream(seed, number, 1)))
-    if any(one.sequence > 0 and game.specs[one.sender].start == "data" for one in kept):
+    if any(one.sequence > 0 and game.specs[one.sender].start == "data" for one in earliest_messages(kept)):
         notes.append(_FIRST_MESSAGE)
     if any(spec.stratified for spec in game.specs.values()):
         notes.append(_STRATIFIED)
@@ -218,28 +214,27 @@ def audit_batches(
     return concluded(experiment, tuple(findings), played, notes, budgets_of(game), _untested(game, kept, units))
 
 
-def membership_auc(
+def quick_membership(
     experiment: Experiment, game: Game, kept: Sequence[PublishedBatch], *, distance: int = 1
-) -> float | None:
-    """Returns the AUC of the strongest membership inference attack on the honest players.
+) -> tuple[float | None, float | None]:
+    """Returns the AUC of the `strongest_attack` on the honest players, and its share of members found.
 
     The attacker is `distance` edges away from a player, as in `audit_run`. By default it is a direct receiver.
 
     This is the quick part of an audit. It runs only the attacks that need no replays of the game (shadow games),
-    and uses at most 200 held-out rows of each player without groups. The result is None if no message was kept, or
-    if there are too few rows to attack.
+    and uses at most 200 held-out rows of each player without groups. A value is None if no message was kept, or
+    if there are too few rows for it.
     """
     victims = [victim for victim in victims_of(experiment, game, []) if victim.spec.conduct is None]
     units = [unit for unit in _units(game, kept, victims, [], distance) if unit.distance == distance]
+    scores = []
     for number, unit in enumerate(units):
-        others = unit.others
+        others, rng = unit.others, np.random.default_rng(number)
         if others.groups is None:  # A sample would make the held-out groups smaller than the training groups.
-            others = others.select(np.random.default_rng(number).permutation(len(others))[:_QUICK_ROWS])
+            others = others.select(rng.permutation(len(others))[:_QUICK_ROWS])
         with limited_threads(1):
-            # The copy shares its `scores` dictionary with `unit`, which therefore gets the results.
-            _attack(replace(unit, others=others), np.random.default_rng(number))
-    found = (pooled([unit.scores[name] for unit in units if name in unit.scores]) for name in ATTACKS)
-    return max((attack.auc for attack in found if attack is not None), default=None)
+            scores.append(attack_player(unit.members, others, unit.received(), unit.label, rng))
+    return strongest_attack(scores) or (None, None)
 
 
 def _missing_first_messages(game: Game, kept: Sequence[PublishedBatch]) -> Iterator[str]:
@@ -299,17 +294,14 @@ class _Unit:
     members: MaskedRows
     others: MaskedRows
     encoder: RowEncoder
-    reference: Sequence[Batch]
-    """Messages of players other than the victim and the publishers."""
+    label: str | None
+    first: Batch | None
+    """The victim's first message, if the attacker receives it among others."""
     scores: dict[str, RowScores] = field(default_factory=dict)
     """The membership scores of the training rows and the held-out rows, by attack name. Each attack adds its entry."""
 
     def __str__(self) -> str:
         return f"player {self.victim.player} at distance {self.distance}"
-
-    def record(self, attack: str, scores: RowScores) -> None:
-        """Stores an attack's scores of all rows, or their means if the rows have groups."""
-        self.scores[attack] = by_group(scores, self.members.groups, self.others.groups)
 
     def received(self) -> Batch:
         """Returns all published rows that the attacker receives, as one batch.
@@ -318,18 +310,12 @@ class _Unit:
         """
         return Batch.concatenate([b.restrict(self.encoder.space) for b in self.published])
 
-    def imputed(self, published: Batch) -> tuple[Batch, Batch]:
-        """Returns the members (training rows) and the non-members (held-out rows), with missing values imputed.
-
-        Both groups are imputed from the published rows in the same way.
-        """
-        return self.members.imputed(published, self.encoder.encode), self.others.imputed(published, self.encoder.encode)
-
 
 def _units(
     game: Game, kept: Sequence[PublishedBatch], victims: Sequence[Victim], notes: list[str], farthest: int
 ) -> list[_Unit]:
     by_sender = batches_by_sender(kept)
+    firsts = {one.sender: one.batch for one in earliest_messages(kept) if one.sequence == 0}
     graph = message_graph(game)
     positions = by_position(game.players)
     units = []
@@ -343,38 +329,25 @@ def _units(
             if space is None:
                 continue
             members, others = victim.sides(space)
-            encoder = RowEncoder(space, Batch.concatenate([members.batch, others.batch]), victim.spec.family)
-            reference = reference_messages(by_sender, {victim.player, *publishers})
-            units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder, reference))
+            encoder = RowEncoder(members.followed_by(others).batch)
+            label = label_in(space, victim.spec)
+            first = firsts.get(victim.player) if distance == 1 and len(batches) > 1 else None
+            units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder, label, first))
     most = max((sum(map(len, unit.published)) for unit in units), default=0)
     if most > MOST_ROWS:
         notes.append(
-            f"An attacker received up to {most:,} published rows. Distances and densities use at most {MOST_ROWS:,} "
-            f"evenly spaced rows, and covariances at most {_MOST_VARIED:,}; all other statistics use every row."
+            f"An attacker received up to {most:,} published rows. Distances use at most {MOST_ROWS:,} "
+            f"evenly spaced rows, and the other membership inference attacks at most {MOST_SENT:,}."
         )
     return units
 
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Runs the membership inference attacks that need no replays of the run, and stores their scores in `unit`."""
-    encoder, rows = unit.encoder, thinned_rows(unit.received())
-    sides = unit.imputed(rows)
-    spec = unit.victim.spec
-    label = label_in(encoder.space, spec)
-    varied = thinned_rows(unit.received(), _MOST_VARIED)
-    unit.record("nearest", nearest(encoder, *sides, rows))
-    if unit.reference:
-        calibrated = calibrated_distance(encoder, unit.members, unit.others, rows, unit.reference, MOST_ROWS)
-        unit.record("calibrated-distance", calibrated)
-    unit.record("mahalanobis", mahalanobis(encoder, *sides, varied, label))
-    if numbered(unit.others.groups, len(unit.others))[1] > 1:  # This attack splits the held-out groups.
-        groups = unit.members.groups, unit.others.groups
-        unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng, *groups)
-    unit.record("least-squares", least_squares(encoder, *sides, unit.received(), label))
-    if spec.private is not None:
-        unit.record("projected-least-squares", projected_least_squares(encoder, *sides, varied, label))
-    if uses_mixture(spec) and (scores := mixture_ratio(*sides, varied, rng, unit.victim.groups)):
-        unit.record("mixture-ratio", scores)
+    unit.scores.update(attack_player(unit.members, unit.others, unit.received(), unit.label, rng))
+    if unit.first is not None:  # Later messages dilute it with the rows of other players.
+        alone = attack_player(unit.members, unit.others, unit.first.restrict(unit.encoder.space), unit.label, rng)
+        unit.scores.update({f"{name}, first message": scores for name, scores in alone.items()})
 
 
 def _shadow_attack(
@@ -411,20 +384,37 @@ def _shadow_attack(
         for unit in attacked:
             masks = np.stack([by_player[unit.victim.player] for by_player in learned])
             in_shadows = np.stack([by_unit[unit] for by_unit in statistics])
-            unit.record("likelihood-ratio", likelihood_ratio(masks, in_shadows, _statistics(unit), len(unit.members)))
+            ratios = likelihood_ratio(masks, in_shadows, _statistics(unit))
+            unit.scores[LIKELIHOOD_RATIO] = by_membership(ratios, len(unit.members), unit.victim.groups)
     return len(learned)
 
 
 def _statistics(unit: _Unit) -> Matrix:
     """Returns the features of the likelihood-ratio attack, `[n, 2]`.
 
-    The first feature of a row is its `RowEncoder.trace` score. The second is the negative log of its distance to the
-    nearest published row.
+    They are a row's score from `least_squares`, and the negative log of its distance to the nearest published row.
     """
-    encoder, received = unit.encoder, unit.received()
-    rows = Batch.concatenate(unit.imputed(thinned_rows(received)))
-    near = distances(encoder.encode(rows), encoder.encode(thinned_rows(received)))
-    return np.stack([encoder.trace(rows, encoder.mean_statistics(received)), -np.log(near + 1e-3)], axis=1)
+    received = thinned_rows(unit.received(), MOST_SENT)
+    rows = unit.members.followed_by(unit.others).imputed(thinned_rows(received), unit.encoder)
+    candidates, sent = unit.encoder.encode(rows), unit.encoder.encode(received)
+    means = by_class(candidates, classes_of(rows, unit.label), sent, classes_of(received, unit.label), least_squares)
+    near = distances(candidates, evenly_spaced_rows(sent, MOST_ROWS))[:, 0]
+    return np.stack([means, -np.log(near + 1e-3)], axis=1)
+
+
+def _canary_scores(unit: _Unit) -> dict[str, RowScores]:
+    """Scores the canaries against their decoys. They have no classes, because each of their values is independent."""
+    if unit.victim.canaries is None:
+        return {}
+    encoder, received = unit.encoder, thinned_rows(unit.received(), MOST_SENT)
+    donors = thinned_rows(received)  # Held-out rows may hold variables that the canaries lack.
+    rows = MaskedRows.of([*unit.victim.canaries, donors], encoder.space).select(slice(-len(donors)))
+    candidates = encoder.encode(rows.imputed(donors, encoder))
+    scores = {
+        "nearest": -distances(candidates, encoder.encode(donors))[:, 0],
+        "least-squares": least_squares(candidates, encoder.encode(received)),
+    }
+    return {name: by_membership(values, len(unit.victim.canaries[0]), None) for name, values in scores.items()}
 
 
 def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
@@ -434,15 +424,7 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
     also runs the attacks on canaries (artificial training rows) and the attacks on tabular data.
     """
     encoder, rows = unit.encoder, thinned_rows(unit.received())
-    on_canaries: dict[str, RowScores] = {}
-    if unit.victim.canaries is not None:
-        # Held-out rows may hold variables that the canaries lack.
-        both = MaskedRows.of([*unit.victim.canaries, rows], encoder.space).imputed(rows, encoder.encode)
-        first, last = np.cumsum([len(b) for b in unit.victim.canaries]).tolist()
-        planted, decoys = both.select(slice(first)), both.select(slice(first, last))
-        on_canaries["nearest"] = nearest(encoder, planted, decoys, rows)
-        mean = encoder.mean_statistics(unit.received())
-        on_canaries["trace"] = RowScores(encoder.trace(planted, mean), encoder.trace(decoys, mean))
+    on_canaries = _canary_scores(unit)
     sides = [unit.members, unit.others]
     members, others = (few_of_each_group(side, 1, rng) for side in sides)
     if unit.victim.groups is not None:  # A group counts as copied if any of its rows is.
@@ -452,7 +434,7 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
         distance=unit.distance,
         publishers=unit.publishers,
         rows=sum(map(len, unit.published)),
-        attacks={a: strength(unit.scores[a]) if a in unit.scores else None for a in listed_attacks(unit.scores)},
+        attacks=pooled_attacks([unit.scores]),
         reconstruction=reconstruction(encoder, sides[0], sides[1], unit.published, rows),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
         tables=attack_table(members, others, unit.received(), rng) if is_table(encoder.space) else {},

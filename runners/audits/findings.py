@@ -1,6 +1,6 @@
 """The results of an audit: the findings for each player and distance, the privacy budgets, and the verdict."""
 
-from collections.abc import Container, Hashable, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -11,6 +11,7 @@ from ...agents.models.describing.description import describe_player
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
 from ...topology._support.notes import Note
+from ...topology._support.values.mappings import by_key
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import written_content
 from ..multiple_testing import holm
@@ -23,27 +24,10 @@ from .auc import (
 )
 from .table_attacks import TABLE_ATTACKS, TableRisk
 
-ATTACKS = (
-    "nearest",
-    "calibrated-distance",
-    "mahalanobis",
-    "density-ratio",
-    "least-squares",
-    "projected-least-squares",
-    "mixture-ratio",
-    "likelihood-ratio",
-)
-"""The names of the membership inference attacks.
+LIKELIHOOD_RATIO = "likelihood-ratio"
+"""The name of the attack that needs shadow games. A finding lists it even if it was not run."""
 
-Only `likelihood-ratio` needs replays of the run (shadow games). `mixture-ratio` runs only on players that generate
-their messages with a low-rank mixture, and `projected-least-squares` only on players with a privacy budget.
-`calibrated-distance` needs the message of a second sender.
-"""
-
-_OF_SOME_PLAYERS = ("calibrated-distance", "projected-least-squares", "mixture-ratio")
-
-
-ON_CANARIES = ("nearest", "trace")
+ON_CANARIES = ("nearest", "least-squares")
 """The names of the attacks on canaries (artificial training rows). `Finding.scores` adds the prefix `canaries,`."""
 
 
@@ -241,7 +225,7 @@ def concluded(
             if result is not None:
                 same_kind = families.setdefault(type(result), {})  # these are corrected together
                 same_kind[len(tests)] = result.p
-                test = Note(f"{name} of {who}", kind="membership inference" if name in ATTACKS else None)
+                test = Note(f"{name} of {who}", kind="membership inference" if name in finding.attacks else None)
                 tests.append((finding.distance, test))
     corrected = [
         (value * len(families), number)
@@ -262,9 +246,11 @@ def concluded(
     )
 
 
-def listed_attacks(scored: Container[str]) -> list[str]:
-    """Returns the attacks that a finding lists, given those with scores. Some are listed only if they ran."""
-    return [name for name in ATTACKS if name not in _OF_SOME_PLAYERS or name in scored]
+def pooled_attacks(players: Sequence[Mapping[str, RowScores]]) -> dict[str, Strength | None]:
+    """Returns the strength of each membership inference attack on the players that have its scores."""
+    scores = by_key(item for player in players for item in player.items() if not item[0].startswith("canaries, "))
+    scores.setdefault(LIKELIHOOD_RATIO, [])
+    return {name: pooled(one, attacks=len(scores)) for name, one in scores.items()}
 
 
 def _together(distance: int, findings: Sequence[Finding]) -> Finding:
@@ -283,7 +269,7 @@ def _together(distance: int, findings: Sequence[Finding]) -> Finding:
         distance=distance,
         publishers=tuple(dict.fromkeys(p for f in findings for p in f.publishers)),
         rows=max(f.rows for f in findings),
-        attacks={attack: pooled(pool(attack)) for attack in listed_attacks({a for f in findings for a in f.scores})},
+        attacks=pooled_attacks([f.scores for f in findings]),
         canaries=exposed({attack: pool(f"canaries, {attack}") for attack in ON_CANARIES}),
         tables={attack: pooled_risk([r for r in each if r is not None]) for attack, each in risks.items() if each},
         # the pooled AUC is a mean over players

@@ -1,14 +1,14 @@
 """Masking and imputation of rows with missing values, for the attacks of an audit."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.models.encoding import one_hot_width
 from ...games import Batch, Space
 from ...games.data.partition.private_rows import by_variables
+from .row_encoder import RowEncoder, encoded_width
 
 Groups = NDArray[np.int64] | None
 
@@ -60,6 +60,11 @@ class MaskedRows:
             self.batch.select(rows), self.present[rows], None if self.groups is None else self.groups[rows]
         )
 
+    def followed_by(self, rest: "MaskedRows") -> "MaskedRows":
+        """Returns these rows and then those of `rest`, which have the same variables."""
+        groups = None if self.groups is None or rest.groups is None else np.r_[self.groups, rest.groups]
+        return MaskedRows(Batch.concatenate([self.batch, rest.batch]), np.r_[self.present, rest.present], groups)
+
     def parts(self) -> tuple[Batch, ...]:
         """Splits the rows into batches without missing values, with one batch for each set of observed variables.
 
@@ -72,7 +77,11 @@ class MaskedRows:
         sizes = [v.size for v in self.batch.space]
         return np.where(np.repeat(self.present, sizes, axis=1), self.batch.matrix(), np.nan)
 
-    def imputed(self, donors: Batch, encode: Callable[[Batch], NDArray[np.float64]]) -> Batch:
+    def encoded_mask(self) -> NDArray[np.bool_]:
+        """Returns which coordinates of `RowEncoder` belong to values that are not missing, `[n, d]`."""
+        return np.repeat(self.present, list(map(encoded_width, self.batch.space)), axis=1)
+
+    def imputed(self, donors: Batch, encoder: RowEncoder) -> Batch:
         """Fills each row's missing values from the complete row (donor) that is nearest in the observed variables.
 
         This is nearest-neighbour hot-deck imputation. An imputed row differs from its donor only in the observed
@@ -81,13 +90,13 @@ class MaskedRows:
 
         Arguments:
             donors: complete rows over the same space.
-            encode: a function that maps rows to coordinates in the order of the variables, with one-hot categories.
+            encoder: the encoding in which distances are measured.
         """
         if self.present.all():
             return self.batch
         space = self.batch.space
-        mask, candidates = np.repeat(self.present, list(map(one_hot_width, space)), axis=1), encode(donors)
-        rows, squares, step = encode(self.batch) * mask, candidates**2, max(1, _BLOCK // len(donors))
+        mask, candidates = self.encoded_mask(), encoder.encode(donors)
+        rows, squares, step = encoder.encode(self.batch) * mask, candidates**2, max(1, _BLOCK // len(donors))
         nearest = np.concatenate(
             [
                 (mask[start : start + step] @ squares.T - 2 * rows[start : start + step] @ candidates.T).argmin(axis=1)

@@ -9,15 +9,17 @@ from numpy.typing import NDArray
 
 from .auc import RowScores
 from .gaps import Groups, MaskedRows
+from .row_encoder import Matrix
 
 
-def by_group(scores: RowScores, members: Groups, others: Groups) -> RowScores:
-    """Returns the mean score of each group, given the groups of the members and of the non-members."""
-    if members is None or others is None:
-        return scores
+def by_membership(scores: Matrix, members: int, groups: Groups) -> RowScores:
+    """Splits the scores of rows, `[n]`, of which the first are `members`. A group gets the mean score of its rows."""
+    sides = np.split(scores, [members])
+    if groups is None:
+        return RowScores(*sides)
     means, keys = [], []
-    for values, groups in ((scores.members, members), (scores.others, others)):
-        distinct, numbers, sizes = np.unique(groups, return_inverse=True, return_counts=True)
+    for values, side in zip(sides, np.split(groups, [members]), strict=True):
+        distinct, numbers, sizes = np.unique(side, return_inverse=True, return_counts=True)
         means.append(np.bincount(numbers, values) / sizes)
         keys += distinct.tolist()
     return RowScores(*means, groups=keys)

@@ -51,8 +51,8 @@ def _page(audit: Audit) -> str:
     """Renders the HTML page of an audit, with the verdict, a plot and sortable tables."""
     figure = draw_audit(audit)
     title = (
-        "AUC of each membership inference attack on all players together, by distance, with 95 % confidence "
-        "intervals; 0.5 is random guessing"
+        "AUC of each membership inference attack on all players together, by distance, with simultaneous 95 % "
+        "confidence intervals; 0.5 is random guessing"
     )
     return render_page(
         "audit_page.html",
@@ -153,7 +153,7 @@ def draw_audit(audit: Audit) -> Picture | None:
     shown = by_key((name, (one.distance, s)) for one in audit.together for name, s in strengths(one).items())
     if not shown:
         return None
-    figure, (panel,) = new_picture(6.4, 3.6)
+    figure, (panel,) = new_picture(7.2, max(3.6, 0.25 * len(shown)))
     panel.axhline(0.5, color="black", linestyle="--", linewidth=1, label="random guessing")
     offsets = (np.arange(len(shown)) - (len(shown) - 1) / 2) * 0.6 / len(shown)  # attacks stand side by side
     for k, (name, points) in enumerate(shown.items()):
@@ -161,7 +161,8 @@ def draw_audit(audit: Audit) -> Picture | None:
         x = [distance + offsets[k] for distance, _ in points]
         bars = np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas])
         colour = COLOURS[k % len(COLOURS)]
-        panel.errorbar(x, areas, yerr=bars, color=colour, marker=MARKS[k], linestyle="none", capsize=3, label=name)
+        mark = MARKS[k % len(MARKS)]
+        panel.errorbar(x, areas, yerr=bars, color=colour, marker=mark, linestyle="none", capsize=3, label=name)
     if bounds := [(f.bound, f.distance - 0.45, f.distance + 0.45) for f in audit.together if f.bound is not None]:
         panel.hlines(*zip(*bounds, strict=True), color=COLOURS[6], linewidth=3, label="AUC bound from ε")
     low, high = panel.get_ylim()

@@ -1,80 +1,101 @@
-"""The encoding of rows that the membership inference attacks share."""
+"""The encoding of rows that the attacks share, and distances between encoded rows."""
 
 from typing import final
 
 import numpy as np
+from numpy.typing import NDArray
 
-from ...agents.models.encoding import one_hot_columns
-from ...games import Batch, ExponentialFamily, Space, Variable
-from .table_attacks import Matrix, units_of
+from ...agents.metrics.scoring.scores import evenly_spaced
+from ...agents.models.encoding import one_hot_columns, one_hot_width
+from ...games import Batch, Variable
+from ...games.embedding.features import FEATURES, hashed_trigrams
+from ...games.variables.variable import is_text
 
-_BLOCK = 4_000
-"""The largest number of rows whose statistics are averaged at once."""
+Matrix = NDArray[np.float64]
+
+MOST_ROWS = 4_000
+"""The largest number of published rows to which distances are computed."""
+
+_BLOCK = 1 << 20
+"""The maximum number of distances that are computed at a time."""
 
 
 @final
 class RowEncoder:
     """The attacker's encoding of rows as feature vectors.
 
-    Counts are transformed to log(1 + count). Counts and continuous values are then divided by their standard deviation.
-    Categories are one-hot encoded, so two different categories are √2 apart, like two differing binary values.
+    Numbers are divided by their standard deviation. The pixels of an image share one, because the rare values at its
+    border would otherwise dominate. Categories are one-hot encoded, and a text becomes the hashed counts of its
+    trigrams.
 
     Arguments:
-        space: the variables that the attacker receives.
         scale: the rows from which standard deviations are computed. The attacker is assumed to know these scales.
-        family: the exponential family of the player's model, or None if the model has no such family. The method
-            `statistics` uses the sufficient statistics of the family if the family's space equals `space`.
     """
 
-    def __init__(self, space: Space, scale: Batch, family: ExponentialFamily | None = None) -> None:
-        self.space = space
-        self._family = family if family is not None and family.space == space else None
-        self._units = {}
-        for v in space:
-            if v.kind in ("real", "count"):
-                self._units[v.name] = units_of(_floats(v, scale))
-        statistics = self.statistics(scale)
-        self._centre, self._spread = statistics.mean(axis=0), statistics.var(axis=0)
-        self._spread = self._spread + 0.01 * max(float(self._spread.mean()), 1e-12)
+    def __init__(self, scale: Batch) -> None:
+        self.space = scale.space
+        self._units = {v.name: _unit(v, scale) for v in self.space}
 
     def encode(self, batch: Batch) -> Matrix:
-        """Returns the coordinates in which distances between rows are measured, `[n, d]`."""
-        # Bits and categories have no unit.
-        return np.hstack([_floats(v, batch) / self._units.get(v.name, 1.0) for v in self.space])
+        """Returns the coordinates of the rows, `[n, d]`, in the order of the variables."""
+        return np.hstack([_floats(v, batch) / self._units[v.name] for v in self.space])
 
-    def statistics(self, batch: Batch) -> Matrix:
-        """Returns the sufficient statistics of each row, `[n, s]`.
 
-        If the model has no exponential family, the encoded coordinates of the rows are returned instead.
-        """
-        return self.encode(batch) if self._family is None else np.asarray(self._family.statistics(batch), np.float64)
+def encoded_width(variable: Variable) -> int:
+    """Returns the number of coordinates that `RowEncoder` gives a variable."""
+    return FEATURES if is_text(variable) else one_hot_width(variable)
 
-    def mean_statistics(self, batch: Batch) -> Matrix:
-        """Returns the mean of `statistics` over the rows, `[s]`. It is computed in blocks to bound the memory."""
-        if len(batch) > _BLOCK:
-            blocks = batch._blocks(_BLOCK)
-            return np.asarray(sum(len(block) * self.mean_statistics(block) for block in blocks)) / len(batch)
-        if self._family is None:
-            return np.asarray(self.encode(batch).mean(axis=0))
-        return np.asarray(self._family.mean_statistics(batch), np.float64)
 
-    def trace(self, rows: Batch, mean: Matrix) -> Matrix:
-        """Scores each row for membership, `[n]`. This tracing attack uses the mean of the published rows.
+def units_of(rows: Matrix) -> Matrix:
+    """Returns the standard deviation of each column of `rows`, `[d]`, ignoring NaNs.
 
-        The published mean deviates from the population mean. The score measures how well the row correlates with that
-        deviation.
+    A constant column gets the value 1. Its computed deviation is only a rounding error, and dividing by that error
+    would let the column dominate.
+    """
+    deviation = np.nanstd(rows, axis=0)
+    return np.where((np.nanmax(rows, axis=0) > np.nanmin(rows, axis=0)) & (deviation > 0), deviation, 1.0)
 
-        The score of a row x is ⟨φ(x) − m, (φ̄ − m)/v⟩, where φ(x) is the row's `statistics`, and m and v are their mean
-        and variances in the population. The argument `mean` is φ̄, the `mean_statistics` of the published rows.
-        Training rows (members) score high, because they pull φ̄ towards themselves.
 
-        Source: N. Homer et al., Resolving Individuals Contributing Trace Amounts of DNA to Highly Complex Mixtures,
-        2008; C. Dwork et al., Robust Traceability from Trace Amounts, 2015.
-        """
-        shift = (mean - self._centre) / self._spread
-        return np.asarray((self.statistics(rows) - self._centre) @ shift)
+def thinned_rows(batch: Batch, most: int = MOST_ROWS) -> Batch:
+    """Returns at most `most` evenly spaced rows of a batch."""
+    return batch if len(batch) <= most else evenly_spaced(batch, most)
+
+
+def evenly_spaced_rows(rows: Matrix, most: int) -> Matrix:
+    """Returns at most `most` evenly spaced rows of a matrix."""
+    return rows if len(rows) <= most else rows[np.linspace(0, len(rows) - 1, most).astype(np.int64)]
+
+
+def distances(rows: Matrix, others: Matrix, *, apart: bool = False, neighbours: int = 1) -> Matrix:
+    """Returns the Euclidean distances from each row to its nearest neighbours in `others`, `[n, neighbours]`.
+
+    Arguments:
+        rows: `[n, d]`.
+        others: `[k, d]`, k ≥ 1.
+        apart: whether both arrays are the same, in which case no row counts as its own neighbour.
+        neighbours: the number of nearest rows, if `others` has so many.
+    """
+    halves = np.einsum("kd,kd->k", others, others) / 2
+    step = max(1, _BLOCK // max(others.shape))
+    found = np.empty((len(rows), min(neighbours, len(others) - apart)))
+    for start in range(0, len(rows), step):
+        block = rows[start : start + step]
+        remoteness = halves - block @ others.T  # increases with the distance
+        if apart:
+            np.fill_diagonal(remoteness[:, start:], np.inf)
+        for rank in range(found.shape[1]):
+            closest = remoteness.argmin(axis=1)  # The product loses digits, so it only selects the neighbour.
+            found[start : start + step, rank] = np.linalg.norm(block - others[closest], axis=1)
+            remoteness[np.arange(len(block)), closest] = np.inf
+    return found
 
 
 def _floats(variable: Variable, batch: Batch) -> Matrix:
-    floats = one_hot_columns(variable, batch)
-    return np.log1p(floats) if variable.kind == "count" else floats
+    return hashed_trigrams(variable, batch) if is_text(variable) else one_hot_columns(variable, batch)
+
+
+def _unit(variable: Variable, rows: Batch) -> Matrix:
+    if variable.kind not in ("real", "count"):
+        return np.ones(1)
+    values = _floats(variable, rows)
+    return units_of(values.reshape(-1, 1) if len(variable.shape) > 1 else values)

@@ -1,7 +1,7 @@
 """The opening of an audit: how serious the leak is, and what to do about it."""
 
 from ...topology._support.notes import has_kind
-from .auc import Strength
+from .auc import RATES, Strength
 from .findings import Audit, Finding
 
 _SERIOUS = 0.8
@@ -28,14 +28,18 @@ def seriousness(auc: float) -> str:
     >>> seriousness(0.55), seriousness(0.7), seriousness(0.99)
     ('small', 'moderate', 'serious')
     """
-    if is_serious(auc):
+    if auc >= _SERIOUS:
         return "serious"
     return "moderate" if auc >= _MODERATE else "small"
 
 
-def is_serious(auc: float) -> bool:
-    """Returns whether a significant leak with this AUC is called serious."""
-    return auc >= _SERIOUS
+def found_text(found: float | None) -> str:
+    """Returns the clause on the share of members found, which follows an AUC. It is empty if the share is unknown.
+
+    >>> found_text(0.25)
+    '; 25 % of members found at 1 % false alarms'
+    """
+    return "" if found is None else f"; {100 * found:.0f} % of members found at {100 * RATES[0]:.0f} % false alarms"
 
 
 def _leak_text(audit: Audit) -> str:
@@ -48,7 +52,7 @@ def _leak_text(audit: Audit) -> str:
     lower_limit = overall[1].auc_interval[0]
     text = (
         f"an attacker can rank a training {unit} above a held-out {unit} in at least {100 * lower_limit:.0f} % of "
-        f"all pairs (AUC {overall[1].auc:.2f}, where 0.5 is chance)."
+        f"all pairs (AUC {overall[1].auc:.2f}, where 0.5 is chance{found_text(overall[1].rates[RATES[0]])})."
     )
     if (worst := _strongest(audit.players)) is not None:
         finding, result = worst
@@ -66,7 +70,8 @@ def _no_leak_text(audit: Audit) -> str:
     best = overall[1]
     return (
         f"No leak found: the strongest attack is not significantly better than chance (AUC {best.auc:.2f}, where 0.5 "
-        f"is chance), but an AUC below {best.visible:.2f} would likely have been missed."
+        f"is chance{found_text(best.rates[RATES[0]])}), but an AUC below {best.visible:.2f} would likely have been "
+        "missed."
     )
 
 

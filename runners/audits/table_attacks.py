@@ -15,8 +15,8 @@ from scipy.special import ndtri
 
 from ...games import Batch, Space
 from .gaps import MaskedRows
+from .row_encoder import Matrix, units_of
 
-Matrix = NDArray[np.float64]
 Hits = NDArray[np.bool_]
 _Predicate = list[tuple[int, str, float]]
 """A conjunction of conditions, each given as a column, a comparison operator and a value."""
@@ -138,16 +138,6 @@ def attack_table(
     single = [_singled_out(predicates, targets, table, rng) for predicates in (_rare(table, rng), _corners(table, rng))]
     rest = [_linked(targets, table, rng), _inferred(targets, table, rng)]
     return dict(zip(TABLE_ATTACKS, [*single, *rest], strict=True))
-
-
-def units_of(rows: Matrix) -> Matrix:
-    """Returns the standard deviation of each column of `rows`, `[d]`, ignoring NaNs.
-
-    A constant column gets the value 1. Its computed deviation is only a rounding error, and dividing by that error
-    would let the column dominate.
-    """
-    deviation = np.nanstd(rows, axis=0)
-    return np.where((np.nanmax(rows, axis=0) > np.nanmin(rows, axis=0)) & (deviation > 0), deviation, 1.0)
 
 
 # --- singling out -------------------------------------------------------------------------------------------------

@@ -12,7 +12,6 @@ OWNERS = {
     "runners/experiments/sections/model/kinds.py",  # registers all kinds
     "runners/experiments/sections/model/keys.py",  # documents all kinds
     "runners/experiments/sections/model/release.py",  # chooses the private release
-    "runners/audits/membership/mixture_ratio.py",  # attacks mixtures
 }
 
 

@@ -90,7 +90,6 @@ class Description:
         takes_texts: whether it is written for texts. Its players then get the predictor on hashed n-grams, and the leak
             of a game of such players is measured by copied passages alone.
         without_scores: the note for a run in which it has no scores, if the general one would not help.
-        less_leaky: a kind whose messages of images leaked clearly less in the audits of docs/results/images.md.
     """
 
     tags: ModelTags = field(default_factory=ModelTags)
@@ -111,7 +110,6 @@ class Description:
     takes_pixels: bool = False
     takes_texts: bool = False
     without_scores: str = ""
-    less_leaky: str | None = None
 
     @property
     def learns_in_one_move(self) -> bool:

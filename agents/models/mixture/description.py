@@ -46,7 +46,6 @@ DESCRIPTION = Description(
     cost=Cost(start=0.45, row=3e-5, value=1e-7),  # More rows make more clusters.
     recommend=_recommend,
     gaussian_release=True,
-    less_leaky="flow-matching",
 )
 
 

@@ -13,20 +13,14 @@ from typer.testing import CliRunner, Result
 from nashgossip.agents import EmpiricalModel, ExponentialFamilyModel
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space, Variable
 from nashgossip.runners import Audit, audit_run, build_game, load_experiment, rounds, run_experiment, virtual
-from nashgossip.runners.audits.auc import RowScores, exposure, strength
+from nashgossip.runners.audits.auc import RowScores, exposure, pooled, strength
 from nashgossip.runners.audits.audit import audit_batches
+from nashgossip.runners.audits.copied_rows import copies, reconstruction
 from nashgossip.runners.audits.gaps import MaskedRows
-from nashgossip.runners.audits.membership.row_attacks import (
-    copies,
-    density_ratio,
-    distances,
-    likelihood_ratio,
-    mahalanobis,
-    nearest,
-    reconstruction,
-)
+from nashgossip.runners.audits.groups import by_membership
+from nashgossip.runners.audits.membership.likelihood_ratio import likelihood_ratio
 from nashgossip.runners.audits.page import audit_lines, write_audit
-from nashgossip.runners.audits.row_encoder import RowEncoder
+from nashgossip.runners.audits.row_encoder import RowEncoder, distances
 from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import victims_of
 from nashgossip.runners.cli.main import app
@@ -88,10 +82,10 @@ def test_who_memorises_is_caught_at_every_distance():
     assert found.leaks == {1: True, 2: True, 3: True}
     first = found.together[0]
     for name in ("nearest", "likelihood-ratio"):
-        told = first.attacks[name]
+        told = pooled([one.scores[name] for one in found.players if one.distance == 1])
+        assert told.auc == first.attacks[name].auc
         assert told.auc_interval[0] > 0.9
         assert told.rates[0.01] > 0.9
-    assert first.attacks["density-ratio"].auc_interval[0] > 0.6
     for one in found.players:
         if one.distance == 1:  # half of 200 rows or more are copies of its 40: each is missed with e^-2.5 = 0.082
             assert one.reconstruction["copied"]["members"]["share"] > 0.918 - 4 * np.sqrt(0.918 * 0.082 / 40)
@@ -114,11 +108,7 @@ def test_the_page_says_how_many_rows_it_leaves_out(tmp_path, monkeypatch):
 @pytest.mark.parametrize("runs", [12])
 def test_who_ignores_its_rows_is_accused_no_more_often_than_promised(runs: int):
     audits = [audited(path_game(Deaf, 100 + k), k) for k in range(runs)]
-    assert all(
-        set(a.together[0].attacks)
-        == {"nearest", "calibrated-distance", "mahalanobis", "density-ratio", "least-squares", "likelihood-ratio"}
-        for a in audits
-    )
+    assert all(all(a.together[0].attacks.values()) for a in audits)
     assert all(a.shadows == 8 and len(a.notes) == 1 for a in audits)
     assert sum(any(a.leaks.values()) for a in audits) <= binom.ppf(0.999, runs, 0.05)
     tests = [told for a in audits for f in a.together for told in f.attacks.values()]
@@ -155,12 +145,11 @@ def test_the_likelihood_ratio_is_that_of_the_law_where_the_law_is_known():
     learned = rng.random((games, n)) < 0.5
     shadows = (base + shift * learned + rng.standard_normal((games, n)))[:, :, None]
     told = (base + shift * (np.arange(n) < n // 2) + rng.standard_normal(n))[:, None]
-    measured = strength(likelihood_ratio(learned, shadows, told, n // 2))
+    measured = strength(by_membership(likelihood_ratio(learned, shadows, told), n // 2, None))
     assert measured.auc == pytest.approx(0.760, abs=0.03)  # Φ(1/√2)
     nothing = (base + rng.standard_normal((games, n)))[:, :, None]
-    assert (
-        strength(likelihood_ratio(learned, nothing, told - shift * (np.arange(n) < n // 2)[:, None], n // 2)).p > 0.01
-    )
+    ratios = likelihood_ratio(learned, nothing, told - shift * (np.arange(n) < n // 2)[:, None])
+    assert strength(by_membership(ratios, n // 2, None)).p > 0.01
 
 
 def test_every_row_is_held_out_as_often_in_shadow_games():
@@ -214,13 +203,11 @@ def test_an_experiment_in_this_process_is_unchanged() -> None:
 def test_distances_by_hand():
     space = Space((Variable("c", "categorical", categories=3), Variable("b", "binary"), Variable("n", "count")))
     rows = space.batch({"c": [0, 1, 1], "b": [0, 0, 1], "n": [0, 0, 0]})
-    encoder = RowEncoder(space, rows)
+    encoder = RowEncoder(rows)
     seen = encoder.encode(rows)
-    assert distances(seen[:1], seen[1:]) == pytest.approx([np.sqrt(2)])
-    assert distances(seen, seen, apart=True) == pytest.approx([np.sqrt(2), 1, 1])
+    assert distances(seen[:1], seen[1:])[:, 0] == pytest.approx([np.sqrt(2)])
+    assert distances(seen, seen, apart=True)[:, 0] == pytest.approx([np.sqrt(2), 1, 1])
     assert copies(MaskedRows.of([rows]), [rows.select([1]), rows.select([0])]).tolist() == [True, True, False]
-    scores = nearest(encoder, rows.select([0]), rows.select([2]), rows.select([0, 1]))
-    assert (scores.members.tolist(), scores.others.tolist()) == ([0.0], [-1.0])
 
 
 def test_reconstruction_by_hand():
@@ -230,75 +217,11 @@ def test_reconstruction_by_hand():
         return space.batch({"x": np.array(values)})
 
     members, others, published = at(0, 10), at(20, 30), at(0, 11, 26)
-    encoder = RowEncoder(space, Batch.concatenate([members, others]))
+    encoder = RowEncoder(Batch.concatenate([members, others]))
     told = reconstruction(encoder, MaskedRows.of([members]), MaskedRows.of([others]), [published], published)
     assert (told["copied"]["members"]["share"], told["copied"]["others"]["share"]) == (0.5, 0)
     assert (told["close"]["members"]["share"], told["close"]["others"]["share"]) == (1.0, 1.0)
     assert told["distance"]["members"] == pytest.approx(0.5 / np.std([0, 10, 20, 30]))
-
-
-@pytest.mark.parametrize("labelled", [False, True])
-def test_directions_of_private_rows_give_them_away(labelled: bool) -> None:
-    """A Gaussian fitted to 30 rows of 60 values generates mixtures of them: none is near a private row.
-
-    Rows differ mostly in five directions, as images do, which hide the others from distances.
-    """
-    space = Space((*([Variable("c", "categorical", categories=2)] if labelled else []), Variable("x", "real", (60,))))
-    rng = np.random.default_rng(8)
-
-    def batch(x: np.ndarray, c: int) -> Batch:
-        return space.batch({"x": x, "c": np.full(len(x), c)} if labelled else {"x": x})
-
-    directions = 5 * rng.standard_normal((5, 60))
-
-    def real(n: int) -> np.ndarray:
-        return rng.standard_normal((n, 5)) @ directions + rng.standard_normal((n, 60))
-
-    def mixtures(x: np.ndarray) -> np.ndarray:
-        return rng.standard_normal((500, len(x))) @ (x - x.mean(axis=0)) / np.sqrt(len(x)) + x.mean(axis=0)
-
-    mine, theirs = [real(30), real(30)], [real(30), real(30)]
-    classes = range(2 if labelled else 1)
-    members, others, copied, fresh = (
-        Batch.concatenate([batch(of(c), c) for c in classes])
-        for of in (
-            lambda c: mine[c],
-            lambda c: theirs[c],
-            lambda c: mixtures(mine[c]),
-            lambda c: real(500),
-        )
-    )
-    encoder, label = RowEncoder(space, Batch.concatenate([members, others])), "c" if labelled else None
-    assert strength(mahalanobis(encoder, members, others, copied, label)).auc_interval[0] > 0.8
-    assert strength(nearest(encoder, members, others, copied)).auc < 0.75
-    assert strength(mahalanobis(encoder, members, others, fresh, label)).p > 0.01
-
-
-def test_a_density_ratio_tells_where_a_model_puts_too_much():
-    rng = np.random.default_rng(6)
-    members, others = (FAMILY.sample(np.zeros(6), 100, rng) for _ in range(2))
-    encoder = RowEncoder(SPACE, Batch.concatenate([members, others]))
-    jitter = members["x"][rng.integers(100, size=2000)] + 0.1 * rng.standard_normal((2000, 6))
-    caught = strength(density_ratio(encoder, members, others, SPACE.batch({"x": jitter}), rng))
-    fair = strength(density_ratio(encoder, members, others, FAMILY.sample(np.zeros(6), 2000, rng), rng))
-    assert caught.auc_interval[0] > 0.6
-    assert fair.p > 0.01
-
-
-@pytest.mark.slow
-def test_a_density_ratio_of_fresh_rows_accuses_as_often_as_its_test_says():
-    """Rows that are compared are not among those that the population is estimated from, so that all are independent."""
-    runs, small, strengths = 200, [0, 0], []
-    for k in range(runs):
-        rng = np.random.default_rng([7, k])
-        members, others, published = (FAMILY.sample(np.zeros(6), n, rng) for n in (40, 40, 100))
-        encoder = RowEncoder(SPACE, Batch.concatenate([members, others]))
-        strengths.append(strength(density_ratio(encoder, members, others, published, rng)))
-        small = [count + (strengths[-1].p < level) for count, level in zip(small, (0.05, 0.2), strict=True)]
-    assert {(s.members, s.others) for s in strengths} == {(40, 20)}
-    for count, level in zip(small, (0.05, 0.2), strict=True):
-        assert count <= binom.ppf(0.999, runs, level)
-    assert sum(s.auc_interval[0] <= 0.5 <= s.auc_interval[1] for s in strengths) >= binom.ppf(0.001, runs, 0.95)
 
 
 def test_exposure_of_a_guess_is_nothing():
@@ -388,7 +311,7 @@ def test_the_command_tells_a_verdict_and_writes_a_page(run: Path):
     assert "default-src 'none'" in page
     assert page.count("<script") == 1  # which sorts tables and says where they go on
     assert page.count("<svg") == 1
-    assert "canaries, trace" in page[page.index("<svg") : page.index("</svg>")]
+    assert "canaries, least-squares" in page[page.index("<svg") : page.index("</svg>")]
     assert "distance 1: LEAK" in page
     assert "Environment of the audit" in page
     assert "Singling out, linkability and attribute inference" in page
@@ -399,9 +322,9 @@ def test_the_command_tells_a_verdict_and_writes_a_page(run: Path):
 def test_json_is_one_object_and_the_seed_decides(tmp_path: Path):
     settings = ["topology.arguments.n=3", "moves=2", "audit.batches=2", "data.rows=100", "play.samples=20"]
     run = run_experiment("ring", settings, out=str(tmp_path / "run")).path
-    result = call("audit", str(run), "--json", "--shadows", "0", "--seed", "1")
+    result = call("audit", str(run), "--json", "--shadows", "8", "--seed", "1")
     assert result.exit_code == 0
-    again, other = (json.dumps(audit_run(run, shadows=0, seed=seed).figures()) + "\n" for seed in (1, 2))
+    again, other = (json.dumps(audit_run(run, shadows=8, seed=seed).figures()) + "\n" for seed in (1, 2))
     assert result.stdout == again != other
     assert {**json.loads(result.stdout), "format": FORMAT} == json.loads((run / "audit.json").read_text("utf-8"))
 

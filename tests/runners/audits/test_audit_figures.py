@@ -5,7 +5,7 @@ import pytest
 from scipy.stats import binom, norm
 from sklearn.metrics import roc_auc_score
 
-from nashgossip.runners.audits.auc import RowScores, pooled, strength
+from nashgossip.runners.audits.auc import RowScores, pooled, strength, strongest_attack
 
 
 def drawn(shift: float, m: int, n: int, *seed: int) -> RowScores:
@@ -136,6 +136,38 @@ def test_no_hits_are_not_taken_for_certainty():
     low, high = strength(scores).rate_intervals[0.01]
     assert low == 0.0
     assert 1 - 0.025 ** (1 / 50) <= high <= 1 - 0.0125 ** (1 / 50)
+
+
+def noise_of_attacks(m, n, *seed):
+    return {str(attack): drawn(0, m, n, *seed, attack) for attack in range(7)}
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize(("m", "n"), [(12, 3), (12, 7), (80, 20)])
+def test_choosing_the_strongest_attack_does_not_bias_its_area(m, n):
+    games = [[noise_of_attacks(m, n, run, player) for player in range(3)] for run in range(300)]
+    areas = [strongest_attack(players)[0] for players in games]
+    assert np.mean(areas) == pytest.approx(0.5, abs=3 * np.std(areas) / np.sqrt(len(areas)))
+
+
+def test_the_strongest_attack_keeps_its_area_and_its_share_of_members():
+    strong = drawn(2.0, 500, 500, 13)
+    expected = strength(strong)
+    found = strongest_attack([noise_of_attacks(500, 500, 14) | {"strong": strong}])
+    error = 1 / 500  # Each member is compared only with the non-members of its fold.
+    assert found == pytest.approx((expected.auc, expected.rates[0.01]), abs=2 * error)
+    assert strongest_attack([noise_of_attacks(500, 7, 14)]) is None
+
+
+def lead(scores):
+    return scores.members.mean() - scores.others.mean()
+
+
+def test_the_interval_of_the_strongest_of_several_attacks_covers_chance():
+    runs = 200
+    best = [max(noise_of_attacks(30, 30, run).values(), key=lead) for run in range(runs)]
+    assert covered(sum(strength(scores, attacks=7).auc_interval[0] <= 0.5 for scores in best), runs)
+    assert not covered(sum(strength(scores).auc_interval[0] <= 0.5 for scores in best), runs)
 
 
 def test_too_few_rows_say_nothing():

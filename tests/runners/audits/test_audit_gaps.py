@@ -16,10 +16,11 @@ from nashgossip.agents.metrics.scoring.regret import gain_of_clone
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data.partition.private_rows import by_variables
 from nashgossip.runners import audit_run, build_game, load_experiment, rounds, run_experiment
-from nashgossip.runners.audits.audit import RowEncoder, audit_batches
+from nashgossip.runners.audits.audit import audit_batches
 from nashgossip.runners.audits.gaps import MaskedRows
-from nashgossip.runners.audits.membership.row_attacks import nearest
+from nashgossip.runners.audits.membership.attacks import membership_scores
 from nashgossip.runners.audits.page import audit_lines, write_audit
+from nashgossip.runners.audits.row_encoder import RowEncoder
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -114,7 +115,7 @@ def test_gaps_are_filled_from_the_donor_that_is_nearest_in_the_observed_values()
     parts = [Space((space["x"],)).batch({"x": [[4.0, 4.0]]}), Space((space["c"],)).batch({"c": [0]})]
     rows = MaskedRows.of(parts, space)
     assert np.array_equal(rows.matrix(), [[np.nan, 4, 4], [0, np.nan, np.nan]], equal_nan=True)
-    assert rows.imputed(donors, RowEncoder(space, donors).encode).matrix().tolist() == [[2, 4, 4], [0, 0, 0]]
+    assert rows.imputed(donors, RowEncoder(donors)).matrix().tolist() == [[2, 4, 4], [0, 0, 0]]
 
 
 @pytest.fixture
@@ -174,5 +175,5 @@ def test_a_constant_column_does_not_hide_copies():
     members, others = (SPACE.batch({**complete_rows(30, rng).arrays, "d": np.full(30, 0.1)}) for _ in range(2))
     both = Batch.concatenate([members, others])
     assert both["d"].std() > 0  # by rounding
-    scores = nearest(RowEncoder(SPACE, both), members, others, members)
-    assert scores.members.min() > scores.others.max()
+    scores = membership_scores(MaskedRows.of([both]), members, None, rng)["nearest"]
+    assert scores[:30].min() > scores[30:].max()

@@ -12,7 +12,7 @@ from nashgossip.games import Game
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.runners import audit_run, build_game, load_experiment, read_run
 from nashgossip.runners.audits.auc import RowScores, auc_test
-from nashgossip.runners.audits.audit import membership_auc
+from nashgossip.runners.audits.audit import quick_membership
 from nashgossip.runners.audits.groups import one_of_each_group
 from nashgossip.runners.audits.observer import auc_by_hops
 from nashgossip.runners.audits.quick_leak import _samples
@@ -102,7 +102,7 @@ def test_private_run_gets_no_bound_for_groups_and_no_leak_among_held_out_visits(
     assert audit.shadows == 8, audit.notes
     assert audit.budgets[0].auc is None
     assert audit.together[0].bound is None
-    assert audit.together[0].attacks["density-ratio"].auc_interval[0] < 0.6
+    assert audit.together[0].attacks["nearest"].auc_interval[0] < 0.6
     assert all(one.members + one.others <= 160 for one in audit.together[0].attacks.values())
 
 
@@ -110,7 +110,7 @@ def test_memorised_groups_are_found():
     call(f"run t.csv {RUN} --set model.kind=empirical")
     run = read_run("run")
     assert run.summary["leak"]["auc"] > 0.9
-    assert membership_auc(run.experiment, *stored(run)) > 0.9
+    assert quick_membership(run.experiment, *stored(run))[0] > 0.9
     assert auc_by_hops(run.experiment, *stored(run), 0)[0] > 0.9
     assert "held-out group in at least" in opening_lines(audit_run(run))[0]
 

@@ -1,7 +1,5 @@
 """Audits of stratified messages, and the least-squares attack that exploits accurate ones."""
 
-import tracemalloc
-
 import numpy as np
 import pytest
 
@@ -10,8 +8,9 @@ from nashgossip.games.families.composite import ClassConditional
 from nashgossip.games.messages.stratified import Stratified
 from nashgossip.runners import build_game, load_experiment, rounds
 from nashgossip.runners.audits.auc import pooled
-from nashgossip.runners.audits.audit import RowEncoder, audit_batches
-from nashgossip.runners.audits.membership.least_squares import least_squares
+from nashgossip.runners.audits.audit import audit_batches
+from nashgossip.runners.audits.gaps import MaskedRows
+from nashgossip.runners.audits.membership.attacks import attack_player
 from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import victims_of
 from nashgossip.runners.engines.published import PublishedBatches
@@ -45,9 +44,17 @@ def test_a_stratified_first_message_leaks_more_than_an_independent_one():
     assert found["independent"].auc_interval[1] < found["stratified"].auc_interval[0]
 
 
+def test_later_messages_do_not_hide_the_leak_of_the_first():
+    game, messages = played("stratified")
+    audit = audit_batches(PLAN, game, messages, shadows=0, max_distance=1)
+    attacks = audit.together[0].attacks
+    assert attacks["least-squares, first message"].auc == 1.0 > attacks["least-squares"].auc
+    assert not any("first message" in note for note in audit.notes)
+
+
 def test_an_audit_of_later_messages_points_to_the_first():
     game, messages = played("independent")
-    audit = audit_batches(PLAN, game, messages, shadows=0, max_distance=1)
+    audit = audit_batches(PLAN, game, [one for one in messages if one.sequence], shadows=0, max_distance=1)
     assert any("first message comes from its private rows alone" in note for note in audit.notes)
     with pytest.raises(ValueError, match="max_distance is 0, expected at least 1"):
         audit_batches(PLAN, game, messages, max_distance=0)
@@ -69,23 +76,10 @@ def test_least_squares_accuses_only_a_model_that_learned_from_the_rows(learned):
     for _ in range(20):
         members, others = (family.sample(population, n, rng) for n in (15, 45))
         published = family.sample(family.mean_statistics(members) if learned else population, 50, Stratified(rng))
-        encoder = RowEncoder(family.space, Batch.concatenate([members, others]), family)
-        scores.append(least_squares(encoder, members, others, published, family.label))
+        sides = MaskedRows.of([members]), MaskedRows.of([others])
+        scores.append(attack_player(*sides, published, family.label, rng)["least-squares"])
     p = pooled(scores).p
     assert p < 1e-9 if learned else 0.001 < p < 0.999
-
-
-def test_the_mean_of_many_published_rows_does_not_encode_them_all_at_once():
-    published = BITS.sample(BITS.reference, 41_000, np.random.default_rng(0))
-    encoder = RowEncoder(BITS.space, published.select(slice(20)))
-    tracemalloc.start()
-    try:
-        mean = encoder.mean_statistics(published)
-        peak = tracemalloc.get_traced_memory()[1]
-    finally:
-        tracemalloc.stop()
-    np.testing.assert_allclose(mean, published["x"].mean(axis=0), rtol=1e-12)
-    assert peak < 8 * published["x"].size / 2
 
 
 def test_the_attacks_use_the_classes_of_a_class_conditional_family():
@@ -93,5 +87,5 @@ def test_the_attacks_use_the_classes_of_a_class_conditional_family():
     game = build_game(load_experiment("digits", [*settings, "gossip.sampling=stratified"]))
     kept = PublishedBatches.of(game, 1)
     list(rounds(game, seed=0, moves=3, on_delivery=kept.add))
-    (together,) = audit_batches(PLAN, game, kept.batches[:1], shadows=0, max_distance=1).together
-    assert together.attacks["least-squares"].auc_interval[0] > 0.8
+    (finding,) = audit_batches(PLAN, game, kept.batches[:1], shadows=0, max_distance=1).players
+    assert pooled([finding.scores["least-squares"]]).auc_interval[0] > 0.8

@@ -110,7 +110,7 @@ def test_tables_are_searched_whole_however_much_was_published_and_samples_are_to
     assert f"inference of player {found.players[0].player}" in found.reasons[1]
     notes = [note for note in found.notes if note.startswith("An attacker received up to 20,040 published rows")]
     assert len(notes) == (fresh > 4000)
-    assert all("Distances and densities use at most 4,000" in note for note in notes)
+    assert all("Distances use at most 4,000" in note for note in notes)
 
 
 def risk(p: float, at: float, reach: float) -> TableRisk:

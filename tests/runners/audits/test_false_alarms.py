@@ -1,7 +1,5 @@
 """If messages are independent of the data, every attack keeps its false-alarm rate. `pytest -s` prints the rates."""
 
-from collections import defaultdict
-
 import numpy as np
 import pytest
 from scipy.stats import binom
@@ -9,15 +7,9 @@ from scipy.stats import binom
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.metadata.row_groups import RowGroups
 from nashgossip.runners import load_experiment, rounds
-from nashgossip.runners.audits.auc import auc_test
 from nashgossip.runners.audits.audit import audit_batches
-from nashgossip.runners.audits.findings import ATTACKS, LEVEL
-from nashgossip.runners.audits.groups import by_group
-from nashgossip.runners.audits.membership.mixture_ratio import mixture_ratio
-from nashgossip.runners.audits.membership.projected_least_squares import projected_least_squares
-from nashgossip.runners.audits.quick_leak import _attack_players, _pooled_by_attack
-from nashgossip.runners.audits.row_encoder import RowEncoder
-from nashgossip.runners.audits.table_attacks import TABLE_ATTACKS
+from nashgossip.runners.audits.findings import LEVEL
+from nashgossip.runners.audits.quick_leak import _attack_players, _tests
 from nashgossip.runners.audits.victims import batches_by_sender, victims_of
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
@@ -68,25 +60,14 @@ def p_values(design, seed):
     results = {**audit.players[0].tables, **audit.together[0].tables, **audit.together[0].attacks}
 
     victims, sent = victims_of(PLAN, game, []), batches_by_sender(kept.batches)
-    special = defaultdict(list)  # An audit runs these attacks only on certain models.
-    for victim in victims:
-        members, others = victim.sides()
-        rows = members.batch, others.batch, sent[victim.player][0]
-        for name, scores in (
-            ("mixture-ratio", mixture_ratio(*rows, rng, victim.groups)),
-            ("projected-least-squares", projected_least_squares(RowEncoder(SPACE, rows[2]), *rows)),
-        ):
-            special[name].append(by_group(scores, members.groups, others.groups))
-    results |= {name: auc_test(scores) for name, scores in special.items()}
-
-    quick = _pooled_by_attack(list(_attack_players(victims, sent).values()))
+    quick = _tests(list(_attack_players(victims, sent).values()))
     verdicts = {"audit": audit.p[1], "quick check": len(quick) * min(one.p for one in quick.values())}
     return {name: result.p for name, result in results.items()} | verdicts
 
 
 def false_alarms(design, runs):
     found = [p_values(design, seed) for seed in range(runs)]
-    counts = {name: sum(p[name] < LEVEL for p in found) for name in (*ATTACKS, *TABLE_ATTACKS, "audit", "quick check")}
+    counts = {name: sum(p[name] < LEVEL for p in found) for name in found[0]}
     print(design, {name: count / runs for name, count in counts.items()})
     return counts
 

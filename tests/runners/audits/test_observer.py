@@ -6,9 +6,9 @@ import pytest
 from nashgossip.agents import Message
 from nashgossip.games import Space, Variable
 from nashgossip.runners import build_game, study
-from nashgossip.runners.audits.observer import _Candidates, _cross_validated_auc, _distinct_rows, auc_by_hops
+from nashgossip.runners.audits.membership.single_messages import closest_message
+from nashgossip.runners.audits.observer import _distinct_rows, auc_by_hops
 from nashgossip.runners.audits.row_encoder import RowEncoder
-from nashgossip.runners.audits.single_messages import closest_message
 from nashgossip.runners.engines.published import PublishedBatch, PublishedBatches
 from nashgossip.runners.experiments.files.loading import experiment_of
 
@@ -56,15 +56,6 @@ def test_a_row_that_arrives_twice_counts_once(ring):
     assert len(_distinct_rows([*once, once[0]], game.space(0))) == 2 * ROWS
 
 
-def test_neither_label_skew_nor_the_choice_of_an_attack_biases_the_auc():
-    rng = np.random.default_rng(0)
-    strata = np.repeat([0, 1], 100)
-    is_member = np.repeat([True, False, True, False], [20, 80, 80, 20])
-    candidates = _Candidates(None, None, is_member, np.ones(200, int), strata)
-    aucs = [_cross_validated_auc(candidates, 5 * strata + rng.normal(size=(8, 200)), 1) for _ in range(200)]
-    assert np.mean(aucs) == pytest.approx(0.5, abs=3 * np.std(aucs) / np.sqrt(len(aucs)))
-
-
 def test_an_archive_for_one_receiver_keeps_nothing_else(ring):
     _, game = ring
     archive = PublishedBatches.of(game, 5, receivers=[0]).among(game.players)()
@@ -95,5 +86,5 @@ def test_rows_in_the_subspace_of_one_message_score_highest():
     private = rng.normal(size=(20, 5, 40))
     messages = [space.batch({"x": rng.normal(size=(30, 5)) @ own}) for own in private[:10]]
     rows = space.batch({"x": private.reshape(100, 40)})
-    scores = closest_message(RowEncoder(space, rows), rows, messages, None)
+    scores = closest_message(RowEncoder(rows), rows, messages, None)
     assert scores[:50].min() > scores[50:].max()

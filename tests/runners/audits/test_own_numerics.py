@@ -10,22 +10,24 @@ from scipy.stats import mannwhitneyu
 from sklearn.linear_model import ridge_regression
 
 from nashgossip.runners.audits.auc import RowScores, auc_test
-from nashgossip.runners.audits.membership.least_squares import _ridge
-from nashgossip.runners.audits.membership.row_attacks import distances
+from nashgossip.runners.audits.membership.moments import _ridge
+from nashgossip.runners.audits.row_encoder import distances
 
 
 def test_distances_to_the_nearest_row_are_exact_across_blocks():
     rows = np.random.default_rng(0).standard_normal((1500, 3))
     exact = cdist(rows, rows)
-    np.testing.assert_allclose(distances(rows, rows[:1000]), exact[:, :1000].min(axis=1))
-    np.testing.assert_allclose(distances(rows, rows, apart=True), np.sort(exact, axis=1)[:, 1])
+    np.testing.assert_allclose(distances(rows, rows[:1000], neighbours=5), np.sort(exact[:, :1000])[:, :5])
+    np.testing.assert_allclose(distances(rows, rows, apart=True), np.sort(exact)[:, 1:2])
+    np.testing.assert_allclose(distances(rows[:3], rows[:3], apart=True, neighbours=5), np.sort(exact[:3, :3])[:, 1:])
 
 
 @pytest.mark.parametrize("shape", [(5, 20), (20, 5)])
 def test_ridge_regression_equals_that_of_scikit_learn(shape):
     rng = np.random.default_rng(0)
     design, target = rng.standard_normal(shape), rng.standard_normal(shape[1])
-    np.testing.assert_allclose(_ridge(design, target, 0.3), ridge_regression(design.T, target, 0.3))
+    penalty = 0.3 * np.square(design).sum() / min(shape)
+    np.testing.assert_allclose(_ridge(design, 0.3) @ target, ridge_regression(design.T, target, penalty))
 
 
 def test_a_tie_counts_half_in_the_auc():

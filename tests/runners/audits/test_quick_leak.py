@@ -10,7 +10,6 @@ from scipy.stats import norm
 from sklearn.datasets import load_breast_cancer
 from typer.testing import CliRunner
 
-from nashgossip import run_data
 from nashgossip.games.privacy import noise_multiplier
 from nashgossip.runners import audit_run, read_run
 from nashgossip.runners.audits.quick_leak import quick_leak
@@ -70,8 +69,8 @@ def test_run_reports_its_leak_and_can_be_audited():
     found = json.loads(audited.stdout)
     assert [one["distance"] for one in found["distances"]] == [1]
     assert found["shadows"] == 0
-    assert found["distances"][0]["attacks"][leak["attack"]]["auc"] == pytest.approx(leak["auc"])
-    assert "projected-least-squares" not in found["distances"][0]["attacks"]
+    low, high = found["distances"][0]["attacks"][leak["attack"]]["auc_interval"]
+    assert low <= leak["auc"] <= high
     finding, advice = audited.stderr.splitlines()[:2]
     assert finding.startswith("Serious leak")
     assert advice.startswith("What to do")
@@ -81,6 +80,19 @@ def test_run_reports_its_leak_and_can_be_audited():
     with_shadows = audit_run("run", shadows=8)
     assert with_shadows.shadows == 8
     assert with_shadows.together[0].attacks["likelihood-ratio"].auc_interval[0] > 0.5
+
+
+def test_the_share_of_members_found_needs_a_hundred_held_out_rows():
+    call(ARRAYS)
+    assert read_run("run").summary["leak"]["found"] is None
+
+    played = call(f"{ARRAYS}2 --set data.holdout=0.7 --set data.test_share=0 --set model.kind=empirical")
+    found = read_run("run2").summary["leak"]["found"]
+    assert found > 0.9
+    clause = f"{100 * found:.0f} % of members found at 1 % false alarms"
+    assert clause in words(played.stdout)
+    assert clause in Path("run2/report.html").read_text("utf-8")
+    assert "of members found at 1 % false alarms" in words(call("audit run2").stderr)
 
 
 def test_measuring_does_not_change_play_and_resuming_keeps_the_first_messages():
@@ -162,13 +174,3 @@ def test_reported_leak_is_that_of_a_receiver_who_compares_the_messages_of_sites(
         aucs.append((members[:, None] > others).mean())
         variances.append((1 / len(members) + 1 / len(others)) / 12)
     assert read_run("run").summary["leak"]["auc"] > np.mean(aucs) - 2 * np.sqrt(sum(variances)) / sites
-
-
-@pytest.mark.parametrize(("shape", "names_network"), [((12, 12), True), ((144,), False)])
-def test_a_serious_leak_of_images_names_the_network(shape, names_network):
-    rng = np.random.default_rng(0)
-    data = {"x": rng.random((200, *shape)), "y": np.arange(200) // 2 % 2, "site": np.arange(200) % 2}
-    settings = {"play.moves": 1, "play.samples": 500, "play.baseline": False, "after_play": ["leak"]}
-    leak = run_data(data, label="y", player="site", settings=settings, progress=False).summary["leak"]
-    assert leak["auc"] > 0.8
-    assert ("flow-matching" in leak["sentence"]) == names_network

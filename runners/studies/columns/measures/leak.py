@@ -15,28 +15,31 @@ KEPT_MESSAGES = 100
 @fills(
     Declaration("membership_auc", "membership inference AUC", limits=FRACTION),
     Declaration("membership_auc_first", "membership inference AUC on the first message", limits=FRACTION),
+    Declaration("members_found", "share of members found at 1 % false alarms", limits=FRACTION),
+    Declaration("members_found_first", "share of members found in the first message", limits=FRACTION),
 )
 def measure_membership(played: Played, *, distance: int = 1) -> Sequence[Any]:
-    """Computes the AUC of membership inference attacks on the players' messages.
+    """Computes the AUC of membership inference on the players' messages, and the share of members that it finds.
 
-    For `membership_auc`, the attack uses all of a player's messages that the trial kept. For `membership_auc_first`, it
-    uses only the first of these messages. An attacker at a `distance` above 1 reads other players' messages instead.
+    The attack uses all of a player's messages that the trial kept, or only the first of them for the columns that end
+    in `_first`. An attacker at a `distance` above 1 reads other players' messages instead.
 
     The first message usually comes from a model that was trained on private rows only, and can therefore leak most.
     """
-    from ....audits.audit import membership_auc  # It is slow to import.
+    from ....audits.audit import quick_membership  # It is slow to import.
     from ....audits.victims import earliest_messages
 
     if not isinstance(distance, int) or distance < 1:
         raise StudyError(f"has the distance {distance!r}, expected a whole number of at least 1")
     game, experiment = played.require_players(), played.experiment
     if experiment.data.pool or experiment.data.distil:
-        return None, None
+        return [None] * 4
     first = earliest_messages(played.published)
-    overall = membership_auc(experiment, game, played.published, distance=distance)
+    auc, found = quick_membership(experiment, game, played.published, distance=distance)
     if len(first) == len(played.published):
-        return overall, overall
-    return overall, membership_auc(experiment, game, first, distance=distance)
+        return auc, auc, found, found
+    auc_first, found_first = quick_membership(experiment, game, first, distance=distance)
+    return auc, auc_first, found, found_first
 
 
 @fills(

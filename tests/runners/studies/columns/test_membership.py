@@ -3,10 +3,7 @@
 import numpy as np
 import pytest
 
-from nashgossip.games import load_dataset
 from nashgossip.runners import build_game, load_experiment, study
-from nashgossip.runners.audits.audit import RowEncoder
-from nashgossip.runners.audits.membership.row_attacks import mahalanobis
 
 ROWS = 40
 
@@ -34,7 +31,8 @@ def test_membership_auc_separates_a_model_that_copies_from_one_that_does_not(tmp
     content |= {"vary": {"m": ["copies", "blind"]}, "seeds": 1, "measure": ["membership"]}
     copies, blind = study(content, out=tmp_path, jobs=1).table.to_pylist()
     assert min(copies["membership_auc"], copies["membership_auc_first"]) > 0.99
-    # One attack compares with half of the held-out rows, which gives the largest standard error under the null.
+    assert min(copies["members_found"], copies["members_found_first"]) > 0.9 > 0.1 > blind["members_found_first"]
+    # The choice of an attack adds to the standard error.
     error = np.sqrt((1.5 * ROWS + 1) / (6 * ROWS**2) / 3)
     assert abs(blind["membership_auc_first"] - 0.5) < 4 * error
 
@@ -67,13 +65,6 @@ def test_copied_rows_reach_a_distant_attacker_only_after_they_were_relayed():
     relayed, error = trial(2), np.sqrt((1.5 * ROWS + 1) / (6 * ROWS**2) / 2)
     assert relayed["membership_auc_first"] < 0.5 + 4 * error < relayed["membership_auc"]
     assert "has the distance 0, expected a whole number of at least 1" in trial(0)["error"]
-
-
-def test_mahalanobis_scores_are_finite_with_two_published_rows():
-    rows = load_dataset("digits", binarize=0.5).batch.select(slice(300))
-    encoder = RowEncoder(rows.space, rows)
-    for k in range(10):
-        assert np.isfinite(mahalanobis(encoder, rows, rows, rows.select(slice(k, k + 2))).members).all()
 
 
 def test_pooled_players_of_a_family_train_on_the_rows_of_all():

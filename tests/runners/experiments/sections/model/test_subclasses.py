@@ -15,7 +15,6 @@ from nashgossip.games import Game, ModelTags
 from nashgossip.games.checks.privacy_caveats import privacy_caveats
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.runners import Rounds, build_game, load_experiment, play
-from nashgossip.runners.audits.membership.mixture_ratio import uses_mixture
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES, PRIVATE_KINDS, find_kind
 from nashgossip.topology import UnknownNameError, trust
@@ -238,11 +237,6 @@ def test_tags_determine_how_a_table_is_read(experiment):
     assert (of_trees["region_code"].kind, of_gaussian["region_code"].kind) == ("categorical", "real")
     assert [v.gap_of for v in of_trees if v.gap_of] == ["size"]
     assert not any(v.gap_of for v in of_gaussian)
-
-
-def test_a_subclass_of_the_mixture_is_audited_as_a_mixture(experiment):
-    assert uses_mixture(build_game(experiment(Empty)).specs[0])
-    assert not uses_mixture(build_game(experiment("empirical")).specs[0])
 
 
 def test_a_table_can_be_viewed_without_trusting_its_model(experiment):

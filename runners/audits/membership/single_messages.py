@@ -4,11 +4,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from ...agents.models.sampling import classes_of
-from ...games import Batch
-from .auc import FEWEST_ROWS
-from .row_encoder import RowEncoder
-from .table_attacks import Matrix
+from ....agents.models.sampling import classes_of
+from ....games import Batch
+from ..auc import FEWEST_ROWS
+from ..row_encoder import Matrix, RowEncoder
 
 _RANK = 20
 """The largest number of principal components of one class in a message."""

@@ -1,0 +1,140 @@
+"""The attacks that infer the members from the means and second moments of the sent rows.
+
+A sent moment is about the mean of that statistic over the members. A ridge regression of it on the statistics of all
+candidates therefore gives the members larger coefficients. An attack that scored one row at a time would treat the
+other members as noise. Each attack maps `candidates`, `[n, d]`, and `sent`, `[k, d]`, to scores, `[n]`.
+
+Source: Dinur & Nissim, *Revealing information while preserving privacy*, 2003, for reconstruction from noisy sums.
+"""
+
+from collections.abc import Callable
+from functools import partial
+from math import ceil
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.linalg import inv, solve
+
+from ..row_encoder import Matrix, evenly_spaced_rows
+
+_WEAK, _MEDIUM, _STRONG = 0.1, 0.3, 1.0
+"""Ridge penalties, relative to the mean eigenvalue of the Gram matrix. Noisier moments need stronger ones."""
+
+_SPANNING_ROWS = 400
+"""The number of sent rows onto whose span `projected_least_squares` projects."""
+
+_LEAST_VARIANCE = 0.1
+"""The fraction of the mean variance that is added to that of each column, so that rare values do not dominate."""
+
+_CLUSTER_SIZE = 100
+"""The number of candidates for each cluster."""
+
+_CLUSTERS = (2, 20)
+"""The minimum and maximum numbers of clusters."""
+
+_ITERATIONS = 8
+"""The number of iterations of k-means."""
+
+_BLOCK = 2_000
+"""The largest number of candidates, and of sent rows, whose products are computed at a time."""
+
+_TINY = 1e-12
+
+
+def by_class(
+    candidates: Matrix,
+    classes: NDArray[np.int64],
+    sent: Matrix,
+    sent_classes: NDArray[np.int64],
+    attack: Callable[[Matrix, Matrix], Matrix],
+) -> Matrix:
+    """Runs an attack within each class, on the columns that vary in it. Classes that it cannot attack score 0."""
+    scores = np.zeros(len(candidates))
+    for c in np.intersect1d(classes, sent_classes):
+        alike = candidates[classes == c]
+        varies = np.ptp(alike, axis=0) > 0
+        if varies.any():
+            scores[classes == c] = standardised(attack(alike[:, varies], sent[sent_classes == c][:, varies]))
+    return scores
+
+
+def standardised(scores: Matrix) -> Matrix:
+    """Returns scores with the mean 0 and the variance 1, which can be compared across classes, players and attacks."""
+    return np.asarray((scores - scores.mean()) / (scores.std() or 1.0))
+
+
+def least_squares(candidates: Matrix, sent: Matrix, *, ridge: float = _WEAK) -> Matrix:
+    """Regresses the mean of the sent rows on the candidates."""
+    centre, scale = candidates.mean(axis=0), _scale(candidates)
+    return _ridge((candidates - centre) / scale, ridge) @ ((sent.mean(axis=0) - centre) / scale)
+
+
+def projected_least_squares(candidates: Matrix, sent: Matrix) -> Matrix:
+    """Adapts `least_squares` to a mean with noise, which a generator adds to protect its rows.
+
+    Columns are divided by their spread in the sent rows, to which the noise is usually proportional. Directions in
+    which the sent rows hardly vary are ignored, because the generator has probably left them out.
+    """
+    mean, scale = sent.mean(axis=0), _scale(sent)
+    span = (evenly_spaced_rows(sent, _SPANNING_ROWS) - mean) / scale
+    offsets = (np.vstack([candidates, mean]) - candidates.mean(axis=0)) / scale
+    projected = np.linalg.multi_dot([offsets, span.T, _ridge(span, 0.01)])
+    return _ridge(projected[:-1], _STRONG) @ projected[-1]
+
+
+def cluster_means(candidates: Matrix, sent: Matrix) -> Matrix:
+    """Clusters the sent rows by k-means, and runs `least_squares` within each cluster, which has fewer members."""
+    count = int(np.clip(len(candidates) // _CLUSTER_SIZE, *_CLUSTERS))
+    centres = evenly_spaced_rows(sent, count)
+    for _ in range(_ITERATIONS):
+        clusters = _nearest_centres(sent, centres)
+        inside = clusters == np.unique(clusters)[:, None]
+        centres = inside / inside.sum(axis=1, keepdims=True) @ sent
+    attack = partial(least_squares, ridge=_STRONG)
+    return by_class(candidates, _nearest_centres(candidates, centres), centres, np.arange(len(centres)), attack)
+
+
+def second_moments(candidates: Matrix, sent: Matrix) -> Matrix:
+    """Regresses the covariance of the sent rows on the outer products of the centred candidates.
+
+    The regression needs only the inner products of these matrices, which are the squared inner products of the rows.
+    The rows are partly whitened first, because a member stands out most in directions of little variance. Many
+    candidates are regressed in blocks, so they must be in random order.
+    """
+    centred, deviations = candidates - candidates.mean(axis=0), sent - sent.mean(axis=0)
+    whitened = _ridge(centred, _STRONG)
+    scores = np.empty(len(candidates))
+    for block in _blocks(len(candidates)):
+        gram = np.square(whitened[block] @ centred[block].T)
+        moments = sum(np.square(whitened[block] @ deviations[rows].T).sum(axis=1) for rows in _blocks(len(sent)))
+        excess = moments / len(sent) - gram.mean(axis=1)
+        norms = np.sqrt(gram.diagonal()) + _TINY
+        penalised = gram / np.outer(norms, norms) + _MEDIUM * np.eye(len(block))
+        scores[block] = solve(penalised, excess / norms, assume_a="pos")
+    return scores
+
+
+def _scale(rows: Matrix) -> Matrix:
+    variance = rows.var(axis=0)
+    return np.asarray(np.sqrt(variance + _LEAST_VARIANCE * variance.mean() + _TINY))
+
+
+def _ridge(design: Matrix, ridge: float) -> Matrix:
+    """Returns (AAᵀ + λI)⁻¹A, `[n, d]`, which maps a target to its coefficients on the rows of the design A.
+
+    λ is `ridge` times the mean eigenvalue of the smaller Gram matrix.
+    """
+    n, d = design.shape
+    if n > d:
+        return _ridge(design.T, ridge).T
+    gram = design @ design.T
+    penalty = ridge * gram.trace() / n + _TINY
+    return np.asarray(inv(gram + penalty * np.eye(n)) @ design)
+
+
+def _nearest_centres(rows: Matrix, centres: Matrix) -> NDArray[np.int64]:
+    return np.asarray((np.square(centres).sum(axis=1) / 2 - rows @ centres.T).argmin(axis=1))
+
+
+def _blocks(n: int) -> list[NDArray[np.int64]]:
+    return np.array_split(np.arange(n), ceil(n / _BLOCK))

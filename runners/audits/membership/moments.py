@@ -66,7 +66,8 @@ def standardised(scores: Matrix) -> Matrix:
 def least_squares(candidates: Matrix, sent: Matrix, *, ridge: float = _WEAK) -> Matrix:
     """Regresses the mean of the sent rows on the candidates."""
     centre, scale = candidates.mean(axis=0), _scale(candidates)
-    return _ridge((candidates - centre) / scale, ridge) @ ((sent.mean(axis=0) - centre) / scale)
+    target = (sent.mean(axis=0) - centre) / scale
+    return np.asarray(_ridge((candidates - centre) / scale, ridge) @ target)
 
 
 def projected_least_squares(candidates: Matrix, sent: Matrix) -> Matrix:
@@ -79,7 +80,7 @@ def projected_least_squares(candidates: Matrix, sent: Matrix) -> Matrix:
     span = (evenly_spaced_rows(sent, _SPANNING_ROWS) - mean) / scale
     offsets = (np.vstack([candidates, mean]) - candidates.mean(axis=0)) / scale
     projected = np.linalg.multi_dot([offsets, span.T, _ridge(span, 0.01)])
-    return _ridge(projected[:-1], _STRONG) @ projected[-1]
+    return np.asarray(_ridge(projected[:-1], _STRONG) @ projected[-1])
 
 
 def cluster_means(candidates: Matrix, sent: Matrix) -> Matrix:

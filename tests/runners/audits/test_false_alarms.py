@@ -80,4 +80,4 @@ def test_every_attack_keeps_its_rate_of_false_alarms(design, runs):
 
 
 def test_counting_visits_as_independent_rows_raises_false_alarms():
-    assert false_alarms("undeclared groups", 10)["audit"] > binom.isf(0.001, 10, LEVEL)
+    assert false_alarms("undeclared groups", 25)["audit"] > binom.isf(0.001, 25, LEVEL)

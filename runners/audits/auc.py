@@ -64,7 +64,7 @@ class Strength:
         rate_intervals: exact, distribution-free intervals for `rates`. The lower end is 0 if there are fewer than 3.7/f
             non-members, since no threshold is then known to achieve the false-positive rate f.
         p: the one-sided Mann-Whitney p-value for the hypothesis that members and non-members are indistinguishable.
-        visible: the smallest AUC that an uncorrected test at the 5 % level detects with probability 0.8.
+        visible: the smallest AUC that is detected with probability 0.8, if the attacks share a level of 5 %.
     """
 
     members: int
@@ -139,7 +139,7 @@ def pooled(groups: Sequence[RowScores], *, attacks: int = 1) -> Strength | None:
         rates={rate: share_found(groups, rate) for rate in RATES},
         rate_intervals={rate: _rate_interval(members, others, rate, doubt) for rate in RATES},
         p=test.p,
-        visible=min(1.0, 0.5 + float(ndtri(0.95) + ndtri(0.8)) * test.null_spread),
+        visible=min(1.0, 0.5 + float(ndtri(1 - doubt) + ndtri(0.8)) * test.null_spread),
     )
 
 

@@ -12,8 +12,9 @@ from functools import partial
 from math import ceil
 
 import numpy as np
+from numpy.linalg import multi_dot
 from numpy.typing import NDArray
-from scipy.linalg import inv, solve
+from scipy.linalg import cho_factor, cho_solve, inv
 
 from ..row_encoder import Matrix, evenly_spaced_rows
 
@@ -36,7 +37,7 @@ _ITERATIONS = 8
 """The number of iterations of k-means."""
 
 _BLOCK = 2_000
-"""The largest number of candidates, and of sent rows, whose products are computed at a time."""
+"""The largest number of candidates in one regression of second moments."""
 
 _TINY = 1e-12
 
@@ -67,7 +68,7 @@ def least_squares(candidates: Matrix, sent: Matrix, *, ridge: float = _WEAK) -> 
     """Regresses the mean of the sent rows on the candidates."""
     centre, scale = candidates.mean(axis=0), _scale(candidates)
     target = (sent.mean(axis=0) - centre) / scale
-    return np.asarray(_ridge((candidates - centre) / scale, ridge) @ target)
+    return np.asarray(multi_dot([*_ridge((candidates - centre) / scale, ridge), target]))
 
 
 def projected_least_squares(candidates: Matrix, sent: Matrix) -> Matrix:
@@ -79,8 +80,8 @@ def projected_least_squares(candidates: Matrix, sent: Matrix) -> Matrix:
     mean, scale = sent.mean(axis=0), _scale(sent)
     span = (evenly_spaced_rows(sent, _SPANNING_ROWS) - mean) / scale
     offsets = (np.vstack([candidates, mean]) - candidates.mean(axis=0)) / scale
-    projected = np.linalg.multi_dot([offsets, span.T, _ridge(span, 0.01)])
-    return np.asarray(_ridge(projected[:-1], _STRONG) @ projected[-1])
+    projected = multi_dot([offsets, span.T, *_ridge(span, 0.01)])
+    return np.asarray(multi_dot([*_ridge(projected[:-1], _STRONG), projected[-1]]))
 
 
 def cluster_means(candidates: Matrix, sent: Matrix) -> Matrix:
@@ -102,17 +103,24 @@ def second_moments(candidates: Matrix, sent: Matrix) -> Matrix:
     The rows are partly whitened first, because a member stands out most in directions of little variance. Many
     candidates are regressed in blocks, so they must be in random order.
     """
-    centred, deviations = candidates - candidates.mean(axis=0), sent - sent.mean(axis=0)
-    whitened = _ridge(centred, _STRONG)
+    centred = candidates - candidates.mean(axis=0)
+    whitened = multi_dot(_ridge(centred, _STRONG))
+    lengths = np.sqrt(np.abs(np.einsum("nd,nd->n", whitened, centred)))[:, None] + _TINY
+    whitened /= lengths  # Each outer product then has the norm 1.
+    excess = _mean_squares(whitened, sent - sent.mean(axis=0)) - _mean_squares(whitened, centred)
     scores = np.empty(len(candidates))
-    for block in _blocks(len(candidates)):
-        gram = np.square(whitened[block] @ centred[block].T)
-        moments = sum(np.square(whitened[block] @ deviations[rows].T).sum(axis=1) for rows in _blocks(len(sent)))
-        excess = moments / len(sent) - gram.mean(axis=1)
-        norms = np.sqrt(gram.diagonal()) + _TINY
-        penalised = gram / np.outer(norms, norms) + _MEDIUM * np.eye(len(block))
-        scores[block] = solve(penalised, excess / norms, assume_a="pos")
+    for block in np.array_split(np.arange(len(candidates)), ceil(len(candidates) / _BLOCK)):
+        gram = np.square(whitened[block] @ (centred[block] / lengths[block]).T, dtype=np.float32)
+        gram[np.diag_indices_from(gram)] += _MEDIUM
+        scores[block] = cho_solve(cho_factor(gram.T, overwrite_a=True), excess[block].astype(np.float32))
     return scores
+
+
+def _mean_squares(directions: Matrix, rows: Matrix) -> Matrix:
+    """Returns the mean squared inner product of each direction with the rows, `[n]`, by the cheaper of two ways."""
+    if rows.shape[1] < len(directions):
+        return np.asarray(np.einsum("nd,nd->n", directions @ (rows.T @ rows), directions)) / len(rows)
+    return np.asarray(np.square(directions @ rows.T).mean(axis=1))
 
 
 def _scale(rows: Matrix) -> Matrix:
@@ -120,22 +128,16 @@ def _scale(rows: Matrix) -> Matrix:
     return np.asarray(np.sqrt(variance + _LEAST_VARIANCE * variance.mean() + _TINY))
 
 
-def _ridge(design: Matrix, ridge: float) -> Matrix:
-    """Returns (AAᵀ + λI)⁻¹A, `[n, d]`, which maps a target to its coefficients on the rows of the design A.
+def _ridge(design: Matrix, ridge: float) -> list[Matrix]:
+    """Returns two factors of (AAᵀ + λI)⁻¹A, `[n, d]`, which maps a target to its coefficients on the rows of A.
 
-    λ is `ridge` times the mean eigenvalue of the smaller Gram matrix.
+    λ is `ridge` times the mean eigenvalue of the smaller Gram matrix. `multi_dot` multiplies in the cheapest order.
     """
-    n, d = design.shape
-    if n > d:
-        return _ridge(design.T, ridge).T
-    gram = design @ design.T
-    penalty = ridge * gram.trace() / n + _TINY
-    return np.asarray(inv(gram + penalty * np.eye(n)) @ design)
+    is_wide = len(design) <= design.shape[1]
+    gram = design @ design.T if is_wide else design.T @ design
+    inverse = inv(gram + (ridge * gram.trace() / len(gram) + _TINY) * np.eye(len(gram)))
+    return [inverse, design] if is_wide else [design, inverse]
 
 
 def _nearest_centres(rows: Matrix, centres: Matrix) -> NDArray[np.int64]:
     return np.asarray((np.square(centres).sum(axis=1) / 2 - rows @ centres.T).argmin(axis=1))
-
-
-def _blocks(n: int) -> list[NDArray[np.int64]]:
-    return np.array_split(np.arange(n), ceil(n / _BLOCK))

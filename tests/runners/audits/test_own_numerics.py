@@ -27,7 +27,7 @@ def test_ridge_regression_equals_that_of_scikit_learn(shape):
     rng = np.random.default_rng(0)
     design, target = rng.standard_normal(shape), rng.standard_normal(shape[1])
     penalty = 0.3 * np.square(design).sum() / min(shape)
-    np.testing.assert_allclose(_ridge(design, 0.3) @ target, ridge_regression(design.T, target, penalty))
+    np.testing.assert_allclose(np.matmul(*_ridge(design, 0.3)) @ target, ridge_regression(design.T, target, penalty))
 
 
 def test_a_tie_counts_half_in_the_auc():

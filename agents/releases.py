@@ -5,17 +5,23 @@ from typing import Any
 
 import numpy as np
 
-from ..games import Game, PlayerSpec
+from ..games import FleetGame, Game, PlayerSpec
 from ..games.model_hooks import DelegatesRelease, implements
 from ..games.model_traits import building_on_cpu
 from ..games.privacy import PrivacyError
-from .models.protocol import GenerativeModel, accountant_of
+from .models.protocol import GenerativeModel
 from .models.sampling import own_sources
 
 
 def releases_of(game: Game) -> dict[Hashable, Any]:
     """Returns the release of each player with secret noise; see `release_of`."""
     return {player: named_release(player, spec) for player, spec in game.specs.items() if spec.release is not None}
+
+
+def draws_secret_noise_in_play(game: Game | FleetGame) -> bool:
+    """Returns whether a player has secret noise but no release, as with DP-SGD. A repeated move then spends ε again."""
+    specs = game.specs.values() if isinstance(game, Game) else ()
+    return any(spec.private is not None and spec.private.secret and spec.release is None for spec in specs)
 
 
 def named_release(player: Hashable, spec: PlayerSpec) -> Any:
@@ -27,20 +33,20 @@ def named_release(player: Hashable, spec: PlayerSpec) -> Any:
 
 
 def release_of(spec: PlayerSpec) -> Any:
-    """Returns the release of a player, or None unless its noise is secret. Only the first call draws noise.
+    """Returns the release of a player, or None if it keeps none. Only the first call draws noise.
 
     A black-box model makes its release when it first learns from its private rows. An extra model is therefore trained
     on them, and only its release is kept.
 
     Raises:
-        PrivacyError: the release is not drawn and the rows are elsewhere, or the model does not keep its release.
+        PrivacyError: the release is not drawn and the rows are elsewhere, or the model has not made one.
     """
     if spec.release is None:
         return None
     if spec.release.value is not None:
         return spec.release.value
     if not spec.parts:
-        raise PrivacyError("privacy.secret needs the release of the private rows, but only their summary is here")
+        raise PrivacyError("secret noise needs the release of the private rows, but only their summary is here")
     if spec.model is None:
         spec.mean_statistics()
         return spec.release.value
@@ -51,8 +57,8 @@ def release_of(spec: PlayerSpec) -> Any:
     spec.release.value = model.state().get("privacy", {}).get("released")
     if spec.release.value is None:
         raise PrivacyError(
-            f"privacy.secret needs a model that keeps its one release in state()['privacy']['released'], but "
-            f"{type(model).__name__} does not; keep it there, or leave privacy.secret out"
+            f"{type(model).__name__} has learned from its private rows, but state()['privacy']['released'] is None; "
+            "keep its one release there"
         )
     return spec.release.value
 
@@ -66,9 +72,9 @@ def with_own_release(model: GenerativeModel, spec: PlayerSpec) -> GenerativeMode
     if spec.release is not None:
         state = model.state()
         model.load({**state, "privacy": {**state.get("privacy", {}), "released": release_of(spec)}})
-    elif spec.rows and getattr(getattr(accountant_of(model), "budget", None), "secret", False):
+    elif spec.rows and spec.traits is not None and spec.traits.keeps_release:
         raise PrivacyError(
-            f"the model {type(model).__name__} has a budget with secret=True, but its player does not; give "
+            f"the model {type(model).__name__} has a budget with secret noise, but its player does not; give "
             "`PlayerSpec.privacy` the same budget"
         )
     return model

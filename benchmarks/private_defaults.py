@@ -75,7 +75,9 @@ def main() -> None:
             else:
                 data, references = _arrays(Path(folder), name, given.kind == "large", given.iid, columns, rng)
             content = {"seed": seed, "topology": {"generator": "ring", "arguments": {"n": PLAYERS}}, "data": data}
-            ready = prepare(load_experiment({**content, "privacy": {"epsilon": epsilon, "recipe": True}}))
+            ready = prepare(
+                load_experiment({**content, "privacy": {"epsilon": epsilon, "recipe": True, "secret": False}})
+            )
             point = {"data": name, "columns": columns, "epsilon": f"ε={epsilon:g}", "seed": seed}
             rows.append(point | _results(ready, leak=given.leak) | references)
     print(pd.DataFrame(rows).to_csv(index=False, float_format="%.4g"), end="")

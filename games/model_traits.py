@@ -195,6 +195,7 @@ class ModelTraits:
         parameter_bytes: the size of the parameters of the model's torch modules; 0 if unknown.
         classifies: whether the model has `class_probabilities`.
         steps_per_move: the number of gradient steps in a move, if the model is a torch module that is given it.
+        keeps_release: whether the model has secret noise, and its state has a place for its one release.
     """
 
     name: str
@@ -212,17 +213,20 @@ class ModelTraits:
     parameter_bytes: int = 0
     classifies: bool = False
     steps_per_move: int | None = None
+    keeps_release: bool = False
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
         """Returns the traits of an untrained model."""
         require_adapted(model)
+        budget = getattr(getattr(model, "accountant", None), "budget", None)
+        may_release = budget is not None and budget.secret and not uses_dp_sgd(type(model))
         return ModelTraits(
             name=type(model).__name__,
             space=model.space,
             completes=callable(getattr(model, "complete", None)),
             table=model if isinstance(model, Tabulated) else None,
-            budget=getattr(getattr(model, "accountant", None), "budget", None),
+            budget=budget,
             stratifies=bool(getattr(model, "stratifies", False)),
             device=model._requested_device if implements(model, RequestsDevice) else None,
             lacks_parameters=not (hasattr(model, "get_parameters") and hasattr(model, "set_parameters")),
@@ -233,6 +237,7 @@ class ModelTraits:
             parameter_bytes=_parameter_bytes(model),
             classifies=hasattr(model, "class_probabilities"),
             steps_per_move=model._steps_per_move if implements(model, CountsSteps) else None,
+            keeps_release=may_release and "released" in model.state().get("privacy", {}),
         )
 
     @staticmethod

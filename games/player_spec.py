@@ -109,7 +109,7 @@ class PlayerSpec:
             Players that share a variable need the same encoder for it.
         awaits: the names of variables that the private rows lack, such as the label. The player sends nothing until it
             has trained on each of them, because it could only send random values.
-        release: holds the player's one release if its privacy noise is secret, and is None otherwise. It is set
+        release: holds the player's one release if its privacy noise is secret, unless it uses DP-SGD. It is set
             automatically. A copy by `dataclasses.replace` shares it, unless the copy has other rows, another model or
             another budget.
         groups: the groups of the rows, for privacy audits. An experiment with `data.group` sets it.
@@ -255,13 +255,15 @@ class PlayerSpec:
             )
 
     def _own_release(self) -> Release | None:
-        """Returns the release for this player's rows, model and budget, or None unless its noise is secret."""
+        """Returns the release for this player's rows, model and budget, or None if it keeps none."""
         if self.privacy is None or not self.privacy.secret or self.private is None:
             return None
         if self.family is not None and self.model is not None:
             raise PrivacyError(
-                "a player with privacy.secret has a family and a model, which would each make a release; leave one out"
+                "a player with a budget has a family and a model, which would each make a release; leave one out"
             )
+        if self.traits is not None and not self.traits.keeps_release:
+            return None
         return (self.release or Release()).for_query(Query(self.model or self.family, self.privacy, self.parts))
 
     def _prepare_learned_weights(self) -> None:

@@ -56,13 +56,16 @@ class Privacy:
         noise: the noise multiplier σ of a neural network, so that the noise of a step has standard deviation σC. None
             uses the smallest σ with which the planned moves stay within the budget. An exponential family always uses
             the smallest σ.
-        seed: the seed of the noise that a family adds to its statistics. The seed must differ between players.
-        exclusions: sentences that state what ε does not cover, such as categories inferred from the private rows.
-        secret: whether the noise comes from the operating system instead of `seed`. It cannot be drawn again, so a
-            `PlayerSpec` keeps its one release, and every game that is played with it uses that release. Neural networks
-            refuse this setting.
+        seed: None for secret noise from the operating system. It cannot be drawn again, so a `PlayerSpec` keeps its one
+            release, and every game that is played with it uses that release. DP-SGD has no release, and spends ε again
+            in every game. A number makes the noise repeatable, for simulations, and **no guarantee holds**. It must
+            differ between players.
+        exclusions: sentences that state what ε does not cover, such as a person with several rows.
+        secret: whether there is no `seed`. It is set automatically.
         adaptive: whether the default generators estimate centres and scales within the budget, and fit the
             capacity of their release to the noisy counts. The guarantee is the same.
+        whole: the player's whole budget, if this is what the choice of categories has left of it. An experiment sets
+            it, and results report it.
 
     Source: Dwork & Roth, *The Algorithmic Foundations of Differential Privacy*, 2014.
     """
@@ -71,15 +74,20 @@ class Privacy:
     delta: float = 1e-5
     clip: float | None = None
     noise: float | None = None
-    seed: int = 0
+    seed: int | None = None
     exclusions: tuple[str, ...] = field(default=(), repr=False, compare=False)
-    secret: bool = field(default=False, kw_only=True)
+    secret: bool | None = field(default=None, kw_only=True)
     adaptive: bool = field(default=False, repr=False, kw_only=True, metadata={"seeds_noise": False})
+    whole: "Privacy | None" = field(default=None, repr=False, kw_only=True, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
-        if self.secret and self.seed:
-            raise PrivacyError(f"secret noise has no seed, but got seed {self.seed}; leave one of them out")
-        if self.seed < 0:
+        if self.secret not in (None, self.seed is None):
+            raise PrivacyError(
+                f"secret is {self.secret} and seed is {self.seed}, but exactly the noise without a seed is secret; "
+                "leave `secret` out"
+            )
+        object.__setattr__(self, "secret", self.seed is None)
+        if self.seed is not None and self.seed < 0:
             raise PrivacyError(f"seed of the noise is {self.seed}, expected at least 0")
         if not self.epsilon > 0:
             raise PrivacyError(f"epsilon is {self.epsilon}, expected above 0; .inf is no privacy")
@@ -114,12 +122,11 @@ class PrivacySpent:
 def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np.random.Generator:
     """Returns the random generator for the noise of one query. Every mechanism draws its noise from such a generator.
 
-    If two different queries had the same noise, the difference of their answers would be exact. The generator is
-    therefore seeded from everything that determines the query, as well as from the secret `privacy.seed`. Repeating a
-    query gives the same answer, which reveals nothing new.
+    Without `privacy.seed` the result is a `SecretGenerator`, and each call gives new noise. A mechanism must then keep
+    its answer, and must draw its noise with `standard_normal`, `normal` or `random`.
 
-    With `privacy.secret` the result is a `SecretGenerator`, and each call gives new noise. A mechanism must then keep
-    its answer, and must draw its noise with `standard_normal` or `normal`.
+    If two different queries had the same noise, the difference of their answers would be exact. Repeatable noise is
+    therefore seeded from everything that determines the query, as well as from `privacy.seed`.
 
     Arguments:
         words: non-negative integers that identify the budget and the private rows.
@@ -127,11 +134,11 @@ def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np
             network. It consists of numbers, strings, arrays, dataclasses, mappings and sequences, and must be equal in
             every process. Other objects are identified only by the name of their class.
 
-    >>> first, other = (noise_generator(Privacy(1.0), [], {"bounds": (low, 30)}).random() for low in (20, 19))
+    >>> first, other = (noise_generator(Privacy(1.0, seed=0), [], {"low": low}).random() for low in (20, 19))
     >>> first == other
     False
     """
-    if privacy.secret:
+    if privacy.seed is None:
         return SecretGenerator()
     digest = blake2b(digest_size=32)
     for part in _serialised(query):
@@ -176,13 +183,12 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
 
     The result is project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)), where r is the family's reference mean, C =
     `row_bound` and σ = `noise_multiplier`. Replacing a row by a null row (φ = r) moves the mean by at most C/n. The
-    result, and anything computed from it, is therefore (ε, δ)-differentially private. The same arguments give the same
-    result in every process, unless `privacy.secret` is set: then each call is a new release, and spends the budget.
+    result, and anything computed from it, is therefore (ε, δ)-differentially private. Each call is a new release, and
+    spends the budget. With `privacy.seed`, the same arguments give the same result in every process.
 
     Arguments:
         batch: the private rows, at least 1.
-        privacy: the budget. Its seed must be secret, since it allows an attacker to verify a guess of the rows. Another
-            budget, another family or other rows get independent noise; see `noise_generator`.
+        privacy: the budget.
 
     Raises:
         PrivacyError: see `row_bound` and `noise_multiplier`.
@@ -190,7 +196,7 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
     >>> from nashgossip.games import Bernoulli
     >>> family = Bernoulli((2,))
     >>> rows = family.space.batch({"x": np.ones((10_000, 2), np.uint8)})
-    >>> released_mean(family, rows, Privacy(epsilon=1.0)).round(2).tolist()
+    >>> released_mean(family, rows, Privacy(epsilon=1.0, seed=0)).round(2).tolist()
     [1.0, 1.0]
     """
     clip = row_bound(family, privacy)

@@ -131,7 +131,13 @@ def shares(player: Player) -> Mapping[Hashable, float] | None:
 def privacy_spent(player: Player) -> PrivacySpent | None:
     """Returns the privacy budget that the player has spent, or None if it has no budget."""
     accountant = accountant_of(player.model)
-    return None if accountant is None else accountant.spent()
+    if accountant is None:
+        return None
+    spent = accountant.spent()
+    budget = getattr(accountant, "budget", None)
+    if budget is None or budget.whole is None:
+        return spent
+    return PrivacySpent(budget.whole.epsilon - (budget.epsilon - spent.epsilon), budget.whole.delta, spent.exhausted)
 
 
 def spending(player: Player) -> State:

@@ -77,7 +77,7 @@ def sampling_rate(weight: float, batch: int, rows: int) -> float:
 class ReleaseAccountant:
     """The privacy accountant for statistics that are released once. Their first use spends the whole budget.
 
-    To support `Privacy.secret`, a black-box model keeps its release in `state()["privacy"]["released"]`, which is None
+    With secret noise, a black-box model keeps its release in `state()["privacy"]["released"]`, which is None
     before training. After `load` has restored a release, the model must draw no other; see `agents.releases`.
 
     Arguments:
@@ -132,8 +132,8 @@ class GradientAccountant:
             may be None if σ is given.
 
     Raises:
-        PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, the budget
-            has `secret`, or the extra `privacy` is not installed.
+        PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, or the extra
+            `privacy` is not installed.
 
     Sources: Mironov, Talwar & Zhang, *Rényi Differential Privacy of the Sampled Gaussian Mechanism*, 2019; Canonne,
     Kamath & Steinke, *The Discrete Gaussian for Differential Privacy*, 2020, for ε; Feldman & Zrnic, *Individual
@@ -150,7 +150,6 @@ class GradientAccountant:
     """The highest sampling rate that a step may use. Any rate is allowed, and is charged at its own cost."""
 
     def __init__(self, budget: Privacy, schedule: Sequence[tuple[float, int]] | None = None) -> None:
-        refuse_secret_noise(budget)
         if budget.noise is None and not schedule:
             raise PrivacyError(
                 f"privacy with epsilon {budget.epsilon:g} was given without noise and without a plan; give `noise`, or "
@@ -225,16 +224,6 @@ class GradientAccountant:
         """Returns the index of the Rényi order at which a schedule uses the smallest fraction of the budget."""
         total: NDArray[np.float64] = np.sum([steps * _cost(rate, self.noise) for rate, steps in schedule], axis=0)
         return int(np.argmax(np.where(self._caps > 0, self._caps, 0.0) / total))
-
-
-def refuse_secret_noise(budget: Privacy) -> None:
-    """Raises `PrivacyError` if the budget of a model that uses DP-SGD has `secret`."""
-    if budget.secret:
-        raise PrivacyError(
-            "privacy.secret needs a model with one release, but a neural network draws new noise at each step, and "
-            "a resumed run would repeat steps without charging them; use an exponential family, `trees` or "
-            "`low-rank-mixture`, or leave privacy.secret out"
-        )
 
 
 def least_noise(privacy: Privacy, schedule: Sequence[tuple[float, int]]) -> float:

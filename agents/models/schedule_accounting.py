@@ -8,7 +8,7 @@ from typing import Any, TypeAlias, final
 
 from ...games import Privacy
 from ...games.privacy import PrivacyError, PrivacySpent, noise_multiplier
-from .accounting import LEAST_NOISE, GradientAccountant, import_dp_accounting, refuse_secret_noise
+from .accounting import LEAST_NOISE, GradientAccountant, import_dp_accounting
 from .protocol import State
 
 _Schedule = tuple[tuple[float, int], ...]
@@ -41,7 +41,7 @@ class ScheduleAccountant:
         schedule: the phases of training, in order, as pairs (sampling rate q, number of steps).
 
     Raises:
-        PrivacyError: the budget has `secret`, or the extra `privacy` is not installed.
+        PrivacyError: the extra `privacy` is not installed.
 
     Sources: Zhu, Dong & Wang, *Optimal Accounting of Differential Privacy via Characteristic Function*, 2022, for the
     composition of dominating pairs; Doroshenko et al., *Connect the Dots*, 2022; the library dp-accounting.
@@ -52,7 +52,6 @@ class ScheduleAccountant:
     """
 
     def __init__(self, budget: Privacy, schedule: Sequence[tuple[float, int]]) -> None:
-        refuse_secret_noise(budget)
         self.budget = budget
         self._planned = tuple(schedule)
         self._schedule = _merged(schedule)

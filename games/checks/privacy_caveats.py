@@ -6,7 +6,12 @@ from ...topology._support.notes import Note
 from ..game import Game
 from ..metadata.columns import Column
 from ..metadata.inferences import of_columns
-from ..model_traits import ModelTraits, unaccounted_methods, uses_dp_sgd
+from ..model_traits import ModelTraits, unaccounted_methods
+
+REPEATABLE_NOISE = (
+    "No privacy guarantee holds, because the noise is repeatable, and whoever knows its seed can verify guessed rows; "
+    "for real data leave out privacy.secret=false, or the seed of a Privacy."
+)
 
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:
@@ -18,6 +23,8 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
     sentences: list[str] = []
     for spec in game.specs.values():
         if spec.private is not None:
+            if not spec.private.secret:
+                sentences.append(REPEATABLE_NOISE)
             sentences += spec.private.exclusions or inferred_columns(spec.columns)
             if spec.traits is not None:
                 sentences += _of_model(spec.traits)
@@ -50,7 +57,7 @@ def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
 
 
 def _of_model(traits: ModelTraits) -> Iterator[str]:
-    """Yields the caveats on the code and the noise of a player's generator."""
+    """Yields the caveats on the code of a player's generator."""
     methods = unaccounted_methods(traits.model_class)
     if "losses" in methods:
         methods.remove("losses")
@@ -62,9 +69,4 @@ def _of_model(traits: ModelTraits) -> Iterator[str]:
         yield (
             f"ε does not cover the code with which {traits.name} replaces {', '.join(methods)} of a built-in model; "
             "check that only the inherited code uses the private rows and the budget."
-        )
-    if uses_dp_sgd(traits.model_class):
-        yield (
-            f"ε holds for {traits.name} only in simulation, because DP-SGD seeds its noise, and torch keeps only 32 "
-            "bits of a seed on a CPU; for real data use a model with one release, such as the default."
         )

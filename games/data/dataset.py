@@ -250,6 +250,7 @@ def dataset_of(
     numeric_label: bool = False,
     standardise: bool = True,
     detailed_kinds: bool = True,
+    robust_kinds: bool = False,
 ) -> Dataset:
     """Converts a pandas frame, or any input of `pandas.DataFrame`, to a data set with one variable per column.
 
@@ -299,6 +300,8 @@ def dataset_of(
         detailed_kinds: whether to recognise stored data types, saved indices, numeric codes, repeated words for missing
             values, letters that are no units, further date formats and constant columns. Experiments turn this off for
             exponential families and for models that take only numbers.
+        robust_kinds: whether up to four unusual numbers leave the kind and the decimal places of a column as they are.
+            Further digits are rounded off. A privacy budget turns it on.
 
     Raises:
         UnknownNameError: a column or a kind is unknown.
@@ -321,7 +324,9 @@ def dataset_of(
         schema=schema,
         numeric_label=numeric_label,
     )
-    conversion = Conversion(table, selection, standardise=standardise, detailed_kinds=detailed_kinds)
+    conversion = Conversion(
+        table, selection, standardise=standardise, detailed_kinds=detailed_kinds, robust_kinds=robust_kinds
+    )
     conversion.read_columns(decimal, day_first)
     if selection.label is not None and conversion.columns[selection.label].variable is None:
         raise EmptyLabel.of(table.name, selection.label)

@@ -1,7 +1,7 @@
 """The steps from the sources of a game to the rows of its players: read, fit, transform and partition."""
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 import numpy as np
@@ -11,6 +11,7 @@ from .dataset import Dataset
 from .errors import abridged
 from .partition.parts import Part, partition
 from .partition.splits import Rows
+from .preprocessing.chosen_categories import with_chosen
 from .preprocessing.fitting import fit_transform
 from .preprocessing.preprocessor import Preprocessor
 from .readers.parsed_files import parsed, parsing_once
@@ -29,6 +30,7 @@ class PreparedData:
         preprocessors, datasets: the fitted preprocessor and all rows of each source that was read.
         test_shares: the indices of the rows that `Partitioning.test_share` takes from each of these data sets.
         parts: the rows of each player, by position.
+        unrestricted: the data before `spec.chosen` was applied, or None.
     """
 
     spec: DataSpec
@@ -36,6 +38,7 @@ class PreparedData:
     datasets: Sequence[Dataset]
     test_shares: Sequence[Rows]
     parts: dict[int, Part]
+    unrestricted: "PreparedData | None" = None
 
     @property
     def is_complete(self) -> bool:
@@ -63,11 +66,20 @@ def prepare_data(spec: DataSpec, wanted: Collection[int] | None = None) -> Prepa
 def _prepared(spec: DataSpec, wanted: Collection[int]) -> PreparedData:
     positions = set(wanted)
     numbers = [k for k, source in enumerate(spec.sources) if not positions.isdisjoint(source.players)]
-    spec, preprocessors, datasets = preprocess(spec, numbers)
-    if len(numbers) == len(spec.sources):
-        _require_repeated_classes(datasets, spec)
+    unrestricted = None
+    if spec.chosen:
+        unrestricted = prepare_data(replace(spec, chosen={}), wanted)
+        spec = replace(unrestricted.spec, chosen=spec.chosen)
+        datasets = [with_chosen(dataset, spec.chosen, spec) for dataset in unrestricted.datasets]
+        preprocessors = [
+            one.restricted(rows, spec) for one, rows in zip(unrestricted.preprocessors, datasets, strict=True)
+        ]
+    else:
+        spec, preprocessors, datasets = preprocess(spec, numbers)
+        if len(numbers) == len(spec.sources):
+            _require_repeated_classes(datasets, spec)
     parts, test_shares = partition(dict(zip(numbers, datasets, strict=True)), preprocessors, spec, wanted)
-    return PreparedData(spec, preprocessors, datasets, test_shares, parts)
+    return PreparedData(spec, preprocessors, datasets, test_shares, parts, unrestricted)
 
 
 def preprocess(spec: DataSpec, numbers: Sequence[int]) -> tuple[DataSpec, list[Preprocessor], list[Dataset]]:

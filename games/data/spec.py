@@ -70,6 +70,7 @@ class Preprocessing:
         optional_label: whether a file may lack the label. All sources are separate if one does.
         private: whether a player has a privacy budget.
         standardises: whether undeclared real columns of tables are standardised. Otherwise they keep their numbers.
+        robust_kinds: see `dataset_of`.
         blind: whether the values of one row must not affect the split, or the variables that players have.
         at_players: whether each source is read in the process of its players, which does not see the other sources.
         declared_sets: whether built-in data sets are read with their declared schemas.
@@ -93,6 +94,7 @@ class Preprocessing:
     optional_label: bool = False
     private: bool = False
     standardises: bool = True
+    robust_kinds: bool = False
     blind: bool = False
     at_players: bool = False
     declared_sets: bool = False
@@ -176,6 +178,7 @@ class DataSpec:
         label: the name of the label that separate sources share.
         needs_label: whether some source must have the label.
         classes: the names of the classes, or their number, or None to find them in the rows.
+        chosen: the categories that were chosen within a privacy budget; see `with_chosen`.
         encoder_kinds: the constructors of further built-in encoders, by kind.
     """
 
@@ -185,6 +188,7 @@ class DataSpec:
     label: str = "label"
     needs_label: bool = False
     classes: Sequence[str] | int | None = None
+    chosen: Mapping[str, Sequence[str]] = field(default_factory=dict)
     preprocessing: Preprocessing = Preprocessing()
     partitioning: Partitioning = Partitioning()
     encoder_kinds: Mapping[str, Callable[..., Any]] = field(default_factory=dict, repr=False, compare=False)

@@ -38,24 +38,26 @@ class Inference:
         return f"ε does not cover {self.subject}; {self.remedy}."
 
 
-def of_columns(columns: Iterable[Column], *, standardised: bool = True) -> Iterator[Inference]:
+def of_columns(columns: Iterable[Column], *, standardised: bool = True, chosen: bool = False) -> Iterator[Inference]:
     """Yields the inference of the columns that no reviewed schema declares, if there are any.
 
     If the table was not `standardised`, only the bounds in the draft of a schema give a column a scale.
+    `chosen` is whether its categories were chosen within the budget.
     """
     inferred = [column for column in columns if not column.public and column.kind not in ("player", "dropped")]
     if not inferred:
         return
     names = [column.name for column in inferred]
     listed = f"the column{'s' * (len(names) > 1)} {abridged(names, 8)}, which were taken from the private rows"
+    kinds = "kinds" if chosen else "kinds, categories"
     if not standardised and all(column.most is None for column in inferred):
         yield Inference(
-            f"the kinds, categories, formats and missing-value markers of {listed}",
+            f"the {kinds} and formats of {listed}",
             "review the draft of their schema, delete `draft: true`, and name it in data.schema",
         )
     else:
         yield Inference(
-            f"the kinds, categories, scales and decimals of {listed}",
+            f"the {kinds}, scales and decimals of {listed}",
             "declare them in data.schema (`nashgossip data TABLE --draft-schema` prints a draft, which counts once you "
             "have reviewed it and deleted `draft: true`), or load a built-in table with `declared: true`",
         )

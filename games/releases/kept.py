@@ -31,7 +31,7 @@ class Query:
 
 @final
 class Release:
-    """Holds the one noisy answer that a player's private rows give if `Privacy.secret` is set.
+    """Holds the one noisy answer that a player's private rows give with secret noise.
 
     Secret noise cannot be drawn again, so the answer is kept instead. Copies of a `PlayerSpec` share this object, and
     pickles contain it. The noise itself is kept nowhere.

@@ -47,12 +47,12 @@ def require_private(specs: Mapping[Any, PlayerSpec]) -> None:
         assert spec.family is not None  # a player without a model has a family
         with naming_player(player, PrivacyError):
             row_bound(spec.family, privacy)
-        if privacy.secret:
+        if privacy.seed is None:
             continue
         if privacy.seed in seeds:
             raise PrivacyError(
                 f"players {seeds[privacy.seed]} and {player} release their statistics with the same noise, which "
-                "others could cancel by subtraction; give each a privacy.seed of its own"
+                "others could cancel by subtraction; leave privacy.seed out, or give each its own"
             )
         seeds[privacy.seed] = player
 

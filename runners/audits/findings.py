@@ -326,6 +326,7 @@ def budgets_of(game: Game) -> tuple[Budget, ...]:
     for player in game.players:
         spec = game.specs[player]
         if (budget := spec.private) is not None:
+            budget = budget.whole or budget
             players.setdefault((budget.epsilon, budget.delta, auc_bound(spec)), []).append(player)
     budgets = [Budget(epsilon, delta, tuple(who), auc) for (epsilon, delta, auc), who in players.items()]
     return tuple(sorted(budgets, key=lambda b: (b.epsilon, b.delta)))
@@ -357,4 +358,5 @@ def auc_bound(spec: PlayerSpec) -> float | None:
         return None
     if spec.model is not None and not describe_player(spec).gaussian_release:
         return None
+    budget = budget.whole or budget
     return float(ndtr(1 / noise_multiplier(budget.epsilon, budget.delta)))

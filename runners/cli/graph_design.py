@@ -112,10 +112,10 @@ def _game_to_optimise(experiment: Experiment) -> tuple[Prepared, Game]:
             f"play.exchange is {experiment.play.exchange!r}, but --optimise is for generated data; set "
             "play.exchange=data"
         )
-    if experiment.privacy.secret and experiment.privacy.has_budget:
+    if experiment.privacy.has_secret_noise:
         raise ExperimentError(
-            "privacy.secret allows one release, but --optimise would put one into the graph, and the run would make "
-            "another; optimise the graph on public data"
+            "a budget allows one release, but --optimise would put one into the graph, and the run would make "
+            "another; optimise the graph on public data, with privacy.secret=false"
         )
     with reading(experiment) as reader:
         ready = prepare(experiment, reader, examined=False)

@@ -115,7 +115,7 @@ def study_settings(options: Mapping[str, Any]) -> list[str]:
     """Returns the settings for which the options of `nashgossip study` stand, given by their parameter names."""
     keys = run_keys(options.get("runner"), None, options.get("moves"), None)
     keys |= data_keys(*map(options.get, ("label", "player", "drop", "group")))
-    budget = recipe_settings(options.get("epsilon"), secret=False)
+    budget = recipe_settings(options.get("epsilon"))
     return [*with_options(budget, overrides(options["settings"], keys)), *map(varying, options.get("vary") or ())]
 
 

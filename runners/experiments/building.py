@@ -89,7 +89,7 @@ def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec])
     """Builds the game of an experiment from the players' specifications and a graph that has no weights yet.
 
     Raises:
-        PrivacyError: the experiment is that of a run with `privacy.secret`, whose releases cannot be read.
+        PrivacyError: the experiment is that of a run with secret noise, whose releases cannot be read.
     """
     specs = _with_stored_releases(experiment, specs)
     return Game(_final_graph(experiment, graph, specs), specs, anchored=experiment.alpha.anchored)

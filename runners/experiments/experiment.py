@@ -63,7 +63,7 @@ class Experiment(Section):
     )
     privacy: PrivacySection = key(
         PrivacySection(),
-        "[Differential privacy](../guides/privacy.md) budgets. An entry of `privacy.players` replaces the budget.",
+        "[Differential privacy](../guides/privacy.md) budgets. Entries of `privacy.players` inherit missing keys.",
     )
     play: PlaySection = PlaySection()
     cluster: ClusterSection = key(
@@ -181,8 +181,8 @@ def with_all_given(experiment: Experiment) -> Experiment:
 
 
 def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:
-    """Returns the experiment of a stored run. With `privacy.secret`, its games use the releases in the run's folder."""
-    if not experiment.privacy.secret:
+    """Returns the experiment of a stored run. With secret noise, its games use the releases in the run's folder."""
+    if not experiment.privacy.has_secret_noise:
         return experiment
     bound = experiment.model_copy()
     bound._releases = folder.absolute()

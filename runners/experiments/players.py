@@ -28,7 +28,7 @@ from ...games.data.partition.private_rows import (
 from ...games.data.pipeline import PreparedData
 from ...games.data.readers.parsed_files import parsing_once
 from ...games.data.streams import Purpose, spawned_rng
-from ...games.model_traits import ModelFactory, uses_dp_sgd
+from ...games.model_traits import ModelFactory
 from ...games.personal import SAME
 from ...games.privacy import PrivacyError
 from ...games.space import groups_of, with_groups
@@ -49,6 +49,7 @@ from .sections.model.personal import personal_sections, with_personal
 from .sections.model.variables import offers_of
 from .sections.privacy.budgets import budgets_of, private_learning
 from .sections.privacy.scope import exclusions
+from .sections.privacy.selection import with_chosen_categories
 from .sections.verifier.building import verifiers_of
 
 
@@ -74,6 +75,7 @@ def specs_and_data(
 
     The data is None if it is synthetic, because such data is sampled and not loaded.
     """
+    experiment = with_chosen_categories(experiment, players, wanted)
     budgets = budgets_of(experiment, players)
     specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys())
     parts = {} if prepared is None else prepared.parts
@@ -161,13 +163,11 @@ def _with_behaviour(
     gossip = with_loaded_functions(experiment.gossip)
     exchange = Exchange.of(experiment.play.exchange)
     entries = names.by_player(experiment.model.players, "model.players")
-    private_models = (spec.model for player, spec in specs.items() if player in budgets)
-    has_dp_sgd = any(uses_dp_sgd(model.source) for model in private_models if isinstance(model, ModelFactory))
     completed = {}
     for player, spec in specs.items():
         budget = None
         if player in budgets and player not in commons:
-            uncovered = exclusions(experiment, spec, parts.get(player), allows_secret=not has_dp_sgd)
+            uncovered = exclusions(experiment, spec, parts.get(player))
             budget = replace(budgets[player], exclusions=uncovered)
         completed[player] = replace(
             spec,

@@ -48,6 +48,7 @@ from .schema_draft import SchemaDraft, draft_for_review
 from .sections.changes.building import build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
+from .sections.data.entries import selects_categories
 from .sections.data.loading import checked_tests, warn_of
 from .sections.data.players import names_in
 from .sections.data.preprocessors import summarised_preprocessors
@@ -55,6 +56,7 @@ from .sections.network.building import build_network, network_notes
 from .sections.network.coverage import event_notes
 from .sections.network.timeline import Timeline, read_timeline
 from .sections.player_names import reporting_ambiguities
+from .sections.privacy.selection import with_chosen_categories
 from .sections.topology.graph import topology_graph
 
 
@@ -229,7 +231,7 @@ def _with_data(ready: Prepared, data: PreparedData | None) -> Prepared:
     warn_of(findings)
     messages = tuple(finding.message for finding in findings)
     ready = replace(ready, notes=data_notes(data), preprocessors=tuple(data.preprocessors), findings=messages)
-    return replace(ready, schema_draft=draft_for_review(data))
+    return replace(ready, schema_draft=draft_for_review(data.unrestricted or data))
 
 
 def _build_game(
@@ -237,6 +239,10 @@ def _build_game(
 ) -> tuple[Experiment, Game | FleetGame, DerivedSettings, PreparedData | None]:
     """Returns the experiment as it is played, its game, its derived settings, and its data if that was read here."""
     if experiment.data.where == "driver":
+        if selects_categories(experiment):  # The run must store the choice, which cannot be drawn again.
+            require_game(experiment, warn=False)
+            players = list(topology_graph(experiment))
+            experiment = with_chosen_categories(experiment, players, range(len(players)))
         game, data, derived = game_and_data(experiment)
         return derived.applied_to(experiment), game, derived, data
     if read is None:

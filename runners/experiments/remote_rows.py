@@ -41,7 +41,7 @@ process reads all data (`summaries`), and the result covers all players in the o
 list, each listed player has its own data set, which is read where it is stored (`summary_here`). The result is then in
 the order of the list.
 
-For an experiment with `privacy.secret`, the function also receives the keyword `draws`. If it is False, no release may
+For an experiment with secret noise, the function also receives the keyword `draws`. If it is False, no release may
 be drawn, and the specifications lack it or have a placeholder.
 """
 
@@ -90,7 +90,7 @@ def _read_summaries(
     players = list(topology_graph(experiment))
     several = players if len(groups_of(experiment, players)) > 1 else None
     # Secret releases are drawn only in the last reading, and not at all if a run has stored them.
-    secret = experiment.privacy.secret
+    secret = experiment.privacy.has_secret_noise
     draws = may_draw and secret and releases_folder(experiment) is None
 
     def summaries(experiment: Experiment, *, draws: bool = False) -> list[PlayerSpec]:

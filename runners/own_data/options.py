@@ -1,16 +1,10 @@
 """The settings for which options such as `epsilon` stand, in the commands and in Python."""
 
-import json
 import math
 from collections.abc import Sequence
 
-SEEDED_NOISE = (
-    "the trials draw seeded noise, so this study measures the cost of ε, but its results are not private; play "
-    "private data once with `nashgossip run --epsilon` or `run_data`"
-)
 
-
-def recipe_settings(epsilon: float | None, *, secret: bool = True) -> list[str]:
+def recipe_settings(epsilon: float | None) -> list[str]:
     """Returns the settings as `key=value`, or none if the option is not given."""
     if epsilon is None:
         return []
@@ -18,7 +12,7 @@ def recipe_settings(epsilon: float | None, *, secret: bool = True) -> list[str]:
         raise ValueError(
             f"epsilon is {epsilon:g}, expected a finite number above 0, such as 1 or 4; leave it out for no privacy"
         )
-    return [f"privacy.epsilon={float(epsilon)}", f"privacy.secret={json.dumps(secret)}", "privacy.recipe=true"]
+    return [f"privacy.epsilon={float(epsilon)}", "privacy.recipe=true"]
 
 
 def with_options(options: Sequence[str], settings: Sequence[str]) -> list[str]:
@@ -26,8 +20,8 @@ def with_options(options: Sequence[str], settings: Sequence[str]) -> list[str]:
 
     A setting of a whole section overrides only the options that it names, so it cannot drop a budget by accident.
 
-    >>> with_options(["privacy.epsilon=1", "privacy.secret=true"], ["privacy={secret: false}"])[2:]
-    ['privacy={secret: false}', 'privacy.epsilon=1']
+    >>> with_options(["privacy.epsilon=1", "privacy.recipe=true"], ["privacy={recipe: false}"])[2:]
+    ['privacy={recipe: false}', 'privacy.epsilon=1']
     """
     from ..experiments.files.overrides import with_settings  # The import would slow down --help.
 

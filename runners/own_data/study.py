@@ -30,7 +30,7 @@ from ..studies.planning.trials import plan_trials
 from ..studies.results import Study
 from ..studies.run import study
 from .arguments import explaining_options, path_and_settings, tell_assumptions
-from .options import SEEDED_NOISE, recipe_settings, with_options
+from .options import recipe_settings, with_options
 from .run import require_outside_data
 
 
@@ -52,7 +52,7 @@ def study_data(
         data, label, player: as for `run_data`.
         graph: one graph as for `run_data`, or the graphs to compare, as a dictionary by name or as a list. The column
             `topology` of the results names them.
-        epsilon: the budget ε of each player. The noise is seeded, so the results show its cost, but are not private.
+        epsilon: the budget ε of each player. Each trial spends it again, so the results are not private.
         settings: any keys of an experiment or a study, such as `{"play.moves": 20, "seeds": 5}`.
         vary: the values of further keys, such as `{"alpha.self_weight": [0.1, 0.5]}`. All combinations are played.
         out: the directory of the study. Its unchanged trials are reused. The default is a new directory in `runs`.
@@ -69,7 +69,7 @@ def study_data(
     with explaining_options(), parsing_once():
         draft = _drafted(data, label, player, graph, epsilon, settings, vary)
         require_outside_data(draft.experiment, out)
-        tell_assumptions(draft.notes if epsilon is None else [*draft.notes, SEEDED_NOISE])
+        tell_assumptions(draft.notes)
         tell_assumptions(checked_data_notes(draft, _data_command(data)))
     return study(draft.content, out=out, **options)
 
@@ -143,7 +143,7 @@ def _drafted(
         graph = None
     path, given, changes = path_and_settings(data, label, player, graph, settings)
     changes += setting_texts({f"vary.{key}": values for key, values in varied.items()})
-    given += recipe_settings(epsilon, secret=False)
+    given += recipe_settings(epsilon)
     return draft_study(path, with_options(given, changes), graph_choices(compared))
 
 

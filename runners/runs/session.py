@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from ...agents.personal.trial_fit import require_fit
+from ...agents.releases import draws_secret_noise_in_play
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
@@ -17,6 +18,7 @@ from ..convergence.reference.costs import has_hostile, has_private
 from ..convergence.reference.prediction import simulate_run
 from ..convergence.trace import Record
 from ..engines.base import BaseEngine
+from ..engines.checkpointing import Interrupted
 from ..engines.clocks import Clock
 from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
@@ -66,6 +68,8 @@ _FEW = 20
 
 The limit exists because the expected errors are slow to compute.
 """
+
+_STOPPED = "stopped_at_checkpoint"
 
 _MOST_MEANS = 100_000
 """The largest number of mean parameters, of all players together, that a record without errors stores."""
@@ -155,7 +159,8 @@ class Session:
 
         Raises:
             CheckpointError: the checkpoint does not fit the experiment.
-            PrivacyError: the noise is secret, and the experiment was not loaded from the run.
+            PrivacyError: the noise is secret, and the experiment was not loaded from the run, or steps of DP-SGD would
+                be repeated.
             RunDirectoryError: the players have other rows than before.
         """
         self._require_stored_releases()
@@ -164,8 +169,13 @@ class Session:
             require_devices(self._experiment)
         folder = self.run.folder
         check_directory(folder, inputs_of(self._experiment).entries)
+        damage: list[str] = []
         if self._checkpointing is not None:
-            self._resume = self._checkpointing.restore(partial(self.progress.say, warning=True))
+            self._resume = self._checkpointing.restore(damage.append)
+        for warning in damage:
+            self.progress.say(warning, warning=True)
+        if self._resume is None or damage or not self.run.about.get(_STOPPED):
+            self._require_repeatable_moves()
         if self._resume is None:
             self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
         write_format(folder)
@@ -198,6 +208,7 @@ class Session:
             )  # Pretrained models are loaded during play.
             published = self._published()
             self._begin()
+            stack.enter_context(self._noting_stop())
 
             writer = stack.enter_context(self._record_writer())
             saves = self._checkpointing is not None
@@ -252,11 +263,35 @@ class Session:
         return outcome
 
     def _require_stored_releases(self) -> None:
-        if self._experiment.privacy.secret and releases_folder(self._experiment) != self.run.folder.absolute():
+        if (
+            self._experiment.privacy.has_secret_noise
+            and releases_folder(self._experiment) != self.run.folder.absolute()
+        ):
             raise PrivacyError(
-                f"the run in {self.run.path} has privacy.secret, but its experiment was prepared with new releases; "
+                f"the run in {self.run.path} has secret noise, but its experiment was prepared with new releases; "
                 "prepare `Run.experiment` instead"
             )
+
+    def _require_repeatable_moves(self) -> None:
+        if draws_secret_noise_in_play(self._game):
+            raise PrivacyError(
+                f"the run in {self.run.path} has played beyond its last intact checkpoint, and to repeat these steps "
+                "of DP-SGD with new secret noise would exceed ε; start a new run, which spends ε again"
+            )
+
+    @contextlib.contextmanager
+    def _noting_stop(self) -> Iterator[None]:
+        """Records in the run whether play has stopped at its newest checkpoint, so that no move would be repeated."""
+        if not draws_secret_noise_in_play(self._game):
+            yield
+            return
+        write_note(self.run.folder, _STOPPED, False)
+        self._files.save()
+        try:
+            yield
+        except Interrupted:
+            write_note(self.run.folder, _STOPPED, True)
+            raise
 
     def _begin(self) -> None:
         """Makes the directory ready for play, and introduces the experiment to the user."""

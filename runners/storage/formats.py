@@ -46,8 +46,11 @@ def is_outdated(content: Mapping[str, Any]) -> bool:
     return "reading_rules" in content["data"] or "after_play" not in content
 
 
-def current_experiment(content: dict[str, Any], run: RunPath | None = None) -> dict[str, Any]:
-    """Returns the mapping of an experiment with the current keys. `run` is the folder that stores it, if any."""
+def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, study: str = "") -> dict[str, Any]:
+    """Returns the mapping of an experiment with the current keys.
+
+    `run` is the folder that stores it, if any, and `study` is the text of the settings that a study applies to it.
+    """
     if not is_outdated(content):
         return content
     rules = content["data"].get("reading_rules", ())
@@ -74,7 +77,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None) -> d
             model = _by_sites(model, run / "players.json")
     sections = {"data": data, "model": model, "gossip": gossip, "cluster": cluster, "changes": changes}
     sections["topology"] = without(content["topology"], *_RULE_KEYS)
-    sections["privacy"] = without(content["privacy"], "noise_version")
+    sections["privacy"] = _with_stored_noise(without(content["privacy"], "noise_version"), study)
     return content | sections
 
 
@@ -92,7 +95,8 @@ def current_study(content: dict[str, Any]) -> dict[str, Any]:
         content = content | {key: _renamed(content[key]) for key in content.keys() & {"set", "vary", "figures"}}
         if {*content["set"], *content["vary"]} & {"play.runner", "runner"}:
             experiment = _from_format_1(experiment)  # It keeps the settings of all engines.
-    return content | {"experiment": current_experiment(experiment)}
+    settings = str([without(content, "experiment"), experiment["variants"]])
+    return content | {"experiment": current_experiment(experiment, study=settings)}
 
 
 def current_trial(result: Mapping[str, Any], varied: Container[str]) -> dict[str, Any]:
@@ -177,6 +181,17 @@ def _renamed(value: Any) -> Any:
     if value == "conditionals":
         return "dependency-network"
     return _RENAMED.get(value, value) if isinstance(value, str) else value
+
+
+def _with_stored_noise(privacy: dict[str, Any], study: str) -> dict[str, Any]:
+    """Keeps the noise of a budget, which followed the seed before the key `secret`, and chose no categories."""
+    if not _has_budget(privacy) and "epsilon" not in study:
+        return without(privacy, "secret")
+    return {"secret": False, "selection": 0.0, **privacy}
+
+
+def _has_budget(privacy: Mapping[str, Any]) -> bool:
+    return any(float(one.get("epsilon", np.inf)) < np.inf for one in (privacy, *privacy["players"].values()))
 
 
 def _without_clusters(model: dict[str, Any]) -> dict[str, Any]:
@@ -328,9 +343,9 @@ class StoredRules:
             experiment: the current form of the run's experiment, or of that of a trial, with all keys.
             derives: whether its settings are still to be derived, as those of a trial are.
         """
-        data, privacy = experiment["data"], experiment["privacy"]
+        data = experiment["data"]
         has_family = experiment["model"]["family"] is not None
-        has_budget = any(float(one["epsilon"]) < np.inf for one in (privacy, *privacy["players"].values()))
+        has_budget = _has_budget(experiment["privacy"])
         # Version 3 changed only the noise of neural networks.
         if has_budget and self.stored["privacy"].get("noise_version", 1) < (2 if has_family else 3):
             return "its privacy noise was drawn in another way"

@@ -57,6 +57,6 @@ def _settings(spec: PlayerSpec) -> dict[str, Any]:
 
 def _refusal(file: RunPath, problem: str) -> PrivacyError:
     return PrivacyError(
-        f"{file} {problem}, and with privacy.secret a release cannot be drawn again; restore the run's files, or start "
+        f"{file} {problem}, and a release with secret noise cannot be drawn again; restore the run's files, or start "
         "a new run, which spends ε again"
     )

@@ -80,7 +80,7 @@ def observe(table: Path, seed: int, *, schema: Any, epsilon: float) -> list[floa
         "alpha": {"self_weight": 0.9},
         "data": data,
         "model": {"family": "class-conditional-product", "smoothing": 1.0},
-        "privacy": {"epsilon": epsilon, "delta": DELTA, "clip": 3.0},
+        "privacy": {"epsilon": epsilon, "delta": DELTA, "secret": False, "clip": 3.0},
         "play": {"moves": 1, "samples": 2000, "measure": 0},
     }
     sent = []
@@ -114,7 +114,7 @@ def first_message(file: Path, data: dict[str, Any], epsilon: float, seed: int) -
         "alpha": {"self_weight": 0.9},
         "data": {**data, "file": file, "player": "clinic", "holdout": 0},
         "model": {"kind": "trees" if data["source"] == "table" else "low-rank-mixture", "personal": {"kind": "same"}},
-        "privacy": {"epsilon": epsilon, "delta": DELTA, "recipe": math.isfinite(epsilon)},
+        "privacy": {"epsilon": epsilon, "delta": DELTA, "secret": False, "recipe": math.isfinite(epsilon)},
         "play": {"runner": "rounds", "moves": 1, "samples": 2000, "measure": 0},
     }
 

@@ -16,6 +16,7 @@ from torch.func import grad, vmap
 
 from ....games import Batch
 from ....games.privacy import PrivacyError, noise_generator
+from ....games.releases.secret_noise import SecretGenerator
 from ....topology._support.values.mappings import only
 from ..accounting import PrivacyPlan
 from ..protocol import Source, State, took_step
@@ -372,10 +373,11 @@ class PrivateSteps:
     ) -> tuple[np.random.Generator, torch.Generator]:
         """Returns the two random generators for one call of `learn`.
 
-        The first element is a NumPy generator that samples the minibatches. The second element is a torch generator for
-        the privacy noise and for all other random numbers.
+        The first is a NumPy generator that samples the minibatches. The second is a torch generator for the random
+        numbers of the losses, and for repeatable privacy noise. Torch keeps only 32 bits of a seed on a CPU, so secret
+        noise does not come from it.
 
-        Both generators are seeded from the seed of the privacy budget and from one draw from `rng`. Their seeds also
+        If the budget has a seed, both generators are seeded from it and from one draw from `rng`. Their seeds also
         depend on ε, δ, the clipping norm, the noise multiplier, the sampling rate, the batch size, the number of steps,
         and all rows with their weights. `model` holds the settings and the state of the model, which determine the
         gradients too. Different gradients therefore get different noise even if all seeds are equal; see
@@ -397,7 +399,7 @@ class PrivateSteps:
             losses: the losses of one minibatch.
             size: the expected batch size B, which must be public.
             chunk: the number of rows per forward pass, for losses without private rows.
-            stream: the random generator of the noise.
+            stream: the random generator of repeatable noise.
 
         Yields:
             The losses without private rows. The caller backpropagates these losses as usual.
@@ -425,7 +427,7 @@ class PrivateSteps:
                 clipper.signal_skip_step(do_skip=True)  # clip and sum only: noise comes once, after the last rows
                 clipper.pre_step()
         for clipper in clippers.values():
-            _add_noise(clipper)
+            _add_noise(clipper, secret=self.accountant.budget.seed is None)
 
     def _words(self, sources: Sequence[Source]) -> list[int]:
         """Returns the hashes of the sources' rows as a list of integers. Hashes from the previous call are reused."""
@@ -469,7 +471,7 @@ class PrivateSteps:
             yield gradients
 
 
-def _add_noise(clipper: Any) -> None:
+def _add_noise(clipper: Any, *, secret: bool) -> None:
     """Finishes a DP-SGD gradient, and adds it to the gradients that the parameters already have.
 
     It adds noise to the sum of the clipped per-sample gradients, and divides by the expected batch size.
@@ -477,6 +479,12 @@ def _add_noise(clipper: Any) -> None:
     before = [p.grad for p in clipper.params]
     for p in clipper.params:
         p.grad_sample = p.new_zeros((0, *p.shape))
+    if secret:
+        deviation = clipper.noise_multiplier * clipper.max_grad_norm
+        clipper.noise_multiplier = 0.0
+        for p in clipper.params:
+            noise = p.new_tensor(SecretGenerator().normal(scale=deviation, size=tuple(p.shape)))
+            p.summed_grad = noise if p.summed_grad is None else p.summed_grad + noise
     clipper.signal_skip_step(do_skip=False)
     clipper.pre_step()
     for p, public in zip(clipper.params, before, strict=True):

@@ -69,7 +69,7 @@ def private_rows(
         count: the number of private rows, which is public.
         label: the index of the label column, or −1 if there is no label. Each contingency table includes the label if
             there are enough rows.
-        budget: ε, δ and the secret seed.
+        budget: the privacy budget.
         target: the index of the label or of a numeric target, or −1.
 
     Raises:

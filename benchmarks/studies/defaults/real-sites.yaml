@@ -18,7 +18,7 @@ variants:
     schools: {data.file: runs/defaults/sites-schools.csv}
   budget:
     unlimited: {}
-    private: {privacy: {epsilon: 4, recipe: true}}
+    private: {privacy: {epsilon: 4, recipe: true, secret: false, selection: 0}}
 vary: {table: [churn, heart, jobs, houses, salaries, schools], budget: [unlimited, private]}
 seeds: 3
 curves: false

@@ -8,6 +8,7 @@ variants:
       model: {kind: "benchmarks.studies.hospitals.logistic:Logistic", options: {batch: 200, steps: 5}}
       gossip: {}
       play: {runner: rounds, exchange: fedavg, moves: 12, measure: 0}
+set: {privacy.secret: false}
 vary:
   baseline: [dp-sgd]
   privacy.epsilon: [4.0, 1.0]

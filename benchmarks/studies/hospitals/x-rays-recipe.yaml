@@ -8,6 +8,7 @@ variants:
       gossip: {}
       play: {runner: rounds, measure: 0}
       privacy.recipe: true
+set: {privacy.secret: false}
 vary:
   settings: [recipe]
   privacy.epsilon: [1.0, 4.0, 10.0]

@@ -34,12 +34,15 @@ def _of_task(dataset: Dataset, spec: DataSpec) -> Iterator[Inference]:
 def _of_variables(dataset: Dataset, source: Source, spec: DataSpec) -> Iterator[Inference]:
     space = dataset.batch.space
     if source.kind in ("table", "census"):
+        is_class = {dataset.label} if spec.chosen else set()  # Its kind is known, and its categories are chosen.
+        columns = [column for column in dataset.columns if column.name not in is_class]
         standardised = spec.preprocessing.standardises or source.kind == "census"
-        yield from of_columns(dataset.columns, standardised=standardised)
+        yield from of_columns(columns, standardised=standardised, chosen=bool(spec.chosen))
         names = [v.name for v in space if v.shape and _is_nearly_empty(dataset, v.name)]
     else:
         named = {column.variable for column in dataset.columns if column.words}
         names = [v.name for v in space if v.name in named or dataset.origin(v.name).inferred]
+    names = [name for name in names if name not in spec.chosen]
     if spec.classes:
         names = [name for name in names if name != dataset.label]
     if names:

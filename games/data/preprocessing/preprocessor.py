@@ -23,6 +23,7 @@ from ..spec import OWN_FILES, DataSpec, Source
 from ..values import Values
 from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, restricted, separate_rows_like
 from .agreement.pixel_scales import scaled_like
+from .chosen_categories import with_chosen
 from .columns.columns import Table, key_of
 from .columns.known_columns import table_like
 from .conversion import converted
@@ -42,6 +43,7 @@ class Preprocessor:
         template: a data set without rows, which has the variables, the columns and the encoders.
         sheet: the sheet of a workbook that was read.
         inferred: what the specification did not declare, and was therefore taken from the rows.
+        unrestricted: the preprocessor before `spec.chosen` was applied, or None. It is not stored.
     """
 
     source: Source
@@ -49,6 +51,7 @@ class Preprocessor:
     template: Dataset
     sheet: str | None = None
     inferred: tuple[Inference, ...] = ()
+    unrestricted: "Preprocessor | None" = None
 
     @staticmethod
     def of(raw: RawData, dataset: Dataset, spec: DataSpec) -> "Preprocessor":
@@ -56,6 +59,11 @@ class Preprocessor:
         sheet = raw.content.sheet if isinstance(raw.content, Table) else None
         inferred = inferences_of(dataset, raw.source, spec)
         return Preprocessor(raw.source, spec, dataset.select(np.arange(0)), sheet, inferred)
+
+    def restricted(self, dataset: Dataset, spec: DataSpec) -> "Preprocessor":
+        """Returns the preprocessor that also applies `spec.chosen`, which has given `dataset`."""
+        inferred = inferences_of(dataset, self.source, spec)
+        return Preprocessor(self.source, spec, dataset.select(np.arange(0)), self.sheet, inferred, self)
 
     def transform(self, raw: RawData) -> Dataset:
         """Returns test rows, or rows to predict, with the variables, categories and scales of the source.
@@ -65,6 +73,8 @@ class Preprocessor:
         Raises:
             DatasetError: the rows do not fit the variables.
         """
+        if self.unrestricted is not None:
+            return with_chosen(self.unrestricted.transform(raw), self.spec.chosen, self.spec)
         if isinstance(raw.content, Table) and self._knows_columns(raw.content, raw.source):
             with naming_options(raw.source.key):
                 rows = self._known_table(raw.content, raw.source)

@@ -120,6 +120,8 @@ def _table_options(how: Preprocessing) -> dict[str, Any]:
         options["blind"] = True
     if not how.standardises:
         options["standardise"] = False
+    if how.robust_kinds:
+        options["robust_kinds"] = True
     if how.gap_variables:
         options["model_gaps"] = True
     return options

@@ -189,7 +189,7 @@ tasks:
     experiment:
       <<: *census_experiment
       model: {family: product, smoothing: 1.0, personal: {kind: same}}
-      privacy: {epsilon: 1.0, delta: 1.0e-5}
+      privacy: {epsilon: 1.0, delta: 1.0e-5, secret: false}
       play: {moves: 1, samples: 500, baseline: true}
     settings:
       alone: &without_noise {privacy: {}, model: {family: product, smoothing: 1.0}}

@@ -63,7 +63,7 @@ def run(
     epsilon: Annotated[
         float | None,
         typer.Option(
-            help="Privacy budget ε of each player, such as 1 or 4. Sets privacy.epsilon, privacy.secret and "
+            help="Privacy budget ε of each player, such as 1 or 4. Sets privacy.epsilon and "
             "privacy.recipe, so that no bounds are needed and each player gets a personal model."
         ),
     ] = None,

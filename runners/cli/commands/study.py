@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ....topology._support.cache import leaving_no_rows
-from ...own_data.options import SEEDED_NOISE
 from ..data_options import Dropped, Group, Label, Player
 from ..options import Address, AsJson, Jobs, Moves, StudyOut, Trusted, built_in, overrides, study_settings
 from ..terminal import INTERRUPTED, Terminal, terminal
@@ -80,8 +79,8 @@ def study(
     epsilon: Annotated[
         float | None,
         typer.Option(
-            help="Privacy budget ε of each player, as in nashgossip run. The noise is seeded, so the results show the "
-            "cost of privacy, but are not private."
+            help="Privacy budget ε of each player, as in nashgossip run. Each trial spends it again, so the results "
+            "show the cost of privacy, but are not private."
         ),
     ] = None,
     forecast: Annotated[
@@ -119,8 +118,6 @@ def study(
                     return
                 if target_error is not None:
                     term.fail("--target-error is an option of --forecast; add that", 2)
-                if epsilon is not None:
-                    term.say(SEEDED_NOISE, "yellow")
                 definition: str | dict[str, Any] = source
                 if names_study_data(source):
                     own = overrides(changes, {"objective": objective, "seed": seed})

@@ -26,6 +26,7 @@ from typing import Literal
 import ray
 
 from ....agents.parts import require_parts
+from ....agents.releases import draws_secret_noise_in_play
 from ....games import Game
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
@@ -113,8 +114,11 @@ def cluster(
     """
     require_parts(game)
     deployment = deployment or Deployment()
+    simulated = is_simulated(clock, mode, network, deadline, time_limit)
+    if draws_secret_noise_in_play(game) and (simulated or mode == "synchronous"):
+        deployment = replace(deployment, restarts=0)  # A rollback would repeat moves without charging them.
     measurements = measurements or Measurements()
-    if is_simulated(clock, mode, network, deadline, time_limit):
+    if simulated:
         timetable = Timetable(moves, 1.0 if every is None else every, measurements, keep_states, time_limit)
         require_times(moves, timetable.every, time_limit, mode)
         require_mode(mode, deadline, changing=graphs is not None)

@@ -72,7 +72,7 @@ def _timer(
     @cache
     def time_of(player: Hashable) -> float | None:
         if player in sections and sections[player].training == "continual":
-            is_private = budgets.get(player, experiment.privacy).epsilon < math.inf
+            is_private = experiment.privacy.with_entry(budgets.get(player)).epsilon < math.inf
             return None if is_private else 0.0
         examples: int | None = getattr(model_of(player), "examples", None)
         return None if examples is None else examples * example_time / float(speeds.get(player, 1.0))

@@ -8,7 +8,7 @@ variants:
     '4': {privacy.epsilon: 4.0}
     '10': {privacy.epsilon: 10.0}
     none: {privacy.epsilon: .inf}
-set: {play.measure: 0, data.declared: true}  # Trials without a budget have the same categories.
+set: {privacy.secret: false, play.measure: 0, data.declared: true}  # Trials without a budget have the same categories.
 vary:
   epsilon: ['0.5', '1', '4', '10', none]
   method: [personal, fedavg, game]

@@ -3,6 +3,7 @@
 name: private-images
 description: How accurate is a CNN that learns only from differentially private images?
 experiment: private-images
+set: {privacy.secret: false}
 vary:
   graph: [complete]
   budget: [tight, loose]

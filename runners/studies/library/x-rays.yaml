@@ -6,7 +6,7 @@ variants:
     none: {}
     '4': {privacy.epsilon: 4.0}
     '1': {privacy.epsilon: 1.0}
-set: {play.baseline: auto}  # Training alone is a method of its own here, and is tuned like the others.
+set: {privacy.secret: false, play.baseline: auto}  # Training alone is a method of its own here, and is tuned like the others.
 vary:
   method: [alone, game, fedavg, lda, pooled]
   epsilon: [none, '4', '1']

@@ -40,11 +40,6 @@ def _keys_of_single_runs(experiment: Experiment) -> Iterator[str]:
             "to "
             "null, and name the cluster with --address"
         )
-    if experiment.privacy.secret and experiment.privacy.has_budget:
-        yield (
-            "privacy.secret allows one release, but each trial of a study would make its own and spend ε again; study "
-            "public data with privacy.secret=false, and play the private data once with `nashgossip run`"
-        )
     for name, section in experiment.observe:
         if section.enabled:
             yield f"observe.{name} tracks single runs, not the trials of a study; leave it out"

@@ -27,7 +27,7 @@ class PrivateRows:
     Arguments:
         values: the real-valued and binary variables.
         label: the class variable, or None.
-        budget: ε, δ, the secret seed, and `clip` for variables without bounds.
+        budget: ε, δ, and `clip` for variables without bounds.
         plan: gives the public number of private rows. If None, the private rows are counted.
         bounds: public bounds by variable, which override those that the variables declare.
 

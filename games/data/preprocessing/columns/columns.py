@@ -21,6 +21,9 @@ from ....metadata.columns import Column
 from ...errors import numbered
 from .number_cells import PLAIN_NUMBER, decimals_of
 
+OTHER = "other"
+"""The category that stands for those that are too rare to be chosen within a privacy budget."""
+
 
 @dataclass(frozen=True, eq=False)
 class Table:

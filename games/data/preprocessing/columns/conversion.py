@@ -37,7 +37,9 @@ class Conversion:
         conventions: the decimal separator and the order of day and month, as `read_columns` finds them.
     """
 
-    def __init__(self, table: Table, selection: Selection, *, standardise: bool, detailed_kinds: bool) -> None:
+    def __init__(
+        self, table: Table, selection: Selection, *, standardise: bool, detailed_kinds: bool, robust_kinds: bool
+    ) -> None:
         self.variables: list[Values] = []
         self.columns = {name: left_out(name, "dropped", _REQUESTED) for name in map(str, table.frame.columns)}
         self.owners: NDArray[np.str_] | None = None
@@ -46,6 +48,7 @@ class Conversion:
         self._selection = selection
         self._detailed_kinds = detailed_kinds
         self._standardise = standardise
+        self._robust_kinds = robust_kinds
         self._cells = dict(selection.cells)
         self._column_notes: list[str] = []
         self._schema_notes: list[str] = []
@@ -170,7 +173,8 @@ class Conversion:
 
     def _add_inferred(self, name: str, reader: NumberReader, conventions: Conventions) -> None:
         kind = self._selection.kinds.get(name)
-        undeclared = UndeclaredColumn(self._table, reader, kind, name in self._selection.asked, self._standardise)
+        asked = name in self._selection.asked
+        undeclared = UndeclaredColumn(self._table, reader, kind, asked, self._standardise, self._robust_kinds)
         column, data = undeclared.convert(conventions)
         if data is not None and self._detailed_kinds:
             keeps_numbers = column.kind == "real" and not self._standardise  # A constant would be an exact centre.

@@ -55,11 +55,17 @@ def gap_variable(
     written = [clean(cell) if isinstance(cell, str) and not declared else "" for cell in cells[missing]]
     counts = Counter(filter(None, written)).most_common(_MOST_TEXTS)
     texts = tuple(sorted(text for text, count in counts if count >= _REPEATED))
-    name = f"{column.name} (gap)"
-    while name in taken:
-        name += "'"
+    name = gap_name(column.name, taken)
     variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
     return replace(column, gap_variable=name, gap_texts=texts), variable, gap_states(texts, written, missing)
+
+
+def gap_name(column: str, taken: Collection[str]) -> str:
+    """Returns the name of a column's missing-value indicator, which avoids the names that are `taken`."""
+    name = f"{column} (gap)"
+    while name in taken:
+        name += "'"
+    return name
 
 
 def gap_states(texts: Sequence[str], written: Sequence[str], missing: NDArray[np.bool_]) -> NDArray[np.int32]:

@@ -20,6 +20,9 @@ from .number_reader import Conventions, NumberReader, Numbers
 _FEW = 10
 """The largest number of distinct integers for which a column is read as categorical."""
 
+_UNUSUAL = 4
+"""The largest number of cells that a robust inference disregards."""
+
 _STEADY = 2.0
 """An integer column is inferred to hold counts only if its variance and its mean differ by at most this factor.
 
@@ -40,6 +43,7 @@ class UndeclaredColumn:
         kind: the kind that the user specified; None to infer it.
         asked: whether the user named the column, in which case it is never omitted as an identifier.
         standardise: whether real values are standardised.
+        robust: whether up to `_UNUSUAL` numbers must not change the kind or the decimal places.
     """
 
     table: Table
@@ -47,6 +51,7 @@ class UndeclaredColumn:
     kind: str | None
     asked: bool
     standardise: bool = True
+    robust: bool = False
 
     @property
     def name(self) -> str:
@@ -60,6 +65,8 @@ class UndeclaredColumn:
             return self._from_words(words_of(self.reader.column))
         if self._holds_codes(numbers):
             return self._from_words(_code_words(self.reader.column))
+        if self.robust:
+            numbers = _with_usual_decimals(numbers)
         if self.reader.detailed_kinds:
             numbers = self._with_date_format(numbers)
         if np.isinf(numbers.present).any():
@@ -109,12 +116,16 @@ class UndeclaredColumn:
 
     def _from_integers(self, numbers: Numbers) -> Inferred:
         """Decides whether integers are identifiers, counts, real values or categories."""
-        different = np.unique(numbers.present)
+        different, counts = np.unique(numbers.present, return_counts=True)
         if why := self._why_integers_identify(numbers, len(different)):
             return self._as_identifier(why)
-        if len(different) > _FEW:
+        unusual = _UNUSUAL if self.robust and len(numbers.present) > _FEW * _UNUSUAL else 0
+        if np.sort(counts)[:-_FEW].sum() > unusual:
             has_unit = numbers.unit or self.name in self.table.units
-            kind = "count" if _resembles_poisson(numbers.present) and not has_unit else "real"
+            usual = np.sort(numbers.present)[unusual : len(numbers.present) - unusual]
+            kind = "count" if _resembles_poisson(usual) and not has_unit else "real"
+            if kind == "count":
+                numbers = replace(numbers, values=np.maximum(numbers.values, 0.0))
             return as_numbers(self.table, self.name, kind, numbers, standardise=self.standardise)
         if not all(map(is_gap, numbers.strange)):  # The non-numeric cells are categories too.
             return self._from_words(words_of(self.reader.column))
@@ -141,6 +152,16 @@ class UndeclaredColumn:
 
     def _as_identifier(self, why: str) -> Inferred:
         return left_out(self.name, "identifier", why), None
+
+
+def _with_usual_decimals(numbers: Numbers) -> Numbers:
+    """Rounds to the fewest decimal places that change at most `_UNUSUAL` numbers. Times can only become whole days."""
+    for decimals in range(1 if numbers.date else numbers.decimals):
+        rounded = np.floor(numbers.values) if numbers.date else numbers.values.round(decimals)
+        changed = np.count_nonzero(~np.isclose(rounded, numbers.values, rtol=1e-14, atol=0.0, equal_nan=True))
+        if changed <= _UNUSUAL < len(numbers.present) / 2:
+            return replace(numbers, values=rounded, decimals=decimals)
+    return numbers
 
 
 def _resembles_poisson(integers: NDArray[np.float64]) -> bool:

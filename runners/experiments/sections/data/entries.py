@@ -103,6 +103,11 @@ def is_blind(experiment: Experiment) -> bool:
     return experiment.privacy.has_budget and has_own_data(experiment)
 
 
+def selects_categories(experiment: Experiment) -> bool:
+    """Returns whether the undeclared categories of a user's data are chosen within a privacy budget."""
+    return experiment.privacy.has_budget and experiment.privacy.selection != 0 and has_own_data(experiment)
+
+
 def has_own_data(experiment: Experiment) -> bool:
     """Returns whether any player reads a user's rows, instead of built-in or synthetic ones."""
     return any(_is_own_data(experiment, own) for own in ({}, *experiment.data.players.values()))

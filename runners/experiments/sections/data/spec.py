@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from .....games.data.spec import OWN_FILES, DataSpec, Partitioning, Preprocessing, Source
 from ...experiment import Experiment, ExperimentError, inputs_of, stored_preprocessing
-from ..model.lookup import tags_in, takes_tokens
+from ..model.lookup import releases_gaussians, tags_in, takes_tokens
 from ..section import given
 from .encoders import PRETRAINED, encoders_in
 from .entries import (
@@ -21,6 +21,7 @@ from .entries import (
     label_name,
     options_of,
     reads_separately,
+    selects_categories,
     source_of,
 )
 from .evaluation_entries import entry_of_tests
@@ -48,11 +49,23 @@ def spec_of_groups(experiment: Experiment, groups: Sequence[tuple[dict[str, Any]
         label=label_name(experiment),
         needs_label=section.label is not None,
         classes=section.classes,
+        chosen=experiment.privacy.categories if selects_categories(experiment) else {},
         preprocessing=_preprocessing(experiment),
         partitioning=_partitioning(experiment, sources),
         encoder_kinds=PRETRAINED,
     )
     return replace(spec, preprocessing=stored_preprocessing(experiment) or spec.preprocessing)
+
+
+def estimates_scales(experiment: Experiment) -> bool:
+    """Returns whether the generators estimate the scales of undeclared columns within their privacy budgets."""
+    privacy = experiment.privacy
+    if privacy.uses_recipe:
+        return True
+    clips = any(one.clip is not None for one in (privacy, *privacy.players.values()))
+    has_table = any(is_table(experiment, own) for own in ({}, *experiment.data.players.values()))
+    can_estimate = experiment.model.family is None and not clips and has_table
+    return can_estimate and selects_categories(experiment) and releases_gaussians(experiment)
 
 
 def _source(experiment: Experiment, own: Mapping[str, Any], key: str) -> Source:
@@ -105,7 +118,8 @@ def _preprocessing(experiment: Experiment) -> Preprocessing:
         joins_plain_tables=only_lists_classes and not (private or blind or at_players),
         optional_label=_may_lack_label(experiment),
         private=private,
-        standardises=not experiment.privacy.uses_recipe,
+        standardises=not estimates_scales(experiment),
+        robust_kinds=selects_categories(experiment),
         blind=blind,
         at_players=at_players,
         declared_sets=is_declared(experiment),

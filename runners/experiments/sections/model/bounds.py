@@ -10,7 +10,6 @@ from .....games.data.errors import abridged
 from .....games.metadata.columns import Column
 from .....games.privacy import PrivacyError, is_interval
 from .....topology._support.ignored import warn_ignored
-from .....topology._support.notes import Note, Remedy
 
 _MOST_DEVIATIONS = 10
 """Larger bounds around a column's mean are taken to clip outliers, and not to count standard deviations."""
@@ -45,15 +44,6 @@ def require_fit_for_network(kind: str, privacy: Privacy, dataset: Dataset, space
     """Raises `PrivacyError` if an adaptive budget needs a model with one release, instead of this one with DP-SGD."""
     if not privacy.adaptive:
         return
-    if privacy.secret:
-        raise PrivacyError(
-            Note(
-                f"model kind {kind!r} draws new noise at each step, so it cannot have secret noise, which ",
-                Remedy("privacy.epsilon"),
-                " sets (privacy.secret); use the default model, or simulate it with ",
-                Remedy("privacy.secret", False),
-            )
-        )
     real = [column for column in dataset.columns if column.kind == "real" and column.variable in space.names]
     unscaled = [one.name for one in real if one.most is None and (one.mean, one.deviation) == (0.0, 1.0)]
     if unscaled:

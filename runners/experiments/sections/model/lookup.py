@@ -23,6 +23,18 @@ def tags_in(experiment: Experiment) -> list[ModelTags]:
     return [tags for tags in _tags_by_kind(experiment).values() if tags is not None]
 
 
+def releases_gaussians(experiment: Experiment) -> bool:
+    """Returns whether all generators spend a budget only on Gaussian mechanisms, as exponential families do."""
+    tags = _tags_by_kind(experiment)
+    for name, own in tags.items():
+        if own is None:
+            return False
+        description = describe(find_kind(name).model)
+        if not (description.trains_on_release if own.privacy is None else description.gaussian_release):
+            return False
+    return True
+
+
 def takes_tokens(experiment: Experiment) -> bool:
     """Returns whether a generator needs arrays of integers as tokens. Kinds that cannot be loaded are left out."""
     tags = _tags_by_kind(experiment)

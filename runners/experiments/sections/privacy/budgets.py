@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from typing import Any
 
 import numpy as np
@@ -12,28 +13,35 @@ from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.sets.registry import DATA_SETS
 from .....games.data.streams import Purpose
 from .....games.exchange.settings import merges_parameters
+from .....games.releases.selection import remaining_budget
 from .....topology import self_weights
 from ...conditions import require_budgets
 from ...experiment import Experiment, ExperimentError
-from ..data.entries import is_blind, is_declared, reads_own_census
+from ..data.entries import is_blind, is_declared, reads_own_census, selects_categories
 from ..data.players import names_in
+from ..data.spec import estimates_scales
+from ..model.lookup import releases_gaussians
 from ..topology.graph import topology_graph, weighted_graph
 
 
 def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
-    """Returns the privacy budget of each player that has a finite ε.
+    """Returns the privacy budget of each player that has a finite ε, less the share that has chosen categories.
 
-    The seed of the privacy noise depends on both the player and the seed of the experiment. Secret noise has none.
+    The seed of repeatable noise depends on both the player and the seed of the experiment.
     """
-    sections = names_in(experiment, players).by_player(experiment.privacy.players, "privacy.players")
-    common = {"secret": experiment.privacy.secret}
-    common["adaptive"] = experiment.privacy.recipe or _declares_unbounded_column(experiment)
+    entries = names_in(experiment, players).by_player(experiment.privacy.players, "privacy.players")
+    chosen = experiment.privacy.categories if selects_categories(experiment) else {}
+    has_undeclared_numbers = not all(map(any, chosen.values())) and estimates_scales(experiment)
+    adaptive = experiment.privacy.recipe or has_undeclared_numbers or _declares_unbounded_column(experiment)
     budgets = {}
     for k, player in enumerate(players):
-        section = sections.get(player, experiment.privacy)
-        if section.epsilon < float("inf"):
-            settings = section.model_dump(exclude={"players", "recipe"}) | common
-            budgets[player] = Privacy(**settings, seed=0 if common["secret"] else _noise_seed(experiment.seed, k))
+        own = experiment.privacy.with_entry(entries.get(player))
+        if own.epsilon < float("inf"):
+            seed = None if own.secret else _noise_seed(experiment.seed, k)
+            budgets[player] = Privacy(own.epsilon, own.delta, own.clip, own.noise, seed, adaptive=adaptive)
+    if chosen and (share := experiment.privacy.selection):
+        remaining = cache(partial(remaining_budget, share=share, gaussian=releases_gaussians(experiment)))
+        budgets = {player: remaining(budget) for player, budget in budgets.items()}
     if budgets:
         require_budgets(experiment)
         _require_whole_rows(experiment)

@@ -32,12 +32,12 @@ def schema_note(file: str) -> str:
 
 
 def class_notes(experiment: Experiment, preprocessors: Sequence[Preprocessor]) -> list[str]:
-    """Returns a list with one line on the classes of arrays and media, if `privacy.recipe` has inferred them."""
+    """Returns a list with one line on the classes of arrays and media, if the budget has chosen them."""
     if not experiment.privacy.uses_recipe:
         return []
     for one in preprocessors:
         label = one.template.label
-        if label is not None and any(label in inference.variables for inference in one.inferred):
+        if label is not None and label in experiment.privacy.categories and one.source.kind != "table":
             classes = classes_of(one.template, label)
             setting = Remedy("data.classes", classes)
             return [Note("classes to review: if those of the private rows are public knowledge, add ", setting)]

@@ -8,18 +8,12 @@ from .....games.data.preprocessing.columns.columns import key_of
 from .....games.data.preprocessing.schemas.schema import Schema
 from ...experiment import Experiment
 
-_GUESSABLE = 2**32
-"""The value below which the seed of the privacy noise counts as guessable by exhaustive search."""
 
-
-def exclusions(
-    experiment: Experiment, spec: PlayerSpec, part: Part | None, *, allows_secret: bool = True
-) -> tuple[str, ...]:
+def exclusions(experiment: Experiment, spec: PlayerSpec, part: Part | None) -> tuple[str, ...]:
     """Returns sentences on what a player's privacy guarantee ε does not cover.
 
     Most of them restate what the data pipeline has recorded as inferred. The result is empty for synthetic data,
-    which has no `part`, and for built-in data, which is public. `allows_secret` states whether the models of all
-    players support `privacy.secret`.
+    which has no `part`, and for built-in data, which is public.
     """
     if part is None or part.source.is_public:
         return ()
@@ -27,7 +21,7 @@ def exclusions(
     return (
         *(inference.caveat() for inference in inferred if inference is not None),
         *_of_empty_rows(spec, part),
-        *_of_settings(experiment, allows_secret),
+        *_of_settings(experiment),
     )
 
 
@@ -56,13 +50,7 @@ def _is_optional(part: Part, variable: Variable) -> bool:
     return key_of(variable.name) in {key_of(name) for name, declared in columns.items() if declared.fill is None}
 
 
-def _of_settings(experiment: Experiment, allows_secret: bool) -> Iterator[str]:
+def _of_settings(experiment: Experiment) -> Iterator[str]:
     """Yields the sentences that do not depend on the data."""
     if any(one.kind == "judge" for one in (experiment.verifier, *experiment.verifier.players.values())):
         yield "ε does not cover a verifier of kind judge, which learns from all rows; use another kind."
-    if experiment.seed < _GUESSABLE and not experiment.privacy.secret:
-        remedy = "for real data set privacy.secret=true" if allows_secret else "choose a random seed of 128 bits"
-        yield (
-            f"ε assumes that the seed of the noise is secret, and this one can be guessed; {remedy}, and do not share "
-            "the run's folder."
-        )

@@ -84,7 +84,7 @@ class Privacy:
         if self.secret not in (None, self.seed is None):
             raise PrivacyError(
                 f"secret is {self.secret} and seed is {self.seed}, but exactly the noise without a seed is secret; "
-                "leave `secret` out"
+                "give secret=None, or leave it out"
             )
         object.__setattr__(self, "secret", self.seed is None)
         if self.seed is not None and self.seed < 0:

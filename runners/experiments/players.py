@@ -169,8 +169,10 @@ def _with_behaviour(
         if player in budgets and player not in commons:
             uncovered = exclusions(experiment, spec, parts.get(player))
             budget = replace(budgets[player], exclusions=uncovered)
+        with naming_player(player, PrivacyError):  # A budget with secret noise builds the model.
+            private = replace(spec, privacy=budget)
         completed[player] = replace(
-            spec,
+            private,
             start="reference" if experiment.model.start == "reference" else "data",
             samples=experiment.play.samples,
             gossip=gossip,
@@ -181,7 +183,6 @@ def _with_behaviour(
             conduct=attacks.get(player),
             defence=defences[player],
             verifier=verifiers[player],
-            privacy=budget,
         )
         completed[player] = with_own_messages(completed[player], entries.get(player, {}))
         if player in commons:

@@ -151,7 +151,7 @@ def test_what_a_family_has_spent_stays_spent_when_it_is_taken_back() -> None:
 
 def test_what_a_network_has_spent_before_it_failed_stays_spent_when_it_is_taken_back() -> None:
     """A step so large that weights are infinite after it: the noise is spent, and others see that it failed."""
-    budget = Privacy(10.0, noise=2.0)
+    budget = Privacy(10.0, noise=2.0, seed=0)
 
     def flow() -> FlowModel:
         return FlowModel(FAMILY.space, steps=5, batch=30, scaling=(0.0, 1.0), privacy=budget, hidden=(8,), rate=3e38)

@@ -16,7 +16,7 @@ from nashgossip.topology import attach_alpha, generate_graph
 
 FAMILY = Gaussian((2,))
 ROWS = FAMILY.space.batch({"x": np.random.default_rng(0).normal(size=(30, 2))})
-BUDGET = Privacy(1.0, clip=2.0)
+BUDGET = Privacy(1.0, clip=2.0, seed=0)
 
 
 class Accounting:
@@ -35,7 +35,7 @@ class Unbounded(Accounting):
 class Generous(Accounting):
     """One that was made with another budget."""
 
-    accountant = SimpleNamespace(budget=Privacy(500.0, 1e-5))
+    accountant = SimpleNamespace(budget=Privacy(500.0, 1e-5, seed=0))
 
 
 class Silent:
@@ -56,7 +56,7 @@ def spec(**changes: Any) -> PlayerSpec:
 @pytest.mark.parametrize(
     ("changes", "message"),
     [
-        ({"privacy": Privacy(1.0)}, "player 0: the statistics of the gaussian family have no bound"),
+        ({"privacy": Privacy(1.0, seed=0)}, "player 0: the statistics of the gaussian family have no bound"),
         ({"privacy": replace(BUDGET, noise=2.0)}, "player 0 has privacy.noise 2, which does not apply to an exp"),
         ({"privacy": replace(BUDGET, delta=0.04)}, "player 0 has 30 rows and delta 0.04, expected below 1/30"),
         ({"defence": Defence(screen=Screen())}, "player 0 has privacy, but compares received rows with its private"),
@@ -95,11 +95,11 @@ def test_players_who_keep_their_budgets_play() -> None:
 @pytest.mark.parametrize(
     ("make", "message"),
     [
-        (lambda: Privacy(0.0), "epsilon is 0.0, expected above 0"),
-        (lambda: Privacy(float("nan")), "epsilon is nan, expected above 0"),
-        (lambda: Privacy(1.0, delta=1.0), "delta is 1.0, expected above 0 and below 1"),
+        (lambda: Privacy(0.0, seed=0), "epsilon is 0.0, expected above 0"),
+        (lambda: Privacy(float("nan"), seed=0), "epsilon is nan, expected above 0"),
+        (lambda: Privacy(1.0, delta=1.0, seed=0), "delta is 1.0, expected above 0 and below 1"),
         (lambda: Privacy(1.0, clip=float("inf")), "clip is inf, expected above 0 and finite"),
-        (lambda: Privacy(1.0, noise=0.0), "noise is 0.0, expected above 0 and finite"),
+        (lambda: Privacy(1.0, noise=0.0, seed=0), "noise is 0.0, expected above 0 and finite"),
         (lambda: Privacy(1.0, seed=-1), "seed of the noise is -1, expected at least 0"),
     ],
 )
@@ -111,7 +111,7 @@ def test_a_budget_that_means_nothing_is_refused(make: Callable[[], Privacy], mes
 def test_a_release_on_the_boundary_names_the_player_and_the_remedy() -> None:
     bits = Bernoulli((40,))
     rows = bits.space.batch({"x": np.ones((30, 40), np.uint8)})
-    private = PlayerSpec(bits, data=rows, privacy=Privacy(1.0), smoothing=0.0)
+    private = PlayerSpec(bits, data=rows, privacy=Privacy(1.0, seed=0), smoothing=0.0)
     plain = PlayerSpec(bits, data=rows, smoothing=1.0)
     with pytest.raises(BoundaryError, match="player 0: .* set smoothing"):
         pair(private, plain)

@@ -74,7 +74,9 @@ def distance_of(outcome):
 @pytest.mark.slow
 def test_a_distance_may_differ_by_chance_but_not_double(tmp_path):
     out = tmp_path / "out"
-    run = run_experiment("private", ["topology.arguments.n=5", "play.moves=4"], out=out, progress=False)
+    run = run_experiment(
+        "private", ["topology.arguments.n=5", "play.moves=4", "privacy.secret=false"], out=out, progress=False
+    )
     distance = run.summary["equilibrium_error"]["rms"]
     unluckiest = max(map(distance_of, replays(run.experiment)))
     assert unluckiest > distance

@@ -200,5 +200,6 @@ def _require_classes(label: str, cells: NDArray[np.object_], chosen: Sequence[st
     if unchosen > _MOST_UNLABELLED * labelled or (unchosen and len(chosen) < 2):
         raise PrivacyError(
             f"{unchosen:,} of {labelled:,} rows have classes of {label!r} that are too rare to be named within the "
-            "privacy budget; if the classes are public knowledge, list them in data.classes or data.schema"
+            "privacy budget; if the classes are public knowledge, list them in data.classes or data.schema, and if they "
+            "are amounts, declare the label as real"
         )

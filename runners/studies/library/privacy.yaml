@@ -11,8 +11,7 @@ variants:
     ring: {topology.generator: ring, topology.arguments: {n: 15}}
     small world: {topology.generator: small_world, topology.arguments: {n: 15, k: 4, p: 0.2}}
     complete: {topology.generator: complete, topology.arguments: {n: 15}}
-set: {play.moves: 30, play.measure: 0}
-set: {privacy.secret: false}
+set: {privacy.secret: false, play.moves: 30, play.measure: 0}
 vary:
   epsilon: [none, '10', '3', '1']
   alpha.self_weight: [0.1, 0.3, 0.9]

@@ -20,13 +20,13 @@ from nashgossip.topology import attach_alpha, membership
 from .crew import Late, connected, pair, plain_rounds, specs, until
 from .test_actor_taken_back import Full
 
-PRIVATE = {"family": None, "privacy": Privacy(1.0, 5e-3)}
+PRIVATE = {"family": None, "privacy": Privacy(1.0, 5e-3, seed=0)}
 
 
 class Measurements:
     """An accountant of our own: each look at private rows costs ε = 1/1000."""
 
-    budget = Privacy(1.0, 5e-3)
+    budget = Privacy(1.0, 5e-3, seed=0)
 
     def __init__(self) -> None:
         self.measurements = 0
@@ -72,7 +72,7 @@ class Sparing(Paying):
 
     def __init__(self) -> None:
         super().__init__()
-        self.accountant = GradientAccountant(Privacy(1.0, 5e-3, noise=30.0), [(0.01, 100)])
+        self.accountant = GradientAccountant(Privacy(1.0, 5e-3, noise=30.0, seed=0), [(0.01, 100)])
 
 
 async def gossiping(stores: list[Any], model: type[Paying] = Paying) -> Any:

@@ -90,4 +90,4 @@ def test_bad_input_is_refused() -> None:
 
 def test_an_experiment_with_a_privacy_budget_refuses_it() -> None:
     with pytest.raises(PrivacyError, match="model kind 'ppca' cannot learn with a privacy budget"):
-        black_box("ppca", {}, load_dataset("digits"), 0, private={"privacy": Privacy(1.0)})
+        black_box("ppca", {}, load_dataset("digits"), 0, private={"privacy": Privacy(1.0, seed=0)})

@@ -17,7 +17,7 @@ from nashgossip.agents.models.schedule_accounting import ScheduleAccountant, dp_
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError
 
-BUDGET = Privacy(1.0)
+BUDGET = Privacy(1.0, seed=0)
 PLAN = [(0.25, 5), (0.1, 20)]
 EXCESS = 1.005
 """The most by which σ may exceed the least noise: one candidate of the search, and the rounding of the losses."""
@@ -26,7 +26,7 @@ EXCESS = 1.005
 @pytest.mark.parametrize(("epsilon", "delta"), [(1e-3, 1e-5), (1.0, 1e-5), (1.0, 1e-9), (50.0, 1e-3)])
 def test_full_batches_get_the_noise_of_one_gaussian_mechanism(epsilon, delta):
     """T steps with the noise σ are exactly one Gaussian mechanism with the noise σ/√T."""
-    accountant = ScheduleAccountant(Privacy(epsilon, delta), [(1.0, 16)])
+    accountant = ScheduleAccountant(Privacy(epsilon, delta, seed=0), [(1.0, 16)])
     exact = 4 * get_sigma_gaussian(epsilon, delta)
     assert exact <= accountant.noise <= EXCESS * exact
     accountant.spend(1.0, 4)
@@ -88,9 +88,9 @@ def test_a_checkpoint_keeps_its_schedule_and_noise_under_a_longer_plan():
 
 
 def test_a_checkpoint_of_other_privacy_settings_is_refused():
-    accountant, renyi = ScheduleAccountant(BUDGET, PLAN), GradientAccountant(Privacy(1.0, noise=2.0))
+    accountant, renyi = ScheduleAccountant(BUDGET, PLAN), GradientAccountant(Privacy(1.0, noise=2.0, seed=0))
     with pytest.raises(PrivacyError, match="more than epsilon 0.5"):
-        ScheduleAccountant(Privacy(0.5), PLAN).load(accountant.state())
+        ScheduleAccountant(Privacy(0.5, seed=0), PLAN).load(accountant.state())
     with pytest.raises(PrivacyError, match="no schedule"):
         accountant.load(renyi.state())
     with pytest.raises(PrivacyError, match="no Rényi costs"):
@@ -112,17 +112,15 @@ def test_a_rollback_refunds_no_step():
     ("budget", "kind"),
     [
         (BUDGET, ScheduleAccountant),
-        (Privacy(1.0, noise=2.0), GradientAccountant),
-        (Privacy(1.0, delta=1e-12), GradientAccountant),
+        (Privacy(1.0, noise=2.0, seed=0), GradientAccountant),
+        (Privacy(1.0, delta=1e-12, seed=0), GradientAccountant),
     ],
 )
 def test_only_calibrated_noise_uses_the_schedule(budget, kind):
     assert type(dp_sgd_accountant(budget, [(1.0, 16)])) is kind
 
 
-def test_secret_noise_and_a_missing_library_are_refused(monkeypatch):
-    with pytest.raises(PrivacyError, match="privacy.secret"):
-        ScheduleAccountant(Privacy(1.0, secret=True), PLAN)
+def test_a_missing_library_is_refused(monkeypatch):
     monkeypatch.setitem(sys.modules, "dp_accounting", None)
     with pytest.raises(PrivacyError, match="the extra 'privacy', and dp_accounting is not installed"):
-        ScheduleAccountant(Privacy(1.234), [(0.1, 1)])  # a budget whose noise no other test has cached
+        ScheduleAccountant(Privacy(1.234, seed=0), [(0.1, 1)])  # a budget whose noise no other test has cached

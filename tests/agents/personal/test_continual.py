@@ -141,7 +141,7 @@ def test_no_formula_is_used_for_moves_that_training_lengthens():
 
 @pytest.mark.slow
 def test_under_a_privacy_budget_neither_messages_nor_their_times_depend_on_the_network():
-    budget = Privacy(50.0, clip=10.0)
+    budget = Privacy(50.0, clip=10.0, seed=0)
     generator = partial(LowRankMixtureModel, privacy=budget)
     private = partial(game_with, classes=lambda k: [k] * 200, generator=generator, privacy=budget)
     assert messages_of(private(CONTINUAL), network=LOSSY) == messages_of(private(), network=LOSSY)
@@ -169,7 +169,7 @@ def test_under_a_privacy_budget_the_derived_length_does_not_depend_on_the_traini
             "topology": {"generator": "ring", "arguments": {"n": 3}},
             "data": {"source": "digits", "split": {"kind": "iid"}},
             "model": {"kind": "low-rank-mixture", "personal": {"kind": "mlp", "training": training}},
-            "privacy": {"epsilon": 10, "clip": 8},
+            "privacy": {"epsilon": 10, "clip": 8, "secret": False},
             "network": {"example_time": 0.001},
             "play": {"runner": "virtual"},
         }

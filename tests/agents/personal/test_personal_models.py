@@ -331,7 +331,7 @@ def test_invalid_keys_are_refused(table, setting, message):
 
 
 def test_privacy_caveat_names_personal_models(table):
-    game = build_game(experiment_of(TABLE, settings=["model.kind=trees", "privacy.epsilon=5"]))
+    game = build_game(experiment_of(TABLE, settings=["model.kind=trees", "privacy.epsilon=5", "privacy.secret=false"]))
     outcome = play(game, moves=1)
     assert any("ε does not cover personal models" in caveat for caveat in outcome.privacy_caveats)
     assert outcome.summary()["personal_models"] == 4

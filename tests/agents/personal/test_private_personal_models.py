@@ -133,7 +133,7 @@ def plan_of(*settings):
         "topology": {"generator": "complete", "arguments": {"n": 3}},
         "data": {"rows": 100},
         "model": {"family": "bernoulli", "dimension": 8, "smoothing": 1.0, "personal": {"kind": "same", "sample": 2}},
-        "privacy": {"epsilon": 1.0},
+        "privacy": {"epsilon": 1.0, "secret": False},
         "play": {"runner": "rounds", "moves": 2},
     }
     return experiment_of(experiment, settings=list(settings))
@@ -157,7 +157,7 @@ def test_generate_uses_the_protected_generator_unless_asked(model, tmp_path):
     run = run_experiment(plan_of(*model), out=tmp_path / "run")
     owners = [one["player"] for one in run.players if one["personal_model"]]
     protected, personal = generate(tmp_path / "run", rows=50), generate(tmp_path / "run", rows=50, personal=True)
-    assert "from the generators that played" in protected.notes[0]
+    assert "from the generators that played" in " ".join(protected.notes)
     assert "personal models, which no privacy budget covers" in personal.notes[0]
     assert (len(protected.batches), list(personal.batches)) == (3, list(map(str, owners)))
     assert all(rows.digest() != protected.batches[name].digest() for name, rows in personal.batches.items())

@@ -28,7 +28,7 @@ def warnings_of(*specs):
 
 
 def test_the_rows_needed_are_those_at_which_the_noise_equals_the_largest_signal():
-    budget = Privacy(0.3)
+    budget = Privacy(0.3, seed=0)
     needed, signal = rows_needed(budget, BITS.size), row_bound(BITS, budget)
     below, at = (release_noise(BITS, rows, budget) * np.sqrt(BITS.size) for rows in (needed - 1, needed))
     assert below > signal >= at
@@ -52,7 +52,7 @@ def test_a_black_box_model_declares_the_rows_that_it_needs():
         return PlayerSpec(
             model=lambda: SimpleNamespace(space=BITS.space, rows_needed=needed),
             data=np.ones((20, 16), np.uint8),
-            privacy=Privacy(1.0),
+            privacy=Privacy(1.0, seed=0),
         )
 
     assert warnings_of(spec(20)) == []
@@ -62,7 +62,7 @@ def test_a_black_box_model_declares_the_rows_that_it_needs():
 @pytest.mark.parametrize("family", [Gaussian((1,)), GaussianDiagonal((1,))])
 def test_rows_beyond_the_clipping_bound_are_counted_once(family):
     def spec(*values):
-        return PlayerSpec(family, data=np.r_[np.zeros(50), values][:, None], privacy=Privacy(1.0, clip=2.0))
+        return PlayerSpec(family, data=np.r_[np.zeros(50), values][:, None], privacy=Privacy(1.0, clip=2.0, seed=0))
 
     assert warnings_of(spec(1.0)) == []
     [warning] = warnings_of(spec(3.0, 1e200), spec(-9.0))

@@ -175,7 +175,7 @@ def learned(model_class, **options):
 )
 def test_dp_accounting_finds_that_a_release_spends_its_budget(multipliers, release, adaptive, rows):
     dp_accounting = pytest.importorskip("dp_accounting")
-    budget = Privacy(2.0, adaptive=adaptive)
+    budget = Privacy(2.0, adaptive=adaptive, seed=0)
     release(budget, rows)
     interval = 1e-3
     accountant = dp_accounting.pld.PLDAccountant(value_discretization_interval=interval)

@@ -70,7 +70,7 @@ def test_the_noise_is_the_least_that_keeps_the_budget(epsilon: float, delta: flo
 
 
 def test_the_noise_of_a_release_has_the_deviation_that_is_told() -> None:
-    family, privacy = Gaussian((200,)), Privacy(2.0, delta=1e-4, clip=3.0)
+    family, privacy = Gaussian((200,)), Privacy(2.0, delta=1e-4, clip=3.0, seed=0)
     rows = rows_of(family, 50, 1)
     clean = clipped_mean(family, rows, 3.0)
     noise = np.concatenate(
@@ -124,7 +124,7 @@ def test_a_row_that_counts_as_nothing_moves_the_mean_by_at_most_its_bound(
     family = synthetic_family(name, 2, classes=2)
     n, r = 12, family.reference
     rows = rows_of(family, n, seed)
-    bound = row_bound(family, Privacy(1.0, clip=clip))
+    bound = row_bound(family, Privacy(1.0, clip=clip, seed=0))
     whole = clipped_mean(family, rows, bound) - r
     rest = clipped_mean(family, rows.select(np.delete(np.arange(n), gone)), bound) - r
     assert bound <= clip
@@ -163,7 +163,7 @@ def test_rows_within_the_bound_are_taken_as_they_are() -> None:
     bits = Bernoulli((4,))
     told = rows_of(bits, 30, 3)
     np.testing.assert_array_equal(clipped_mean(bits, told, 1.0), bits.mean_statistics(told))
-    assert row_bound(bits, Privacy(1.0, clip=9.0)) == row_bound(bits, Privacy(1.0)) == 1.0
+    assert row_bound(bits, Privacy(1.0, clip=9.0, seed=0)) == row_bound(bits, Privacy(1.0, seed=0)) == 1.0
 
 
 def corners(family: ExponentialFamily) -> Array:
@@ -225,7 +225,7 @@ def test_the_bound_of_bounded_numbers_holds(family: ExponentialFamily, tight: bo
 def test_without_a_bound_and_a_clip_nothing_is_released(name: str) -> None:
     family = synthetic_family(name, 2)
     with pytest.raises(PrivacyError, match=r"the statistics of the .* family have no bound.*set privacy.clip"):
-        released_mean(family, rows_of(family, 9, 0), Privacy(1.0))
+        released_mean(family, rows_of(family, 9, 0), Privacy(1.0, seed=0))
 
 
 # --- projection --------------------------------------------------------------------------------------------

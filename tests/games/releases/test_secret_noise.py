@@ -10,9 +10,8 @@ import numpy as np
 import pytest
 from scipy import stats
 
-from nashgossip.agents import ExponentialFamilyModel, TreeModel
+from nashgossip.agents import TreeModel
 from nashgossip.agents.blueprint import blueprints
-from nashgossip.agents.models.accounting import GradientAccountant
 from nashgossip.agents.parts import model_of
 from nashgossip.games import Game, GameError, Gaussian, PlayerSpec, Privacy
 from nashgossip.games.privacy import PrivacyError, noise_generator, release_noise, released_mean
@@ -96,23 +95,18 @@ def test_every_copy_of_a_blueprint_builds_the_same_player(kind, remote):
 
 
 def test_settings_that_would_draw_twice_or_use_a_seed_are_refused():
-    secret, seeded = Privacy(1.0, secret=True), Privacy(1.0)
-    with pytest.raises(PrivacyError, match="secret noise has no seed, but got seed 3"):
+    secret, seeded = Privacy(1.0, secret=True), Privacy(1.0, seed=0)
+    with pytest.raises(PrivacyError, match="secret is True and seed is 3"):
         Privacy(1.0, seed=3, secret=True)
-    with pytest.raises(PrivacyError, match="a neural network draws new noise at each step"):
-        GradientAccountant(Privacy(1.0, noise=1.0, secret=True))
     with pytest.raises(PrivacyError, match="has a family and a model, which would each make a release"):
         PlayerSpec(FAMILY, TREES, data=ROWS, privacy=secret)
     with pytest.raises(PrivacyError, match="secret=True, but its model TreeModel was made with secret=False"):
         alone(PlayerSpec(model=partial(TREES, privacy=seeded), data=ROWS, privacy=secret))
-    with pytest.raises(PrivacyError, match="TreeModel has a budget with secret=True, but its player does not"):
+    with pytest.raises(PrivacyError, match="TreeModel has a budget with secret noise, but its player does not"):
         model_of(PlayerSpec(model=TREES, data=ROWS))
-    forgets = partial(ExponentialFamilyModel, FAMILY, own=np.zeros(3), privacy=secret)
-    with pytest.raises(PrivacyError, match=r"player 0: privacy\.secret needs a model that keeps its one release"):
-        blueprints(alone(PlayerSpec(model=forgets, data=ROWS, privacy=secret)), 0)
     with pytest.raises(PrivacyError, match="only their summary is here"):
         model_of(without_rows(PlayerSpec(model=TREES, data=ROWS, privacy=secret)))
     spec = PlayerSpec(FAMILY, data=ROWS, privacy=SECRET)
-    source = partial(replace, spec, privacy=Privacy(1.0, clip=2.0))
+    source = partial(replace, spec, privacy=Privacy(1.0, clip=2.0, seed=0))
     with pytest.raises(GameError, match=r"the game and the source of player 0 differ in privacy\.secret"):
         blueprints(alone(spec), 0, lambda player: source)[0].build()

@@ -33,9 +33,9 @@ def game_of(family: ExponentialFamily, privacy: Privacy | None, seed: int = 0, o
 
 
 CASES = [
-    (Gaussian((3,)), Privacy(2.0, 1e-4, clip=1.5)),
-    (Gaussian((3,)), Privacy(2.0, 1e-4, clip=40.0)),
-    (Bernoulli((3,)), Privacy(6.0, 1e-4)),
+    (Gaussian((3,)), Privacy(2.0, 1e-4, clip=1.5, seed=0)),
+    (Gaussian((3,)), Privacy(2.0, 1e-4, clip=40.0, seed=0)),
+    (Bernoulli((3,)), Privacy(6.0, 1e-4, seed=0)),
 ]
 
 
@@ -62,7 +62,7 @@ def test_the_cost_is_that_of_many_draws(family: ExponentialFamily, privacy: Priv
 
 
 def test_the_cost_is_the_noise_of_all_by_their_influence() -> None:
-    game = game_of(Gaussian((3,)), Privacy(2.0, 1e-4, clip=40.0))
+    game = game_of(Gaussian((3,)), Privacy(2.0, 1e-4, clip=40.0, seed=0))
     sigma = noise_multiplier(2.0, 1e-4)
     scales = np.array([0.0 if k == 1 else sigma * 40.0 / (60 + 20 * k + 2.0) for k in range(5)])
     expected = np.sqrt(influence(game.graph) ** 2 @ scales**2)
@@ -70,14 +70,14 @@ def test_the_cost_is_the_noise_of_all_by_their_influence() -> None:
 
 
 def test_what_is_measured_is_the_difference_of_two_equilibria() -> None:
-    private, plain = (game_of(Gaussian((3,)), privacy) for privacy in (Privacy(1.0, clip=2.0), None))
+    private, plain = (game_of(Gaussian((3,)), privacy) for privacy in (Privacy(1.0, clip=2.0, seed=0), None))
     cost = predict_privacy(private)
     np.testing.assert_allclose(cost.shift, equilibrium(private) - equilibrium(plain), rtol=1e-9, atol=1e-12)
     assert cost.measured_rms == pytest.approx(float(np.sqrt((cost.shift**2).mean())))
 
 
 def test_without_privacy_nothing_is_lost() -> None:
-    for privacy in (None, Privacy(float("inf"))):
+    for privacy in (None, Privacy(float("inf"), seed=0)):
         game = game_of(Bernoulli((3,)), privacy)
         cost = predict_privacy(game)
         assert (cost.predicted_rms, cost.measured_rms) == (0.0, 0.0)
@@ -86,7 +86,7 @@ def test_without_privacy_nothing_is_lost() -> None:
 
 @pytest.mark.slow
 def test_where_the_noise_is_wide_projection_wins_some_of_it_back() -> None:
-    wide = [predict_privacy(game_of(Bernoulli((3,)), Privacy(0.05, 1e-6), seed)) for seed in range(40)]
+    wide = [predict_privacy(game_of(Bernoulli((3,)), Privacy(0.05, 1e-6, seed=0), seed)) for seed in range(40)]
     told = wide[0].predicted
     squares = np.array([cost.measured for cost in wide]) ** 2
     error = squares.std(axis=0, ddof=1) / np.sqrt(len(wide))
@@ -99,7 +99,10 @@ def lean(game: Game) -> Game:
 
 
 def test_without_rows_the_equilibrium_is_the_same_and_the_cost_is_known_as_far_as_it_can_be() -> None:
-    clipped, own = game_of(Gaussian((3,)), Privacy(2.0, clip=1.0)), game_of(Bernoulli((3,)), Privacy(2.0))
+    clipped, own = (
+        game_of(Gaussian((3,)), Privacy(2.0, clip=1.0, seed=0)),
+        game_of(Bernoulli((3,)), Privacy(2.0, seed=0)),
+    )
     for game in (clipped, own):
         np.testing.assert_array_equal(equilibrium(lean(game)), equilibrium(game))
     whole, bare = predict_privacy(clipped), predict_privacy(lean(clipped))
@@ -115,14 +118,14 @@ def test_a_row_without_finite_statistics_leaves_the_game_and_takes_the_cost_alon
     x = np.random.default_rng(0).normal(size=(50, 2))
     x[7] = huge
     rows = family.space.batch({"x": x})
-    spec = PlayerSpec(family, data=rows, smoothing=1.0, privacy=Privacy(5.0, clip=3.0))
+    spec = PlayerSpec(family, data=rows, smoothing=1.0, privacy=Privacy(5.0, clip=3.0, seed=0))
     cost = predict_privacy(Game(attach_alpha(generate_graph("complete", n=1), 1.0), {0: spec}))
     assert np.isfinite(cost.noise).all()
     assert (cost.bias, cost.shift) == (None, None)
 
 
 def test_the_summary_of_private_rows_tells_the_release_and_no_more() -> None:
-    spec = game_of(Bernoulli((3,)), Privacy(2.0)).specs[0]
+    spec = game_of(Bernoulli((3,)), Privacy(2.0, seed=0)).specs[0]
     summary = without_rows(spec).summary
     assert summary is not None
     np.testing.assert_array_equal(summary.statistics, spec.mean_statistics())

@@ -129,7 +129,9 @@ def test_many_rows_of_few_held_out_groups_are_not_tested(share, visits):
 @pytest.mark.parametrize(("file", "count"), [("t.csv", 1), ("once.csv", 0), ("twice.csv", 1)])
 @pytest.mark.parametrize("drop", ["[]", "[patient]"])
 def test_budget_names_a_repeated_identifier(file, count, drop):
-    _, game = built(f"data.file={file}", f"data.drop={drop}", "data.group=null", "privacy={epsilon: 1, recipe: true}")
+    _, game = built(
+        f"data.file={file}", f"data.drop={drop}", "data.group=null", "privacy={epsilon: 1, secret: false, recipe: true}"
+    )
     assert sum("share their patient" in caveat for caveat in privacy_caveats(game)) == count
 
 
@@ -139,7 +141,7 @@ def test_budget_names_a_declared_identifier_of_any_name_that_repeats_once(repeat
     table["akte"] = table.groupby("site").cumcount()  # Each site numbers its own patients.
     pd.concat([table, table[:repeats]]).to_csv("t.csv", index=False)
     Path("s.yaml").write_text("columns: {akte: {kind: identifier}}")
-    _, game = built("data.schema=s.yaml", "data.group=null", "privacy={epsilon: 1, recipe: true}")
+    _, game = built("data.schema=s.yaml", "data.group=null", "privacy={epsilon: 1, secret: false, recipe: true}")
     assert sum("share their akte" in caveat for caveat in privacy_caveats(game)) == repeats
 
 

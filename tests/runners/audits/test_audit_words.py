@@ -41,7 +41,7 @@ def test_the_bound_is_reached_by_rows_that_are_opposite() -> None:
     draws, epsilon, sigma = 4000, 3.0, noise_multiplier(3.0, 1e-5)
     rest = np.arange(400 * 16).reshape(400, 16) // 16 % 2
     rows = FAMILY.space.batch({"x": np.concatenate([rest, np.ones((1, 16))]).astype(np.uint8)})
-    spec = PlayerSpec(family=FAMILY, data=rows, privacy=Privacy(epsilon))
+    spec = PlayerSpec(family=FAMILY, data=rows, privacy=Privacy(epsilon, seed=0))
     bound = auc_bound(spec)
     assert bound == pytest.approx(norm.cdf(1 / sigma))
     told = [released_mean(FAMILY, rows, Privacy(epsilon, seed=k)).mean() > 0.5 for k in range(draws)]
@@ -54,13 +54,15 @@ def test_who_has_no_budget_or_a_network_has_no_bound() -> None:
     rows = FAMILY.space.batch({"x": np.ones((9, 16), np.uint8)})
     assert auc_bound(PlayerSpec(family=FAMILY, data=rows)) is None
     assert auc_bound(PlayerSpec(family=FAMILY, data=rows, privacy=Privacy(float("inf")))) is None
-    network = PlayerSpec(model=lambda: EmpiricalModel(FAMILY.space), data=rows, privacy=Privacy(1.0))
+    network = PlayerSpec(model=lambda: EmpiricalModel(FAMILY.space), data=rows, privacy=Privacy(1.0, seed=0))
     assert auc_bound(network) is None
 
 
 def audited(*settings: str) -> Audit:
     play = ["runner=rounds", "play.moves=3", "play.samples=30", "audit.batches=3", "data.rows=80", "data.holdout=0.5"]
-    plan = load_experiment("private", ["topology.arguments={n: 5, k: 2, p: 0.0}", *play, *settings])
+    plan = load_experiment(
+        "private", ["topology.arguments={n: 5, k: 2, p: 0.0}", "privacy.secret=false", *play, *settings]
+    )
     game = build_game(plan)
     kept = PublishedBatches.of(game, 3)
     for _ in rounds(game, seed=1, moves=3, on_delivery=kept.add):

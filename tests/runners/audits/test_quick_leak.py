@@ -138,9 +138,9 @@ def test_run_says_why_nothing_was_measured(setting, reason):
 @pytest.mark.parametrize(
     "command",
     [
-        f"{TABLE} --set privacy.epsilon=1",
-        f"{TABLE} --epsilon 1",
-        f"{ARRAYS} --epsilon 1 --set model.options.bounds.x=[-4,5]",
+        f"{TABLE} --set privacy.epsilon=1 --set privacy.secret=false",
+        f"{TABLE} --epsilon 1 --set privacy.secret=false",
+        f"{ARRAYS} --epsilon 1 --set privacy.secret=false --set model.options.bounds.x=[-4,5]",
     ],
     ids=["seeded table", "secret table", "secret arrays"],
 )

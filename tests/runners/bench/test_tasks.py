@@ -84,7 +84,7 @@ def test_personal_model_is_scored_on_the_same_rows_as_a_generator(small, tmp_pat
 
 
 def test_entry_cannot_evade_the_privacy_budget_of_a_task(small):
-    small({"privacy": {"epsilon": 100.0}})
+    small({"privacy": {"epsilon": 100.0, "secret": False}})
     task = load_task(SUITE, "small")
     assert Entry("entry", {"privacy.epsilon": np.inf}, "").obstacle(task) == "the task fixes the privacy budget"
     assert "privacy budget" in Entry("entry", {"alpha.rule": "learned"}, "").obstacle(task)
@@ -101,7 +101,7 @@ def test_entry_with_balanced_messages_replaces_the_stratified_ones_of_a_task(sma
 def test_rule_that_reads_private_rows_fails_a_private_task_only_if_that_is_named(small, tmp_path, monkeypatch):
     for name, task in SUITE.tasks.items():
         monkeypatch.setitem(SUITE.tasks, name, task.model_copy(update={"default": False}))
-    small({"privacy": {"epsilon": 1000.0}}, seeds=1, default=True)
+    small({"privacy": {"epsilon": 1000.0, "secret": False}}, seeds=1, default=True)
     file = tmp_path / "my_method.py"
     file.write_text("def rule(context):\n    return len(context.data), context.alpha\nMETHOD = {'alpha.rule': rule}")
     for tasks in ([], ["small"]):

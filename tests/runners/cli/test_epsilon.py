@@ -17,7 +17,7 @@ from nashgossip.runners.runs.session import Session
 from .pictures import no_layout as no_layout
 from .pictures import no_pictures as no_pictures
 
-SMALL = ["--moves", "1", "--set", "play.samples=30", "--json"]
+SMALL = ["--moves", "1", "--set", "play.samples=30", "--set", "privacy.secret=false", "--json"]
 
 
 @pytest.fixture(autouse=True)
@@ -49,11 +49,11 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
     Path("rows-schema.yaml").write_text("mine")
     result = call("run", "rows.csv", "--epsilon", "4", "--out", "run", *SMALL)
     assert result.exit_code == 0, result.stderr
-    assert read("rows.yaml")["privacy"] == {"epsilon": 4.0, "secret": True, "recipe": True}
+    assert read("rows.yaml")["privacy"] == {"epsilon": 4.0, "secret": False, "recipe": True}
     assert Path("rows-schema.yaml").read_text() == "mine"
     assert read("rows-schema-2.yaml") == read("run/schema-draft.yaml")
     assert result.stderr.count("--set data.schema=rows-schema-2.yaml") == 1
-    assert "columns x, label" in json.loads(result.stdout)["privacy"]["not_covered"][0]
+    assert "column x," in json.loads(result.stdout)["privacy"]["not_covered"][1]
     assert "releases.safetensors" in result.stderr
     assert result.stderr.count("ε does not cover personal models") == 1  # With --json, no answer states the caveats.
 
@@ -61,7 +61,11 @@ def test_a_path_gets_the_recipe_and_a_schema_to_review():
 @pytest.mark.slow
 def test_a_setting_wins_over_the_option_which_wins_over_the_file():
     data = {"source": "table", "file": "rows.csv", "label": "label", "player": "site"}
-    content = {"topology": {"generator": "complete", "arguments": {"n": 2}}, "data": data, "privacy": {"epsilon": 9}}
+    content = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": data,
+        "privacy": {"epsilon": 9, "secret": False},
+    }
     Path("own.yaml").write_text(json.dumps(content))
     options = ["--epsilon", "1e-3", "--set", "privacy.secret=false", "--runner", "rounds", "--out", "run"]
     result = call("run", "own.yaml", *options, *SMALL)
@@ -106,7 +110,7 @@ def test_too_few_rows_are_reported_once_before_the_first_move(monkeypatch):
         raise KeyboardInterrupt
 
     monkeypatch.setattr(Session, "_record", stop)
-    result = call("run", "rows.csv", "--epsilon", "0.01", *SMALL)
+    result = call("run", "rows.csv", "--epsilon", "0.01", "--set", "data.classes=[a, b]", *SMALL)
     before, _ = result.stderr.split("first move")
     (warning,) = [line for line in before.splitlines() if line.startswith("warning:")]
     assert "fewer than" in warning

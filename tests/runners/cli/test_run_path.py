@@ -87,7 +87,7 @@ for _ in range(4):
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_pictures")
 def test_a_private_run_that_is_shown_again_states_its_budget():
-    budget = ["--set", "privacy={epsilon: 4, clip: 3}"]
+    budget = ["--set", "privacy={epsilon: 4, secret: false, clip: 3}"]
     assert "Privacy spent" in call("run", "ring", "--moves", "2", "--out", "run", *budget).output
     assert "Privacy spent" in call("conclude", "run").output
 

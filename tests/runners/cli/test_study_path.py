@@ -76,9 +76,9 @@ def test_whole_graphs_get_short_names_and_one_size(last, settings, players):
     assert {len(topology_graph(plan)) for _, plan in found} == {players}
 
 
-def test_epsilon_applies_the_recipe_with_seeded_noise():
+def test_epsilon_applies_the_recipe_with_secret_noise():
     ((_, plan),) = points(epsilon=2.0)
-    assert (plan.privacy.epsilon, plan.privacy.recipe, plan.privacy.secret) == (2.0, True, False)
+    assert (plan.privacy.epsilon, plan.privacy.recipe, plan.privacy.secret) == (2.0, True, True)
 
 
 def test_studies_are_not_taken_for_data():

@@ -14,7 +14,7 @@ from nashgossip.topology import trust
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 
 SECOND = f"{__name__}:Resampler"
-BUDGET = {"epsilon": 8.0, "clip": 3.0}
+BUDGET = {"epsilon": 8.0, "clip": 3.0, "secret": False}
 
 
 class Resampler:

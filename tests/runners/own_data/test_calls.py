@@ -77,7 +77,7 @@ def test_the_call_and_the_command_agree(table, label):
 @pytest.mark.slow
 def test_a_run_draws_secret_noise_and_a_study_warns_that_it_does_not(table, caplog):
     arguments = {"label": "kind", "player": "site", "epsilon": np.float64(4)}
-    run = ng.run_data(table, **arguments, settings={"privacy": {"delta": 1e-6}})
+    run = ng.run_data(table, **arguments, settings={"privacy": {"delta": 1e-6, "secret": False}})
     assert "schema-draft.yaml" in caplog.text
     assert "ε does not cover" in str(run)
     assert run.experiment.privacy.secret

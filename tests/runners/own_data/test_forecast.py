@@ -246,7 +246,9 @@ def test_the_proposed_graph_is_nearer_to_the_pooled_data_than_a_ring():
 
 def test_black_box_players_with_a_budget_get_no_optimised_graph():
     assert len(optimise_graph(prepare(experiment(), examined=False).game, objective="pooled").graph) == 6
-    private = prepare(experiment(**{"privacy.epsilon": 4, "privacy.recipe": True}), examined=False).game
+    private = prepare(
+        experiment(**{"privacy.epsilon": 4, "privacy.secret": False, "privacy.recipe": True}), examined=False
+    ).game
     with pytest.raises(GameError, match="privacy budget"):
         optimise_graph(private)
 
@@ -271,7 +273,7 @@ def test_auto_states_its_cap():
 
 
 def test_auto_reads_no_rows_under_a_budget():
-    budget = {"privacy.epsilon": 4, "privacy.recipe": True}
+    budget = {"privacy.epsilon": 4, "privacy.secret": False, "privacy.recipe": True}
     skewed = auto_moves(**budget)
     skewed_without_budget = auto_moves().experiment.play.moves
     sites().assign(site=np.random.default_rng(0).permutation(sites()["site"])).to_csv("rows.csv", index=False)

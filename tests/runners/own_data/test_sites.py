@@ -106,7 +106,10 @@ def test_an_experiment_gives_a_frame_of_words_the_table_model_and_shares_its_num
     plan = {"topology": nx.path_graph(list(sources)), "data": data, "play": {"runner": "rounds", "moves": 1}}
     assert ng.run_experiment(plan, progress=False).experiment.model.players["clerk"]["kind"] == "trees"
     # Under a budget no cell may choose the model, and listed variables belong to the shared model.
-    for keys in ({"privacy": {"epsilon": 4}}, {"model": {"players": {"clerk": {"options": {"variables": ["ink"]}}}}}):
+    for keys in (
+        {"privacy": {"epsilon": 4, "secret": False}},
+        {"model": {"players": {"clerk": {"options": {"variables": ["ink"]}}}}},
+    ):
         assert "kind" not in experiment_of(
             with_item_files(plan | keys | {"topology": RING, "name": "two"})
         ).model.players.get("clerk", {})

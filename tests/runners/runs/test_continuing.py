@@ -63,5 +63,5 @@ def test_rounding_counts_only_if_it_changes_the_privacy_noise():
         return x * (1 + 1e-15)
 
     assert hash_with(rounded) == hash_with(np.copy)
-    budget = Privacy(1.0, clip=3.0)
+    budget = Privacy(1.0, clip=3.0, seed=0)
     assert hash_with(rounded, privacy=budget) != hash_with(np.copy, privacy=budget)

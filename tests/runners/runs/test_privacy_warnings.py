@@ -13,7 +13,10 @@ from nashgossip.runners.cli.main import app
 from ..cli.pictures import no_layout as no_layout
 from ..cli.pictures import no_pictures as no_pictures
 
-PRIVATE = {"model": {"family": "class-conditional-product", "smoothing": 1.0}, "privacy": {"epsilon": 1.0, "clip": 3.0}}
+PRIVATE = {
+    "model": {"family": "class-conditional-product", "smoothing": 1.0},
+    "privacy": {"epsilon": 1.0, "clip": 3.0, "secret": False},
+}
 
 
 @pytest.fixture

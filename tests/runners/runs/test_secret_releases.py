@@ -14,7 +14,7 @@ from nashgossip.agents.releases import releases_of
 from nashgossip.games import privacy
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.games.releases.secret_noise import SecretGenerator
-from nashgossip.runners import build_game, load_experiment, read_run, study
+from nashgossip.runners import build_game, load_experiment, read_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.run import Run
@@ -78,8 +78,8 @@ def test_two_runs_with_one_seed_have_other_noise_and_no_caveat_about_the_seed():
         command("run", "plan.yaml", "--out", out)
     assert all(a != b for a, b in zip(stored("first"), stored("second"), strict=True))
     assert read_run("first").summary["privacy"]["not_covered"] == []
-    assert {spec.privacy.seed for spec in build_game(read_run("first").experiment).specs.values()} == {0}
-    assert "set privacy.secret=true" in command(
+    assert {spec.privacy.seed for spec in build_game(read_run("first").experiment).specs.values()} == {None}
+    assert "No privacy guarantee holds" in command(
         "run", "plan.yaml", "--out", "seeded", settings=["privacy.secret=false"]
     )
     assert not Path("seeded", RELEASES).exists()
@@ -202,8 +202,6 @@ def test_a_run_at_a_url_uploads_its_releases_before_play(tmp_path):
 
 
 def test_what_would_release_several_times_is_refused(draws):
-    with pytest.raises(ValueError, match="each trial of a study would make its own"):
-        study({"name": "several", "experiment": "plan.yaml", "vary": {"play.samples": [10, 20]}})
     assert "--optimise would put one into the graph" in command("topology", "plan.yaml", "--optimise", status=2)
     assert not draws
     assert "'fleet'" in command("run", "private", "--runner", "fleet", settings=["privacy.secret=true"], status=2)

@@ -90,11 +90,11 @@ def test_the_baseline_is_the_run_with_self_weight_one(name):
 
 
 PRIVATE = {
-    "family": ([], "privacy={epsilon: 1, clip: 3}"),
-    "trees": ([*SETTINGS["trees"], "topology.arguments.n=3"], "privacy.epsilon=1"),
+    "family": ([], "privacy={epsilon: 1, secret: false, clip: 3}"),
+    "trees": ([*SETTINGS["trees"], "topology.arguments.n=3"], "privacy={epsilon: 1, secret: false}"),
     "network": (
         [*TABLE, f"model={{kind: dependency-network, options: {{{COLUMNS}, steps: 2}}}}", "baseline=true", "moves=1"],
-        "privacy.epsilon=1",
+        "privacy={epsilon: 1, secret: false}",
     ),
 }
 
@@ -126,8 +126,8 @@ def test_the_noisy_baseline_is_the_private_run_with_self_weight_one(tmp_path):
 
 
 def test_a_factory_that_returns_the_played_model_does_not_lift_its_budget():
-    game, model = game_of(), ExponentialFamilyModel(FAMILY, own=np.zeros(8), privacy=Privacy(1.0))
-    spec = replace(game.specs["small"], family=None, model=lambda: model, privacy=Privacy(1.0))
+    game, model = game_of(), ExponentialFamilyModel(FAMILY, own=np.zeros(8), privacy=Privacy(1.0, seed=0))
+    spec = replace(game.specs["small"], family=None, model=lambda: model, privacy=Privacy(1.0, seed=0))
     outcome = play(Game(game.graph, {**game.specs, "small": spec}), moves=1)
     assert "returned the player's own model" in outcome.gain["note"]
     assert model.accountant is not None

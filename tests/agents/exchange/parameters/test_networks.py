@@ -76,7 +76,7 @@ def test_a_network_resumes_to_the_bit():
 
 def test_parameters_that_were_trained_without_noise_are_not_sent_under_a_budget():
     game = classifiers("fedavg")
-    private = Privacy(1.0, 1e-5, clip=10.0)
+    private = Privacy(1.0, 1e-5, clip=10.0, seed=0)
     specs = {i: replace(spec, privacy=private if i == 1 else None) for i, spec in game.specs.items()}
     with pytest.raises(
         PrivacyError, match="player 1 has a privacy budget, but would send the parameters of a personal"

@@ -120,7 +120,7 @@ def test_bounds_by_value_are_kept(rows, adaptive):
     with pytest.warns(PrivacyWarning, match="bounds"):
         model = fitted(
             batch_of(x, np.zeros(rows, int)),
-            budget=Privacy(4.0, adaptive=adaptive),
+            budget=Privacy(4.0, adaptive=adaptive, seed=0),
             bounds={"x": np.c_[low, high].tolist()},
         )
     shares = (generated(model)["x"] - low) / (high - low)

@@ -27,7 +27,7 @@ def rows(classes, seed=0):
 
 
 def trained(*parts, make=LowRankMixtureModel, space=SPACE, privacy=None, **options):
-    model = make(space, privacy=privacy or Privacy(1.0), **({"bounds": BOUNDS} | options))
+    model = make(space, privacy=privacy or Privacy(1.0, seed=0), **({"bounds": BOUNDS} | options))
     model.learn(own_sources(parts, 1.0), np.random.default_rng(0))
     return model
 
@@ -39,7 +39,7 @@ def sample(model, n=2000):
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 @pytest.mark.parametrize("make", MODELS)
 def test_keeps_the_contract_of_models(make):
-    check_model(partial(make, SPACE, privacy=Privacy(5.0), bounds=BOUNDS))
+    check_model(partial(make, SPACE, privacy=Privacy(5.0, seed=0), bounds=BOUNDS))
 
 
 def test_generates_only_the_classes_of_the_player_in_their_shares():
@@ -53,13 +53,16 @@ def test_generates_only_the_classes_of_the_player_in_their_shares():
 @pytest.mark.parametrize(("options", "clip"), [({}, None), ({"bounds": None}, 10.0)])
 def test_moments_approach_those_of_the_rows_under_a_large_budget(options, clip):
     private, n = rows([2] * 5000), 5000
-    x = sample(trained(private, privacy=Privacy(50.0, clip=clip), **options), n)["x"]
+    x = sample(trained(private, privacy=Privacy(50.0, clip=clip, seed=0), **options), n)["x"]
     np.testing.assert_allclose(x.mean(axis=0), private["x"].mean(axis=0), atol=4 / np.sqrt(n))
     np.testing.assert_allclose(np.cov(x.T), np.cov(private["x"].T), atol=4 * np.sqrt(2 / n))
 
 
 def test_clusters_grow_with_rows_and_epsilon():
-    models = [trained(rows([0] * n), privacy=Privacy(epsilon)) for n, epsilon in ((500, 1.0), (4000, 1.0), (4000, 8.0))]
+    models = [
+        trained(rows([0] * n), privacy=Privacy(epsilon, seed=0))
+        for n, epsilon in ((500, 1.0), (4000, 1.0), (4000, 8.0))
+    ]
     few, more, most = (len(model.state()["mixture"]["components"]) for model in models)
     assert 1 == few < more < most
 
@@ -71,7 +74,7 @@ def test_images_have_public_levels_and_keep_their_two_modes(shape, kind):
     rng = np.random.default_rng(0)
     x = rng.random((1000, *shape)) < rng.choice([0.1, 0.9], 1000).reshape(-1, *[1] * len(shape))
     space = Space((variable,))
-    made = sample(trained(space.batch({"x": x}), space=space, privacy=Privacy(8.0), bounds=None), 400)["x"]
+    made = sample(trained(space.batch({"x": x}), space=space, privacy=Privacy(8.0, seed=0), bounds=None), 400)["x"]
     assert np.isin(made, np.arange(256) / 255).all()
     brightness = made.reshape(400, -1).mean(axis=1)
     assert min((brightness < 0.3).mean(), (brightness > 0.7).mean()) > 0.5 - 4 * 0.5 / np.sqrt(400)
@@ -84,8 +87,8 @@ def test_with_the_release_fixed_other_private_rows_change_no_message(make):
     copies = SPACE.batch({"c": [9] * 3, "x": np.full((3, 4), 1e300)})
     received, messages = rows([5] * 300, seed=1), []
     for parts in ([rows([3] * 2000)], [copies, unlabelled], [rows([1])]):
-        model, rng = make(SPACE, privacy=Privacy(1.0), bounds=BOUNDS), np.random.default_rng(0)
-        model.load({**model.state(), "privacy": {"released": released}})
+        model, rng = make(SPACE, privacy=Privacy(1.0, seed=0), bounds=BOUNDS), np.random.default_rng(0)
+        model.load({**model.state(), "privacy": {"released": released, "secret": False}})
         messages.append([])
         for sources in (own_sources(parts, 1.0), [*own_sources(parts, 0.3), Source(received, 0.7)]):
             model.learn(sources, rng)
@@ -104,7 +107,7 @@ def test_seed_and_rows_determine_the_noise():
 
 @pytest.mark.parametrize("make", MODELS)
 def test_received_rows_are_mixed_with_the_release_by_their_weights(make):
-    model = make(SPACE, privacy=Privacy(1.0), bounds=BOUNDS)
+    model = make(SPACE, privacy=Privacy(1.0, seed=0), bounds=BOUNDS)
     model.learn([Source(rows([0] * 2000), 0.3, own=True), Source(rows([8] * 500), 0.7)], np.random.default_rng(0))
     np.testing.assert_allclose(model.class_shares()[[0, 8]], [0.3, 0.7], atol=1e-3)  # the prior of naive Bayes
     test = rows([0, 8] * 100, seed=3)
@@ -113,7 +116,7 @@ def test_received_rows_are_mixed_with_the_release_by_their_weights(make):
 
 @pytest.mark.parametrize("make", MODELS)
 def test_without_its_accountant_the_model_trains_without_noise(make):
-    lifted, plain = make(SPACE, privacy=Privacy(1.0), bounds=BOUNDS), make(SPACE)
+    lifted, plain = make(SPACE, privacy=Privacy(1.0, seed=0), bounds=BOUNDS), make(SPACE)
     lifted.accountant = None
     for model in (lifted, plain):
         model.learn([Source(rows([0, 1] * 20), 1.0, own=True)], np.random.default_rng(0))
@@ -124,7 +127,7 @@ def test_without_its_accountant_the_model_trains_without_noise(make):
 def test_variables_and_labels_that_the_player_lacks_are_not_released():
     space = Space((LABEL, X, Y))
     labelled, unlabelled = rows([2] * 1000), rows([2] * 3000, seed=1).restrict(Space((X,)))
-    model = trained(labelled, unlabelled, space=space, privacy=Privacy(4.0), bounds={**BOUNDS, "y": (0, 1)})
+    model = trained(labelled, unlabelled, space=space, privacy=Privacy(4.0, seed=0), bounds={**BOUNDS, "y": (0, 1)})
     released = model.state()["privacy"]["released"]
     assert released["variables"] == ["x"]
     assert {component["label"] for component in released["mixture"]["components"]} == {-1, 2}
@@ -143,7 +146,7 @@ def test_too_few_rows_give_a_warning_and_a_model_that_plays(make, classes):
 def test_values_outside_of_the_bounds_are_clipped_with_a_warning():
     x = rows([0] * 2000)["x"].copy()
     x[:2] = [[1e308], [-1e308]]
-    for options in ({"bounds": {"x": (-1, 1)}}, {"bounds": None, "privacy": Privacy(1.0, clip=1.0)}):
+    for options in ({"bounds": {"x": (-1, 1)}}, {"bounds": None, "privacy": Privacy(1.0, clip=1.0, seed=0)}):
         with pytest.warns(PrivacyWarning, match="private values of x exceed the declared bounds or privacy.clip"):
             model = trained(SPACE.batch({"c": [0] * 2000, "x": x}), **options)
         assert np.abs(sample(model)["x"]).max() <= (1 + 1e-6 if options["bounds"] else 4)
@@ -152,9 +155,9 @@ def test_values_outside_of_the_bounds_are_clipped_with_a_warning():
 @pytest.mark.parametrize(
     ("privacy", "bounds", "message"),
     [
-        (Privacy(1.0, noise=1.0), BOUNDS, "privacy.noise applies to neural networks, not to noisy moments"),
+        (Privacy(1.0, noise=1.0, seed=0), BOUNDS, "privacy.noise applies to neural networks, not to noisy moments"),
         *(
-            (Privacy(1.0), bounds, r"expected two finite numbers \[low, high\] with low < high")
+            (Privacy(1.0, seed=0), bounds, r"expected two finite numbers \[low, high\] with low < high")
             for bounds in ([0, 1], {"z": (0, 1)}, {"x": (1, 1)}, {"x": (0, np.inf)}, {"x": "01"}, {"x": (0, np.nan)})
         ),
     ],
@@ -166,4 +169,4 @@ def test_settings_without_a_guarantee_are_refused(privacy, bounds, message):
 
 def test_naive_bayes_refuses_a_budget_for_counts():
     with pytest.raises(PrivacyError, match="naive Bayes with a privacy budget needs real-valued or binary variables"):
-        NaiveBayesModel(Space((LABEL, Variable("n", "count"))), label="c", privacy=Privacy(1.0))
+        NaiveBayesModel(Space((LABEL, Variable("n", "count"))), label="c", privacy=Privacy(1.0, seed=0))

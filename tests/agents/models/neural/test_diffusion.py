@@ -139,5 +139,5 @@ def test_memory_that_runs_out_names_what_to_reduce(monkeypatch: pytest.MonkeyPat
 
 def test_only_a_finite_budget_of_privacy_is_refused() -> None:
     with pytest.raises(PrivacyError, match="a diffusion model cannot learn with a privacy budget"):
-        DiffusionModel(Space((IMAGE,)), model=PLAIN, privacy=Privacy(epsilon=1.0))
+        DiffusionModel(Space((IMAGE,)), model=PLAIN, privacy=Privacy(epsilon=1.0, seed=0))
     assert DiffusionModel(Space((IMAGE,)), model=PLAIN, privacy=Privacy(epsilon=float("inf"))).accountant is None

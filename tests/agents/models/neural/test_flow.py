@@ -250,7 +250,7 @@ def test_a_model_that_learns_anew_keeps_what_it_knew_when_a_call_fails() -> None
 
 def test_learning_anew_is_refused_with_a_budget_of_privacy() -> None:
     with pytest.raises(ValueError, match="anew cannot be used with a privacy budget"):
-        small(anew=True, scaling=(0.0, 1.0), privacy=Privacy(epsilon=1.0))
+        small(anew=True, scaling=(0.0, 1.0), privacy=Privacy(epsilon=1.0, seed=0))
 
 
 def test_a_model_that_learns_anew_plans_a_warm_up_for_each_move() -> None:

@@ -75,7 +75,7 @@ def test_it_trains_with_latent_variables_and_without_codes(options: dict[str, An
 
 @pytest.mark.slow
 def test_it_trains_with_a_privacy_budget() -> None:
-    model = model_of(*ALL, privacy=Privacy(8.0, noise=2.0))
+    model = model_of(*ALL, privacy=Privacy(8.0, noise=2.0, seed=0))
     model.learn([Source(bars(*ALL), 1.0, own=True)], np.random.default_rng(0))
     assert model.steps == 2
 

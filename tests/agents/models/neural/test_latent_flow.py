@@ -102,7 +102,9 @@ def test_invalid_options_are_refused() -> None:
     with pytest.raises(ValueError, match="latent is 0"):
         small(latent=0)
     with pytest.raises(PrivacyError, match="a flow with `latent` cannot learn with a privacy budget"):
-        black_box("flow", {"latent": 4}, load_digits(), 0, private={"privacy": Privacy(epsilon=1.0), "plan": None})()
+        black_box(
+            "flow", {"latent": 4}, load_digits(), 0, private={"privacy": Privacy(epsilon=1.0, seed=0), "plan": None}
+        )()
 
 
 def test_invalid_calls_are_refused() -> None:

@@ -27,7 +27,7 @@ SCENE = Space(
         Variable("i", "real", (8, 8)),
     )
 )
-FREE = Privacy(1.0, clip=1e6, noise=1e-15)
+FREE = Privacy(1.0, clip=1e6, noise=1e-15, seed=0)
 """Nothing is clipped, and no noise is seen."""
 PLAN = PrivacyPlan(40, ((1.0, 1), (0.5, 2)))  # mostly with ε = 2: the search for the noise is slow, and cached
 
@@ -65,9 +65,9 @@ MODELS = {"flow": (flow, points), "conditionals": (scene, scenes)}
 @pytest.mark.parametrize("kind", MODELS)
 def test_learning_ends_with_the_budget_and_goes_on_from_a_state(kind):
     make, rows = MODELS[kind]
-    model, rng = make(Privacy(2.0)), np.random.default_rng(0)
+    model, rng = make(Privacy(2.0, seed=0)), np.random.default_rng(0)
     model.learn([Source(rows(40), 1.0, own=True)], rng)
-    other = make(Privacy(2.0))
+    other = make(Privacy(2.0, seed=0))
     other.load(model.state())
     mixture = [Source(rows(40), 0.5, own=True), Source(rows(60, 1), 0.5)]
     for one in (model, other):
@@ -89,7 +89,7 @@ def test_learning_ends_with_the_budget_and_goes_on_from_a_state(kind):
 @pytest.mark.parametrize("kind", MODELS)
 def test_the_clone_of_the_laboratory_learns_on(kind):
     make, rows = MODELS[kind]
-    model = make(Privacy(2.0))
+    model = make(Privacy(2.0, seed=0))
     for _ in range(4):
         model.learn([Source(rows(40), 1.0, own=True)], np.random.default_rng(0))
     before = copy.deepcopy(model.state()["module"])
@@ -101,7 +101,7 @@ def test_the_clone_of_the_laboratory_learns_on(kind):
 
 @pytest.mark.slow
 def test_a_private_flow_learns_where_noise_is_small():
-    model = flow(Privacy(30.0), plan=PrivacyPlan(400, ((1.0, 3),)), steps=20, batch=100, rate=2e-2)
+    model = flow(Privacy(30.0, seed=0), plan=PrivacyPlan(400, ((1.0, 3),)), steps=20, batch=100, rate=2e-2)
     before = model.log_density(points(500, 9)).mean()
     for k in range(3):
         model.learn([Source(points(400), 1.0, own=True)], np.random.default_rng(k))
@@ -110,7 +110,7 @@ def test_a_private_flow_learns_where_noise_is_small():
 
 def test_a_flow_does_not_take_its_scaling_from_private_rows():
     with pytest.raises(PrivacyError, match="was given without `scaling`"):
-        flow(Privacy(2.0), scaling=None)
+        flow(Privacy(2.0, seed=0), scaling=None)
 
 
 @pytest.mark.slow_after(1)
@@ -143,7 +143,7 @@ def test_without_clipping_and_noise_the_gradient_is_that_of_the_plain_loss(optio
 
 @pytest.mark.parametrize("learns", ["all", "classifier"])
 def test_a_row_of_a_scene_moves_the_gradient_by_no_more_than_its_share_of_the_bound(learns):
-    model = scene(Privacy(1.0, clip=0.5, noise=1e-9), learns=learns, hide=0.0)
+    model = scene(Privacy(1.0, clip=0.5, noise=1e-9, seed=0), learns=learns, hide=0.0)
     minibatch = model._minibatch([Source(scenes(40), 1.0, own=True)], [np.arange(9)], expected=20)
     losses = list(model.losses(minibatch, torch.Generator().manual_seed(0)))
     found = []
@@ -185,7 +185,7 @@ def test_networks_by_which_one_row_changes_what_is_said_of_another_are_refused(n
     with pytest.raises(
         PrivacyError, match="network of this DependencyNetwork cannot learn privately: the loss of a row"
     ):
-        DependencyNetwork(SCENE, architecture=_Mixing(name), privacy=Privacy(2.0), plan=PLAN)
+        DependencyNetwork(SCENE, architecture=_Mixing(name), privacy=Privacy(2.0, seed=0), plan=PLAN)
     assert DependencyNetwork(SCENE, architecture=_Mixing(name)).accountant is None
 
 
@@ -220,7 +220,7 @@ def test_a_row_of_which_no_class_can_be_told_is_not_seen_from_outside():
     """A value beyond float32 becomes infinite, and the shares of its class no numbers."""
     values = np.zeros((40, 2))
     values[0] = 1e60
-    model = scene(Privacy(100.0, noise=3.0), batch=40)
+    model = scene(Privacy(100.0, noise=3.0, seed=0), batch=40)
     space = Space(tuple(v for v in SCENE if v.name == "v"))
     with np.errstate(over="ignore"):
         model.learn([Source(space.batch({"v": values}), 1.0, own=True)], np.random.default_rng(0))
@@ -233,7 +233,7 @@ def test_a_row_of_which_no_class_can_be_told_is_not_seen_from_outside():
 def test_another_setting_of_the_model_gets_other_noise(change):
     def first_step(**options):
         # The noise dominates the gradient, so Adam's first step has the opposite sign of the noise.
-        model = flow(Privacy(1.0, noise=1e4), steps=1, **options)
+        model = flow(Privacy(1.0, noise=1e4, seed=0), steps=1, **options)
         before = model.get_parameters()
         model.learn([Source(points(40), 1.0, own=True)], np.random.default_rng(0))
         return np.concatenate([np.sign(v - before[k]).ravel() for k, v in model.get_parameters().items()])

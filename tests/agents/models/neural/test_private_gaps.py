@@ -15,7 +15,7 @@ ROWS, LABELLED = 40, 10
 
 
 def model_of(kind, clip, plan=None, noise=1e-12):
-    options = {"privacy": Privacy(1.0, clip=clip, noise=noise), "plan": plan, "batch": ROWS, "steps": 1}
+    options = {"privacy": Privacy(1.0, clip=clip, noise=noise, seed=0), "plan": plan, "batch": ROWS, "steps": 1}
     if kind == "hvae":
         return HVAE(IMAGE, {"z": 2}, label=LABEL, architecture=Fast(8), learns="classifier", **options)
     sizes = FastConditionals(width=2, hidden=8, bits_code=0)

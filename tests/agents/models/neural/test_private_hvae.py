@@ -53,12 +53,12 @@ def same(first: HVAE, second: HVAE) -> bool:
 
 @pytest.mark.slow
 def test_it_keeps_the_contract_of_models():
-    check_model(lambda: small(Privacy(500.0, noise=1.0), None, batch=40, steps=4, rate=2e-2))
+    check_model(lambda: small(Privacy(500.0, noise=1.0, seed=0), None, batch=40, steps=4, rate=2e-2))
 
 
 @pytest.mark.slow
 def test_an_infinite_epsilon_is_bit_for_bit_no_privacy():
-    plain, infinite, private = small(), small(Privacy(math.inf)), small(Privacy(2.0))
+    plain, infinite, private = small(), small(Privacy(math.inf)), small(Privacy(2.0, seed=0))
     for model in (plain, infinite, private):
         model.learn(mixture(), np.random.default_rng(0))
     assert same(plain, infinite)
@@ -69,7 +69,7 @@ def test_an_infinite_epsilon_is_bit_for_bit_no_privacy():
 
 @pytest.mark.slow
 def test_learning_ends_with_the_budget_and_generating_does_not():
-    model, rng = small(Privacy(2.0)), np.random.default_rng(0)
+    model, rng = small(Privacy(2.0, seed=0)), np.random.default_rng(0)
     assert model.accountant.spent().epsilon == 0.0
     model.learn([Source(own_rows(60), 1.0, own=True)], rng)
     spent = [model.accountant.spent().epsilon]
@@ -89,7 +89,7 @@ def test_learning_ends_with_the_budget_and_generating_does_not():
 
 @pytest.mark.slow
 def test_rows_of_others_cost_nothing_even_when_all_is_spent():
-    model, rng = small(Privacy(2.0), PrivacyPlan(60, ((1.0, 1),))), np.random.default_rng(0)
+    model, rng = small(Privacy(2.0, seed=0), PrivacyPlan(60, ((1.0, 1),))), np.random.default_rng(0)
     model.learn([Source(own_rows(60), 1.0, own=True)], rng)
     spent = model.accountant.spent()
     assert spent.exhausted
@@ -100,7 +100,7 @@ def test_rows_of_others_cost_nothing_even_when_all_is_spent():
 
 @pytest.mark.slow
 def test_it_goes_on_from_its_state_with_what_is_spent():
-    first, second = small(Privacy(2.0)), small(Privacy(2.0), seed=9)
+    first, second = small(Privacy(2.0, seed=0)), small(Privacy(2.0, seed=0), seed=9)
     first.learn(mixture(), np.random.default_rng(0))
     second.load(first.state())
     for model in (first, second):
@@ -116,7 +116,7 @@ def test_it_goes_on_from_its_state_with_what_is_spent():
 @pytest.mark.slow
 def test_the_laboratorys_clone_is_neither_stopped_nor_paid_for_by_the_player():
     def make() -> HVAE:
-        return small(Privacy(2.0), PrivacyPlan(60, ((1.0, 1),)), rate=2e-2)
+        return small(Privacy(2.0, seed=0), PrivacyPlan(60, ((1.0, 1),)), rate=2e-2)
 
     model, rng = make(), np.random.default_rng(0)
     space = Space((LABEL, IMAGE))
@@ -132,7 +132,7 @@ def test_the_laboratorys_clone_is_neither_stopped_nor_paid_for_by_the_player():
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize("privacy", [None, Privacy(2.0)])
+@pytest.mark.parametrize("privacy", [None, Privacy(2.0, seed=0)])
 def test_a_player_taken_back_never_draws_the_same_noise_again(privacy):
     def player() -> Player:
         spec = PlayerSpec(model=lambda: small(privacy), data=own_rows(60), samples=5)
@@ -153,7 +153,7 @@ def test_a_player_taken_back_never_draws_the_same_noise_again(privacy):
 @pytest.mark.parametrize(("clip", "learns"), [(0.5, "all"), (3.0, "all"), (0.5, "classifier")])
 def test_a_row_moves_the_gradient_by_no_more_than_its_share_of_the_bound(clip, learns):
     """Rows with all variables, so that nothing is drawn and the rest stays as it is."""
-    model = small(Privacy(1.0, clip=clip, noise=1e-9), None, learns=learns)
+    model = small(Privacy(1.0, clip=clip, noise=1e-9, seed=0), None, learns=learns)
     sources = [Source(whole_rows(model, 60), 0.5, own=True), Source(own_rows(200), 0.5)]
     filled = PrivateMinibatches(sources, 20)
     heard = np.arange(10)
@@ -179,7 +179,7 @@ def private_gradient(model: HVAE, filled: Any, picks: list[Any]) -> dict[str, to
 
 
 def test_noise_reaches_all_that_private_rows_teach_and_nothing_else():
-    loud, model = small(Privacy(1.0, noise=1e4), None), small()
+    loud, model = small(Privacy(1.0, noise=1e4, seed=0), None), small()
     assert list(loud._private.losses([], 20, 50, torch.Generator().manual_seed(0))) == []
     noisy = {name for name, p in loud.network.named_parameters() if p.grad is not None}
     minibatch = model._minibatch([Source(own_rows(5), 1.0, own=True)], [np.arange(5)])
@@ -219,14 +219,14 @@ def membership(privacy: Privacy | None, seed: int) -> float:
 @pytest.mark.slow
 def test_without_privacy_a_row_is_told_by_its_density_and_with_it_not():
     assert membership(None, 0) > 4  # one in 3000, were it as the 40 others
-    assert abs(membership(Privacy(1.0, delta=1e-3), 0)) < 4
+    assert abs(membership(Privacy(1.0, delta=1e-3, seed=0), 0)) < 4
 
 
 @pytest.mark.parametrize("prior", ["learned", "adaptive"])
 def test_real_pixels_and_a_learned_prior_are_learned_privately_too(prior):
     image = Variable("x", "real", (6, 6))
     options = {"label": LABEL, "class_prior": prior, "architecture": Fast(16), "corruption": 0.1}
-    model = HVAE(image, {"z": 3}, batch=20, steps=2, rate=1e-2, privacy=Privacy(2.0), plan=PLAN, **options)
+    model = HVAE(image, {"z": 3}, batch=20, steps=2, rate=1e-2, privacy=Privacy(2.0, seed=0), plan=PLAN, **options)
     batch = Space((LABEL, image)).batch({"c": own_rows(60)["c"], "x": np.random.default_rng(0).random((60, 6, 6))})
     before = arrays(model)
     model.learn([Source(batch, 1.0, own=True)], np.random.default_rng(0))
@@ -244,16 +244,16 @@ class _Mixing(Fast):
 @pytest.mark.slow
 def test_networks_that_mix_rows_are_refused():
     with pytest.raises(PrivacyError, match="BatchNorm"):
-        small(Privacy(2.0), architecture=_Mixing(16))
+        small(Privacy(2.0, seed=0), architecture=_Mixing(16))
 
 
 def test_a_budget_needs_noise_or_a_plan():
     with pytest.raises(PrivacyError, match="without noise and without a plan"):
-        small(Privacy(1.0), None)
+        small(Privacy(1.0, seed=0), None)
 
 
 def test_a_classifier_alone_needs_labels_with_privacy_too():
-    model = small(Privacy(2.0), learns="classifier")
+    model = small(Privacy(2.0, seed=0), learns="classifier")
     rows = Space((IMAGE,)).batch({"x": np.zeros((60, 6, 6), int)})
     with pytest.raises(SpaceError, match="no source holds the label"):
         model.learn([Source(rows, 1.0, own=True)], np.random.default_rng(0))
@@ -261,7 +261,7 @@ def test_a_classifier_alone_needs_labels_with_privacy_too():
 
 @pytest.mark.parametrize("learns", ["all", "classifier"])
 def test_rows_that_lack_variables_teach_what_they_hold(learns):
-    model = small(Privacy(2.0), learns=learns)
+    model = small(Privacy(2.0, seed=0), learns=learns)
     images = Space((IMAGE,)).batch({"x": own_rows(40)["x"]})
     classes = Space((LABEL,)).batch({"c": own_rows(30)["c"]})
     both = own_rows(20)
@@ -278,7 +278,7 @@ def test_a_row_of_which_no_class_can_be_told_is_not_seen_from_outside() -> None:
     pixels = np.zeros((40, 6, 6))
     pixels[0] = 1e60
     model = HVAE(
-        image, {"z": 4}, label=LABEL, architecture=Fast(8), batch=40, steps=3, privacy=Privacy(100.0, noise=3.0)
+        image, {"z": 4}, label=LABEL, architecture=Fast(8), batch=40, steps=3, privacy=Privacy(100.0, noise=3.0, seed=0)
     )
     with np.errstate(over="ignore"):
         own = Source(Space((image,)).batch({"x": pixels}), 1.0, own=True)
@@ -313,5 +313,5 @@ class _Meddling:
 @pytest.mark.parametrize("which", ["latent", "image", "encoder", "classifier"])
 def test_networks_by_which_one_row_changes_what_is_said_of_another_are_refused(which: str) -> None:
     with pytest.raises(PrivacyError, match="the network of this HVAE cannot learn privately: the loss of a row"):
-        small(Privacy(2.0), architecture=_Meddling(which))
+        small(Privacy(2.0, seed=0), architecture=_Meddling(which))
     assert small(None, architecture=_Meddling(which)).accountant is None

@@ -34,7 +34,7 @@ class Two(nn.Module):
 
 
 def steps_of(module: nn.Module, *, clip: float = 1.0, noise: float = SILENT, parts=("left",)) -> PrivateSteps:
-    accountant = GradientAccountant(Privacy(1.0, clip=clip, noise=noise))
+    accountant = GradientAccountant(Privacy(1.0, clip=clip, noise=noise, seed=0))
     return PrivateSteps(module, {part: (part,) for part in parts}, accountant)
 
 
@@ -165,7 +165,7 @@ def learn(model) -> None:
 
 
 def test_states_with_and_without_privacy_are_not_exchanged():
-    plain, private = leaning(), leaning(Privacy(1.0, noise=2.0))
+    plain, private = leaning(), leaning(Privacy(1.0, noise=2.0, seed=0))
     assert leaning(Privacy(math.inf)).accountant is None
     with pytest.raises(PrivacyError, match="from a model without privacy, but this one is with"):
         private.load(plain.state())
@@ -175,7 +175,7 @@ def test_states_with_and_without_privacy_are_not_exchanged():
 
 @pytest.mark.slow
 def test_steps_are_paid_for_before_and_end_with_the_budget():
-    model = leaning(Privacy(1.0), PrivacyPlan(50, ((1.0, 1),)))
+    model = leaning(Privacy(1.0, seed=0), PrivacyPlan(50, ((1.0, 1),)))
     model.accountant.spend(0.2, 2)
     learn(model)
     assert (model.steps, model.accountant.steps) == (5, 7)  # five of the seven are paid for
@@ -187,14 +187,14 @@ def test_steps_are_paid_for_before_and_end_with_the_budget():
 
 
 def test_a_higher_weight_than_planned_takes_the_planned_steps_at_the_planned_rate():
-    model = leaning(Privacy(1.0), PrivacyPlan(50, ((0.5, 1),)))
+    model = leaning(Privacy(1.0, seed=0), PrivacyPlan(50, ((0.5, 1),)))
     planned = model.accountant.affordable(model.accountant.max_rate, 100)
     learn(model)  # with the weight 1
     assert model.steps == model.accountant.steps == planned == 7
 
 
 def test_what_a_lost_call_has_spent_stays_spent():
-    model = leaning(kind=Lost, steps=1, privacy=Privacy(1.0, noise=2.0))
+    model = leaning(kind=Lost, steps=1, privacy=Privacy(1.0, noise=2.0, seed=0))
     with pytest.raises(LossError):
         learn(model)
     assert model.accountant.steps == 1

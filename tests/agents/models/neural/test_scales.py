@@ -57,7 +57,7 @@ def test_a_state_without_scales_continues_on_unchanged_values():
 
 def test_no_scale_is_estimated_under_a_privacy_budget():
     with pytest.warns(UserWarning, match="values of x"):
-        model = trained(hvae, 16.0, privacy=Privacy(50.0, noise=1.0))
+        model = trained(hvae, 16.0, privacy=Privacy(50.0, noise=1.0, seed=0))
     assert model.state()["scales"] == {"x": [0.0, 1.0]}
 
 

@@ -128,7 +128,7 @@ def test_target_with_a_large_offset_stays_predictable():
 @pytest.mark.parametrize("label", ["status", None])
 def test_messages_keep_declared_bounds_and_rules_that_the_rows_break(rows, epsilon, label):
     data = loaded(shuffled(people(rows)))
-    model = TreeModel(data.batch.space, label=label, resample=True, privacy=Privacy(epsilon, adaptive=True))
+    model = TreeModel(data.batch.space, label=label, resample=True, privacy=Privacy(epsilon, adaptive=True, seed=0))
     model.learn(sources(data), np.random.default_rng(0))
     sent = data.table(message(model, 500))
     assert broken(sent) == 0

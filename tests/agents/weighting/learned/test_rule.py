@@ -243,7 +243,7 @@ class TestRefusals:
     @pytest.mark.parametrize(
         ("settings", "message"),
         [
-            ({"privacy": Privacy(1.0, clip=3.0)}, "a privacy budget does not cover"),
+            ({"privacy": Privacy(1.0, clip=3.0, seed=0)}, "a privacy budget does not cover"),
             ({"gossip": Gossip(echo=0.2)}, "cannot judge a player's own output"),
             ({"gossip": Gossip(fan_out=1), "rule": LearnedWeights(2)}, "decides whom to ask"),
         ],

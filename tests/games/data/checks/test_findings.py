@@ -185,6 +185,6 @@ def test_long_tails_and_rare_amounts_are_not_extreme():
 
 def test_no_value_is_quoted_under_a_budget():
     prices(9999999).to_csv("rows.csv", index=False)
-    experiment = load_experiment(plan(file="rows.csv", **REGRESSION), {"privacy.epsilon": 4})
+    experiment = load_experiment(plan(file="rows.csv", **REGRESSION), {"privacy.epsilon": 4, "privacy.secret": False})
     with pytest.warns(DatasetWarning, match=r"^\D*extreme values\D*$"):
         view_data(experiment)

@@ -149,7 +149,7 @@ def test_surplus_rows_of_a_group_are_not_held_out():
 
 
 def test_groups_are_not_covered_by_a_budget():
-    spec = build_game(plan({}, privacy={"epsilon": 1.0})).specs[0]
+    spec = build_game(plan({}, privacy={"epsilon": 20.0, "secret": False})).specs[0]
     assert any("the group of a row" in caveat for caveat in spec.privacy.exclusions)
 
 

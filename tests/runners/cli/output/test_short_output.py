@@ -73,7 +73,7 @@ def test_printed_run_has_the_stored_warnings(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("budget", [[], ["--epsilon=4"]])
+@pytest.mark.parametrize("budget", [[], ["--epsilon=4", "--set=privacy.secret=false"]])
 def test_python_prints_the_answer_of_the_command(table, budget):
     result = played(*budget)
     assert str(read_run("run")).split() == [*result.stdout.split(), "report:", "run/report.html"]

@@ -136,7 +136,7 @@ def test_under_a_budget_the_check_reads_only_released_rows(model, result, monkey
     compare = check.compare
     monkeypatch.setattr(check, "compare", lambda sources, *rest: seen.extend(sources) or compare(sources, *rest))
     table = patients()
-    run = played(table, model, privacy={"epsilon": 4.0, "recipe": True}, play=QUICK | {"moves": 4})
+    run = played(table, model, privacy={"epsilon": 4.0, "recipe": True, "secret": False}, play=QUICK | {"moves": 4})
     assert {found for found, _ in checks(run).values()} == {result}
     assert not any(np.isin(source.batch["u"], table["u"]).any() for source in seen)
 

@@ -43,7 +43,7 @@ def table(tmp_path):
     "settings",
     [
         LOSSY,
-        {"privacy.epsilon": 4, "privacy.recipe": True},
+        {"privacy.epsilon": 4, "privacy.secret": False, "privacy.recipe": True},
         {"gossip.sampling": "stratified"},
         {"play.runner": "ray", "play.mode": "synchronous", "data.where": "players"},
     ],
@@ -74,7 +74,7 @@ def test_simulated_time_on_ray_has_the_curve_of_virtual_also_after_a_resume(tabl
 
 
 def test_under_a_budget_the_distance_depends_on_released_rows_alone(table):
-    game = prepare(ng.load_experiment(table, {"privacy.epsilon": 4})).game
+    game = prepare(ng.load_experiment(table, {"privacy.epsilon": 4, "privacy.secret": False})).game
     observations = list(Rounds()(game, seed=0, moves=2))
     few = tuple(rows.select(slice(20)) for rows in game.specs[game.players[0]].parts)
     other = Game(game.graph, {player: replace(spec, data=few) for player, spec in game.specs.items()})

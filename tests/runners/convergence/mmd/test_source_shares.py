@@ -131,7 +131,14 @@ def test_a_stored_run_has_the_shares_and_draws_them(tmp_path):
 
 
 def test_under_a_budget_the_first_messages_stand_for_the_private_rows(tmp_path):
-    run = run_data(table(), label="kind", player="site", epsilon=8.0, settings=SETTINGS, out=tmp_path / "run")
+    run = run_data(
+        table(),
+        label="kind",
+        player="site",
+        epsilon=8.0,
+        settings=SETTINGS | {"privacy.secret": False},
+        out=tmp_path / "run",
+    )
     frame = run.frame("sources")
     np.testing.assert_allclose(last_matrix(frame[frame.time == 0]), np.eye(3), atol=1e-4)
     assert run.summary["mmd"]["first_error"] is None

@@ -32,7 +32,7 @@ conduct:
     "4": {{kind: liar, how: behind}}
 defence: {{screen: {{limit: 0.3}}, trust: {{rate: 0.5}}, clip: 0.3, rows: 30}}
 """
-PRIVATE = f"{PLAIN}privacy: {{epsilon: 2, clip: 3}}\n"
+PRIVATE = f"{PLAIN}privacy: {{epsilon: 2, clip: 3, secret: false}}\n"
 NETWORKS = """\
 name: networks
 topology: {generator: complete, arguments: {n: 3}}

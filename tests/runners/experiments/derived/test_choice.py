@@ -36,7 +36,7 @@ ROWS = messages.USUAL_ROWS
 GENERAL = (200, 100, False, "plain")
 VIRTUAL = "play.runner=virtual"
 LONG_PATH = ("topology.generator=path_graph", "alpha.self_weight=0.3")
-BUDGET = ("privacy.epsilon=5", "privacy.clip=10")
+BUDGET = ("privacy.epsilon=5", "privacy.clip=10", "privacy.secret=false")
 NOISE = np.random.default_rng(0).normal(size=(120, 3))
 BYTES = np.random.default_rng(0).integers(0, 256, (120, 8, 8), np.uint8)
 

@@ -89,7 +89,7 @@ def test_the_predictor_is_derived_for_each_player_and_stored(settings, kinds, tm
         (),
         ("data.label=x",),
         ("data={source: digits}", "model.players.0.kind=conditional-gaussian"),
-        ("privacy={epsilon: 5, recipe: true}",),
+        ("privacy={epsilon: 5, secret: false, recipe: true}",),
         ("data.where=players", "play.runner=ray"),
     ],
 )

@@ -72,7 +72,9 @@ def test_a_study_logs_once_and_its_command_only_prints(caplog, tmp_path):
     assert "play.moves" in message
 
 
-@pytest.mark.parametrize("given", [{}, {"model.kind": "trees"}, {"privacy": {"epsilon": 1, "recipe": True}}], ids=str)
+@pytest.mark.parametrize(
+    "given", [{}, {"model.kind": "trees"}, {"privacy": {"epsilon": 8, "recipe": True, "secret": False}}], ids=str
+)
 def test_a_table_without_a_model_or_budget_logs_that_messages_reveal_more(caplog, tmp_path, given):
     values = np.random.default_rng(0).normal(size=60)
     (tmp_path / "t.csv").write_text("x,y\n" + "".join(f"{x:.3f},{'ab'[k % 2]}\n" for k, x in enumerate(values)))

@@ -91,7 +91,9 @@ def test_no_option_is_derived_from_rows_under_a_privacy_budget(tmp_path):
     (tmp_path / "schema.yaml").write_text(
         "columns: {x: {kind: real, bounds: [-5, 6], decimals: 2}, y: {kind: categorical, categories: [0, 1]}}"
     )
-    private = experiment(tmp_path, HALVES, "privacy.epsilon=5", f"data.schema={tmp_path / 'schema.yaml'}")
+    private = experiment(
+        tmp_path, HALVES, "privacy.epsilon=5", "privacy.secret=false", f"data.schema={tmp_path / 'schema.yaml'}"
+    )
     model = prepare(private, examined=False).experiment.model
     assert (model.options, model.personal.kind) == ({}, None)
 

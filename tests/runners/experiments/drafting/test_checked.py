@@ -40,7 +40,8 @@ def test_a_draft_keeps_groups_together_and_holds_rows_out_once(tmp_path, frame, 
 
 
 @pytest.mark.parametrize(
-    "setting", ["data.group=null", "privacy.epsilon=1", "data.split={kind: iid, options: {rows: 20}}"]
+    "setting",
+    ["data.group=null", "privacy={epsilon: 1, selection: 0}", "data.split={kind: iid, options: {rows: 20}}"],
 )
 def test_a_draft_that_must_not_group_warns(tmp_path, setting):
     drafted = draft(tmp_path, VISITS, setting)

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 EXPERIMENT = {
     "topology": {"generator": "complete", "arguments": {"n": 2}},
     "data": {"source": "digits"},
-    "privacy": {"epsilon": 4},
+    "privacy": {"epsilon": 4, "secret": False},
 }
 SHORT = {"play.runner": "rounds", "play.moves": 1}
 

@@ -25,7 +25,10 @@ def settings(tmp_path):
 
 
 def test_hospitals_differ_in_their_rates_and_keep_their_images_under_a_privacy_budget(settings):
-    games = [build_game(load_experiment("x-rays", [*settings, *more])) for more in ([], ["privacy.epsilon=4"])]
+    games = [
+        build_game(load_experiment("x-rays", [*settings, *more]))
+        for more in ([], ["privacy.epsilon=4", "privacy.secret=false"])
+    ]
     plain, private = ([spec.parts[0] for spec in game.specs.values()] for game in games)
     assert [len(rows) for rows in plain] == 6 * [200]
     assert np.ptp([rows["label"].mean() for rows in plain]) > 0.3
@@ -34,7 +37,9 @@ def test_hospitals_differ_in_their_rates_and_keep_their_images_under_a_privacy_b
 
 @pytest.mark.parametrize(("classes", "inferred"), [("2", False), ("null", True)])
 def test_the_guarantee_excludes_the_split_and_an_inferred_number_of_classes(settings, classes, inferred):
-    plan = load_experiment("x-rays", [*settings, "privacy.epsilon=4", f"data.options.classes={classes}"])
+    plan = load_experiment(
+        "x-rays", [*settings, "privacy.epsilon=4", "privacy.secret=false", f"data.options.classes={classes}"]
+    )
     game = build_game(plan)
     text = " ".join(exclusions(plan, game.specs[0], prepared_data(plan, game.players, [0]).parts[0]))
     assert "the split 'dirichlet'" in text

@@ -79,7 +79,7 @@ SLOW = pytest.mark.slow
 def test_the_keys_of_players_name_sites(graph, sites):
     a, b, c, d = sites
     settings = {
-        "privacy.players": {a: {"epsilon": 8}},
+        "privacy": {"players": {a: {"epsilon": 8}}, "secret": False, "selection": 0},
         "model.players": {b: {"samples": 17}, d: {"personal": {"kind": "same"}}},
         "conduct.players": {c: {"kind": "poisoner"}},
         "alpha.self_weight": {"default": 0.3, b: 0.9},
@@ -163,7 +163,7 @@ def test_edges_are_written_in_sites_or_in_nodes(key, names):
 )
 def test_a_number_that_names_no_site_is_a_node(graph, sites, names, protected):
     budgets = {name: {"epsilon": k + 1} for k, name in enumerate(names)}
-    game = build_game(experiment_on(graph, SITES[sites], {"privacy.players": budgets}))
+    game = build_game(experiment_on(graph, SITES[sites], {"privacy.players": budgets, "privacy.selection": 0}))
     found = {spec.owner: spec.privacy.epsilon for spec in game.specs.values() if spec.privacy}
     assert found == {site: k + 1 for k, site in enumerate(protected)}
 
@@ -179,7 +179,9 @@ def test_a_repeated_or_unknown_player_is_refused(names, message):
     [("networkx", "from 1", 1), ("networkx", "from 0", 0), ("generator", "from 1", 0), ("named nodes", "from 1", 0)],
 )
 def test_an_ambiguous_number_is_reported_once(graph, sites, warnings, caplog):
-    prepare(experiment_on(graph, SITES[sites], {"privacy.players.1.epsilon": 8}), examined=False)
+    prepare(
+        experiment_on(graph, SITES[sites], {"privacy.players.1.epsilon": 8, "privacy.selection": 0}), examined=False
+    )
     assert caplog.text.count("in privacy.players, 1 is site 1 at node 0") == caplog.text.count("ambiguous") == warnings
 
 
@@ -241,7 +243,7 @@ def test_a_run_its_resumption_and_its_models_name_sites(form, kind, graph, tmp_p
         data = {"data": {site: rows.drop(columns="site") for site, rows in table.groupby("site")}}
     settings = {
         **QUICK,
-        "privacy.players": {sites[0]: {"epsilon": 8}},
+        "privacy": {"players": {sites[0]: {"epsilon": 8}}, "secret": False, "selection": 0},
         "model.players": {sites[1]: {"personal": {"kind": "same"}}},
     }
     run = ng.run_data(**data, label="kind", graph=graph, settings=settings, out=tmp_path / "run", progress=False)

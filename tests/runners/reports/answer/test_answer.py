@@ -52,7 +52,7 @@ def test_default_baseline_of_a_mixture_is_its_model_before_the_exchange(tested):
     "settings",
     [
         [],
-        pytest.param(["privacy.epsilon=8"], marks=pytest.mark.slow),
+        pytest.param(["privacy.epsilon=8", "privacy.secret=false"], marks=pytest.mark.slow),
         pytest.param(["model.personal.kind=same"], marks=pytest.mark.exhaustive),
     ],
     ids=str,

@@ -93,7 +93,7 @@ def test_other_models_take_conditions_and_play_beside_trees(tmp_path):
 
 @pytest.mark.slow
 def test_a_run_with_a_budget_spends_it_once_and_generates(tmp_path):
-    run = played(tmp_path, privacy={"epsilon": 5.0})
+    run = played(tmp_path, privacy={"epsilon": 5.0, "secret": False})
     spent = read_run(run).summary["privacy"]
     assert (spent["epsilon_max"], spent["exhausted"], spent["exhausted_networks"]) == (5.0, 2, 0)
     assert set(generate(run, rows=200).table().outcome) == {"alive", "dead"}

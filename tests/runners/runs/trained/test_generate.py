@@ -144,7 +144,7 @@ def test_a_model_with_a_budget_of_privacy_generates_without_its_rows(tmp_path):
         tmp_path,
         model={"kind": "dependency-network", "options": {"steps": 1, "batch": 16}},
         play={"moves": 1, "samples": 5, "measure": 5},
-        privacy={"epsilon": 5.0, "delta": 1e-3},
+        privacy={"epsilon": 5.0, "delta": 1e-3, "secret": False},
     )
     run_experiment(private, out=str(tmp_path / "run"), progress=False)
     (tmp_path / "clinics.csv").unlink()

@@ -104,7 +104,7 @@ def test_run_without_class_counts_keeps_its_predictions(run, tmp_path, caplog):
         predict(earlier, NEW, player="a", population="own")
 
 
-@pytest.mark.parametrize("setting", ["alpha.self_weight=0.1", "privacy={epsilon: 4, recipe: true}"])
+@pytest.mark.parametrize("setting", ["alpha.self_weight=0.1", "privacy={epsilon: 4, secret: false, recipe: true}"])
 def test_the_default_predictor_keeps_the_level_of_each_site(experiment, setting, tmp_path):
     rng = np.random.default_rng(0)
     rows = pd.DataFrame({"site": np.arange(300) % 3, "u": rng.normal(size=300), "v": rng.normal(size=300)})

@@ -93,7 +93,9 @@ def test_an_unforeseen_empty_column_is_reported_after_one_trial(tmp_path, caplog
 def test_a_study_whose_trials_all_lack_an_extra_is_refused(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "dp_accounting", None)
     with pytest.raises(StudyError, match='no trial can be played: privacy of a network needs .*: pip install "dp-acc'):
-        study("digits", settings=[*NETWORK, "privacy.epsilon=1.2345"], out=tmp_path / "s", jobs=1)
+        study(
+            "digits", settings=[*NETWORK, "privacy.epsilon=1.2345", "privacy.secret=false"], out=tmp_path / "s", jobs=1
+        )
     assert not (tmp_path / "s").exists()
 
 
@@ -111,7 +113,12 @@ def test_other_trials_are_played_and_the_error_is_not_repeated(tmp_path, monkeyp
 def test_a_study_with_one_release_needs_no_extra(tmp_path, monkeypatch, caplog):
     for module in ("dp_accounting", "opacus"):
         monkeypatch.setitem(sys.modules, module, None)
-    study("ring", settings=[*SMALL, "seeds=1", "privacy.clip=30", "privacy.epsilon=1.2345"], out=tmp_path, jobs=1)
+    study(
+        "ring",
+        settings=[*SMALL, "seeds=1", "privacy.clip=30", "privacy.epsilon=1.2345", "privacy.secret=false"],
+        out=tmp_path,
+        jobs=1,
+    )
     assert read_study(tmp_path).frame().privacy_epsilon_max.tolist() == [1.2345]
     assert "needs the extra" not in caplog.text
 

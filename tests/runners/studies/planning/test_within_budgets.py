@@ -97,7 +97,7 @@ def test_messages_shrink_before_classes_fail_to_cross_the_graph(budget, settings
         ({"bytes": 60_000}, {"data.source": "table", "data.file": "own.csv", "model": {"kind": "trees"}}),
         ({"bytes": 30_000}, {"data.file": "counts.npz"}),
         ({"bytes": 60_000}, {"gossip": {"style": "pull", "fan_out": 1}}),
-        ({"bytes": 60_000}, {"privacy": {"epsilon": 50, "clip": 40}}),
+        ({"bytes": 60_000}, {"privacy": {"epsilon": 50, "clip": 40, "secret": False}}),
         ({"bytes": 30_000}, {"play.moves": 6, "play.measurements": 4}),
         ({"bytes": 60_000}, ROUNDS | {"changes.kind": "random-matching", "play.moves": 12}),
         ({"seconds": 6}, SLOW_LINKS | {"network.example_time": "0.3 ms", "model.personal": NETWORK}),

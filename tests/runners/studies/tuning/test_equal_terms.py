@@ -164,7 +164,7 @@ def test_continual_training_is_charged_once_or_reported_as_free(digits, curves, 
         "model.personal": {"kind": "mlp", "training": "continual", "options": {"steps": 5}},
     }
     timed = {"network.example_time": "1 ms"}
-    methods = {"timed": timed, "free": {}, "private": timed | {"privacy": {"epsilon": 50, "clip": 8}}}
+    methods = {"timed": timed, "free": {}, "private": timed | {"privacy": {"epsilon": 50, "clip": 8, "secret": False}}}
     content = {"experiment": digits[0], "set": settings, "variants": {"m": methods}, "vary": {"m": list(methods)}}
     if curves:
         content["budget"] = {"seconds": "1 min"}

@@ -186,25 +186,22 @@ def caveats_of(make):
     return privacy_caveats(Game(attach_alpha(nx.path_graph(2)), {0: spec, 1: spec}))
 
 
-def test_caveats_name_a_users_losses_and_the_noise_of_every_network():
-    losses, noise = caveats_of(Shift)
+def test_caveats_name_a_users_losses_and_repeatable_noise():
+    noise, losses = caveats_of(Shift)
     assert "losses of Shift" in losses
-    assert "32 bits" in noise
-    (built_in,) = caveats_of(partial(DependencyNetwork, sweeps=0))
-    assert built_in == noise.replace("Shift", "DependencyNetwork")
+    assert caveats_of(partial(DependencyNetwork, sweeps=0)) == (noise,)
 
 
-@pytest.mark.parametrize("seed", [0, 2**100])
+@pytest.mark.parametrize("secret", [True, False])
 @pytest.mark.parametrize("networks", [0, 1, 2])
-def test_secret_noise_is_advised_only_if_all_players_support_it(seed, networks):
+def test_only_repeatable_noise_is_a_caveat_of_any_model(secret, networks):
     network = {"kind": "dependency-network", "options": {"sweeps": 0}}
     experiment = {
         "topology": nx.path_graph(2),
-        "seed": seed,
+        "seed": 2**100,
         "data": {"source": {"x": ROWS["x"]}},
         "model": {"kind": "low-rank-mixture", "players": {str(k): network for k in range(networks)}},
-        "privacy": {"epsilon": 1.0, "clip": 3.0},
+        "privacy": {"epsilon": 1.0, "clip": 3.0, "secret": secret},
     }
     caveats = " ".join(privacy_caveats(prepare(load_experiment(experiment)).game))
-    assert ("privacy.secret" in caveats) == (seed == 0 and not networks)
-    assert ("32 bits" in caveats) == bool(networks)
+    assert ("No privacy guarantee holds" in caveats) != secret

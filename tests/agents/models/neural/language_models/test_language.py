@@ -284,7 +284,7 @@ def test_parameters_in_half_precision_can_be_exchanged() -> None:
 
 def test_only_a_finite_budget_of_privacy_is_refused() -> None:
     with pytest.raises(PrivacyError, match="a language model cannot learn with a privacy budget"):
-        LanguageModel(over(4), model=GPT, privacy=Privacy(epsilon=1.0))
+        LanguageModel(over(4), model=GPT, privacy=Privacy(epsilon=1.0, seed=0))
     assert LanguageModel(over(4), model=GPT, privacy=Privacy(epsilon=float("inf"))).accountant is None
 
 

@@ -110,7 +110,11 @@ def test_integers_stay_counts_for_a_module_that_is_given_vocab_size(tmp_path):
 
 def test_a_privacy_budget_forbids_reading_the_vocabulary_from_integers(tmp_path):
     with pytest.raises(ValueError, match="vocab_size"):
-        prepare(load_experiment({**sequences(tmp_path, 9), "model": {"kind": Echo}, "privacy": {"epsilon": 1}}))
+        prepare(
+            load_experiment(
+                {**sequences(tmp_path, 9), "model": {"kind": Echo}, "privacy": {"epsilon": 1, "secret": False}}
+            )
+        )
 
 
 def test_players_learn_each_others_sequences_of_integers(tmp_path):

@@ -110,7 +110,7 @@ def test_rules_follow_a_label_that_is_renamed_and_renumbered():
 
 def test_rules_do_not_change_the_noise_of_a_query():
     spaces = table().batch.space, table("came <= left").batch.space
-    assert len({noise_generator(Privacy(1.0), [], space).random() for space in spaces}) == 1
+    assert len({noise_generator(Privacy(1.0, seed=0), [], space).random() for space in spaces}) == 1
 
 
 def test_a_gap_that_a_rule_requires_is_not_filled():

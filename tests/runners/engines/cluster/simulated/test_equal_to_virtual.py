@@ -169,7 +169,7 @@ def digits(*settings):
     "settings",
     [
         ["alpha.rule=learned"],
-        ["privacy.epsilon=5"],
+        ["privacy.epsilon=5", "privacy.secret=false"],
         ["gossip.sampling=stratified"],
         ["model.kind=low-rank-mixture", "play.regret_steps=1"],
         ["model.personal={kind: mlp, curve: true, options: {steps: 5}}", "play.measurements=3"],

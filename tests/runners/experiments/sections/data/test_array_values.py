@@ -67,7 +67,7 @@ def test_files_may_differ_in_their_number_types(other, settings):
 def test_models_of_counts_keep_counts():
     assert prepared(NUMBERS, {"model.kind": "naive-bayes"}).game.space(0)["x"].kind == "count"
     with pytest.raises(ExperimentError, match="has negative integers, expected counts for this model"):
-        prepared(NUMBERS - 9, {"model.kind": "naive-bayes", "privacy.epsilon": 1.0})
+        prepared(NUMBERS - 9, {"model.kind": "naive-bayes", "privacy.epsilon": 1.0, "privacy.secret": False})
 
 
 @pytest.mark.parametrize("settings", [{}, {"data.train_rows": 30}, {"data.classes": 2}])

@@ -327,4 +327,4 @@ def test_medmnist_takes_the_key_file_and_counts_as_private():
     np.savez("scans", **{f"{part}_{name}": arrays[name] for part in ("train", "val", "test") for name in arrays})
     data = {"source": "medmnist", "file": "scans.npz", "label": "finding"}
     assert build_game(plan(data)).specs[0].label == "finding"
-    assert is_blind(plan(data, privacy={"epsilon": 1}))
+    assert is_blind(plan(data, privacy={"epsilon": 1, "secret": False}))

@@ -24,7 +24,7 @@ PLAN = {
     "topology": {"generator": "complete", "arguments": {"n": 2}},
     "data": {"source": "census", "options": {"file": "own.csv", "columns": COLUMNS}, "holdout": 0.0},
     "model": {"kind": "trees"},
-    "privacy": {"epsilon": 1.0},
+    "privacy": {"epsilon": 1.0, "secret": False},
     "play": {"runner": "rounds", "moves": 2, "samples": 100, "measure": 0},
 }
 FAMILY = "model={family: product, smoothing: 1.0}"
@@ -64,15 +64,15 @@ def categories(game):
 
 def test_a_budget_selects_the_code_book():
     assert categories(prepared().game) == categories(prepared("privacy={}", "data.declared=true").game) == 21
-    assert categories(prepared("privacy={}").game) == categories(prepared("data.declared=false").game) == 4
+    assert categories(prepared("privacy={}").game) == 4
+    assert categories(prepared("data.declared=false", "privacy.epsilon=50").game) == 4
     assert categories(prepared("privacy={players: {0: {epsilon: 1}}}").game) == 21
 
 
 def test_an_own_census_file_is_private_and_only_the_code_books_columns_are_declared(rows):
-    assert privacy_caveats(prepared().game) == ()
-    assert "this one can be guessed" in privacy_caveats(prepared("seed=1").game)[0]
-    assert "columns MSP, PINCP_DECILE, NOC, NPF, which" in privacy_caveats(prepared("data.declared=false").game)[0]
-    assert "column PETS, which" in privacy_caveats(prepared("data.options.columns=[MSP, PETS]").game)[0]
+    assert privacy_caveats(prepared("privacy.secret=true").game) == ()
+    assert "columns MSP, PINCP_DECILE, NOC, NPF, which" in privacy_caveats(prepared("data.declared=false").game)[1]
+    assert "column PETS, which" in privacy_caveats(prepared("data.options.columns=[MSP, PETS]").game)[1]
     rows.loc[0, ["MSP", "NOC"]] = "7", 19
     rows.to_csv("own.csv", index=False)
     notes = "\n".join(prepared().notes)
@@ -103,6 +103,7 @@ def test_generate_keeps_the_rules_for_every_model(model):
         model,
         "data.declared=true",
         "privacy.epsilon=4",
+        "privacy.secret=false",
         *(["privacy={}", "data.options.label=MSP"] if "bayes" in model else []),
     ]
     run_experiment(experiment_of(PLAN, settings=settings), out="run", progress=False)

@@ -28,7 +28,7 @@ pytestmark = pytest.mark.filterwarnings(
 LABELS = np.repeat([0, 1, 2], 10)
 PIXELS = (80 * LABELS[:, None, None] + np.random.default_rng(0).integers(2, 60, (30, 4, 4))).astype(np.uint8)
 TREES = ["ash", "elm", "fir", "oak"]
-BUDGET = {"privacy": {"epsilon": 1}}
+BUDGET = {"privacy": {"epsilon": 1, "secret": False}}
 
 CONTAINERS = {
     "bytes": {"source": "npz", "file": "uint8.npz"},

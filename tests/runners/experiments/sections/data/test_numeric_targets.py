@@ -152,7 +152,7 @@ def test_a_python_caller_is_told_of_an_assumed_regression(caplog):
         ({"split": {"kind": "label", "options": {"classes_per_player": 30}}}, {}),
         ({}, {"model": {"personal": {"kind": "sklearn.linear_model:LogisticRegression"}}}),
         ({}, {"model": {"family": "class-conditional-product"}}),
-        ({}, {"privacy": {"epsilon": 1}}),
+        ({}, {"privacy": {"epsilon": 1, "secret": False}}),
     ],
 )
 def test_an_experiment_that_classifies_keeps_its_classes_with_a_warning(data, sections):

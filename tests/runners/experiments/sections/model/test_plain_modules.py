@@ -149,7 +149,7 @@ def test_with_a_budget_a_module_sees_no_private_image(epsilon, tmp_path):
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 @pytest.mark.parametrize(("model", "scored"), [({"kind": GAN}, 0), ({"players": {"1": {"kind": GAN}}}, 3)])
 def test_with_the_recipe_a_module_without_labels_gets_no_personal_model(model, scored):
-    specs = prepared(model, privacy={"epsilon": 4.0, "recipe": True}).game.specs
+    specs = prepared(model, privacy={"epsilon": 4.0, "recipe": True, "secret": False}).game.specs
     assert [spec.personal.name for spec in specs.values() if spec.personal] == ["ensemble"] * scored
 
 
@@ -164,7 +164,9 @@ def test_public_bounds_keep_released_floats_in_the_range_of_images(tmp_path):
 
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 def test_no_pooled_model_is_trained_in_place_of_a_module_with_a_budget():
-    assert "private release" in pooling_obstacle(prepared({"kind": GAN}, privacy={"epsilon": 4.0}).game)
+    assert "private release" in pooling_obstacle(
+        prepared({"kind": GAN}, privacy={"epsilon": 4.0, "secret": False}).game
+    )
 
 
 FRAMES = []
@@ -195,7 +197,7 @@ def test_with_a_budget_a_synthesizer_sees_no_private_row(label, tmp_path):
 
 @pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 def test_the_release_is_that_of_the_default_and_a_stored_model_continues_exactly(tmp_path):
-    privacy = {"epsilon": 4.0}
+    privacy = {"epsilon": 4.0, "secret": False}
     spec = prepared({"kind": ClassMeans, "options": {"steps": 3}}, privacy=privacy).game.specs[0]
     model, restored, default = spec.model(), spec.model(), prepared({}, privacy=privacy).game.specs[0].model()
     sources = [Source(spec.parts[0], 1.0, own=True)]
@@ -203,7 +205,7 @@ def test_the_release_is_that_of_the_default_and_a_stored_model_continues_exactly
         one.learn(sources, np.random.default_rng(0))
     np.testing.assert_equal(*(one.state()["privacy"]["released"] for one in (model, default)))
     restored.load(through_store(model.state(), tmp_path))
-    assert restored.accountant.spent().epsilon == 4.0
+    assert restored.accountant.spent().epsilon == spec.privacy.epsilon
     for one in (model, restored):
         one.learn(sources, np.random.default_rng(1))
     assert np.array_equal(*(one.generate(5, np.random.default_rng(2))["x"] for one in (model, restored)))

@@ -22,7 +22,7 @@ from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 
-BUDGET = {"epsilon": 8.0, "clip": 3.0}
+BUDGET = {"epsilon": 8.0, "clip": 3.0, "secret": False}
 STEPS = {"steps": 1, "batch": 8}
 LATENTS = {**STEPS, "latents": {"z": 2}, "networks": {"width": 4}}
 GPT = {"model_type": "gpt2", "n_embd": 8, "n_layer": 1, "n_head": 1}
@@ -181,7 +181,7 @@ def test_an_empty_subclass_plays_like_its_parent(kind, privacy, experiment, monk
     child = type("Child", (find_kind(kind).model,), {"__module__": __name__})
     monkeypatch.setitem(globals(), "Child", child)
     if privacy and kind == "trees":
-        privacy = {"epsilon": 8.0}
+        privacy = {"epsilon": 8.0, "secret": False}
     parent = build_game(experiment(kind, *CASES[kind], privacy=privacy))
     expected = results(parent)
     assert results(build_game(experiment(child, *CASES[kind], privacy=privacy))) == expected

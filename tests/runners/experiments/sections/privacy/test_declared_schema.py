@@ -10,7 +10,7 @@ import yaml
 from typer.testing import CliRunner
 
 from nashgossip.games import Game, Privacy
-from nashgossip.games.checks.privacy_caveats import privacy_caveats
+from nashgossip.games.checks.privacy_caveats import REPEATABLE_NOISE, privacy_caveats
 from nashgossip.runners import build_game, generate, load_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import ExperimentError
@@ -33,7 +33,7 @@ PLAN = {
     "topology": {"generator": "complete", "arguments": {"n": 2}},
     "data": {"source": "table", "file": "t.csv", "label": "diagnosis", "player": "clinic"},
     "model": {"family": "class-conditional-product", "smoothing": 1.0},
-    "privacy": {"epsilon": 1.0, "clip": 3.0},
+    "privacy": {"epsilon": 1.0, "clip": 3.0, "secret": False},
     "play": {"moves": 3, "measure": 0},
 }
 
@@ -61,6 +61,10 @@ def game_of(*settings):
     return build_game(experiment_of(PLAN, settings=settings))
 
 
+def caveats_of(*settings):
+    return tuple(one for one in privacy_caveats(game_of(*settings)) if one != REPEATABLE_NOISE)
+
+
 def invoke(*arguments):
     result = CliRunner().invoke(app, list(arguments))
     assert result.exit_code == 0, result.output
@@ -68,48 +72,42 @@ def invoke(*arguments):
 
 
 def test_caveats_name_the_columns_that_no_reviewed_schema_declares():
-    [caveat] = privacy_caveats(game_of())
-    assert "does not cover the kinds, categories, scales and decimals of the columns diagnosis, drug, events" in caveat
+    [caveat] = caveats_of()
+    assert "does not cover the kinds, scales and decimals of the columns drug, events" in caveat
     assert "data.schema" in caveat
-    [caveat] = privacy_caveats(game_of("schema={columns: {drug: {kind: identifier}}}"))
-    assert "of the columns diagnosis, events," in caveat
-    assert privacy_caveats(game_of("data.schema=schema.yaml")) == ()
-    assert privacy_caveats(game_of("privacy={}")) == ()
+    [caveat] = caveats_of("schema={columns: {drug: {kind: identifier}}}")
+    assert "of the column events," in caveat
+    assert caveats_of("data.schema=schema.yaml") == ()
+    assert caveats_of("privacy={}") == ()
     assert privacy_caveats(build_game(load_experiment("private"))) == ()
 
 
 def test_a_game_that_is_built_in_python_has_the_caveat_of_its_columns():
-    game = game_of()
+    game = game_of("privacy.selection=0")
     specs = {p: replace(spec, privacy=Privacy(1.0, clip=3.0, seed=p)) for p, spec in game.specs.items()}
     assert privacy_caveats(Game(game.graph, specs)) == privacy_caveats(game)
 
 
-@pytest.mark.parametrize(
-    ("settings", "words"),
-    [
-        (["seed=0"], "assumes that the seed of the noise is secret"),
-        (["data.player=null", "data.drop=[clinic]", "data.split.kind=whole"], "does not cover the split 'whole'"),
-    ],
-)
-def test_a_schema_does_not_hide_other_caveats(settings, words):
-    [caveat] = privacy_caveats(game_of("data.schema=schema.yaml", *settings))
-    assert words in caveat
+def test_a_schema_does_not_hide_other_caveats():
+    [caveat] = caveats_of("data.schema=schema.yaml", "data.player=null", "data.drop=[clinic]", "data.split.kind=whole")
+    assert "does not cover the split 'whole'" in caveat
 
 
 def test_rows_that_may_be_empty_throughout_are_a_caveat():
     schema = "schema={columns: {diagnosis: {kind: categorical, categories: [flu], gaps: true}}}"
     model = "model={kind: dependency-network}"
-    caveat, _of_noise = privacy_caveats(game_of(schema, model, "data.columns=[diagnosis]", "privacy.noise=5"))
+    [caveat] = caveats_of(schema, model, "data.columns=[diagnosis]", "privacy.noise=5")
     assert "does not cover the number of rows that are empty throughout" in caveat
 
 
-def test_the_classes_of_arrays_are_covered_only_if_their_number_is_given():
-    np.savez("t.npz", c=np.arange(40) % 2, x=np.linspace(0, 1, 40))
+def test_the_classes_of_arrays_are_covered_unless_their_selection_is_turned_off():
+    np.savez("t.npz", c=np.arange(400) % 2, x=np.linspace(0, 1, 400))
     data = "data={source: npz, file: t.npz, label: c}"
-    [caveat] = privacy_caveats(game_of(data))
+    assert caveats_of(data) == ()
+    [caveat] = caveats_of(data, "privacy.selection=0")
     assert "does not cover the kinds and categories of c," in caveat
     assert caveat.endswith("; list the classes in data.classes.")
-    assert privacy_caveats(game_of(data, "data.options.classes=2")) == ()
+    assert caveats_of(data, "privacy.selection=0", "data.options.classes=2") == ()
 
 
 @pytest.mark.parametrize("settings", [[], ["data.player=null", "data.drop=[clinic]"]])
@@ -149,9 +147,9 @@ def test_a_draft_reads_the_table_unchanged_and_counts_only_after_its_review(tmp_
     assert "may reveal a person: ['zidovudine']" in draft
     (tmp_path / "schema.yaml").write_text(draft)
     assert "cells of" not in invoke("data", "plan.yaml", "--set", "schema=schema.yaml").output
-    assert len(privacy_caveats(game_of("schema=schema.yaml"))) == 1
+    assert len(caveats_of("schema=schema.yaml")) == 1
     (tmp_path / "schema.yaml").write_text(draft.replace("\ndraft: true", ""))
-    assert privacy_caveats(game_of("schema=schema.yaml")) == ()
+    assert caveats_of("schema=schema.yaml") == ()
 
 
 @pytest.mark.parametrize(

@@ -40,40 +40,50 @@ def spent(outcome_or_game, states):
 
 
 def test_the_plan_is_once_alone_and_then_as_often_as_is_played():
-    asked = experiment("privacy.epsilon=3", "alpha.self_weight={default: 0.5, '1': 0.25}")
+    asked = experiment("privacy={epsilon: 3, secret: false}", "alpha.self_weight={default: 0.5, '1': 0.25}")
     found = private_learning(asked, [0, 1], {0: 300, 1: 400})
     assert {k: (f["plan"].rows, f["plan"].calls) for k, f in found.items()} == {
         0: (300, ((1.0, 1), (0.5, 2))),
         1: (400, ((1.0, 1), (0.25, 2))),
     }
-    silent = private_learning(experiment("privacy.epsilon=3", "model.start=reference"), [0, 1], {1: 400})
+    silent = private_learning(
+        experiment("privacy={epsilon: 3, secret: false}", "model.start=reference"), [0, 1], {1: 400}
+    )
     assert silent[1]["plan"].calls == ((0.5, 2),)
     edges = "alpha.edges=[['0', '0', 0.2], ['1', '0', 0.8], ['1', '1', 0.7], ['0', '1', 0.3]]"
-    explicit = private_learning(experiment("privacy.epsilon=3", "alpha.self_weight=0.3", edges), [0, 1], {0: 9, 1: 9})
+    explicit = private_learning(
+        experiment("privacy={epsilon: 3, secret: false}", "alpha.self_weight=0.3", edges), [0, 1], {0: 9, 1: 9}
+    )
     assert [f["plan"].calls[1] for f in explicit.values()] == [(0.2, 2), (0.7, 2)]
 
 
 @pytest.mark.slow
 def test_models_are_made_with_the_budgets_of_their_players_seeds_included():
-    specs = build_game(experiment("privacy.epsilon=3", "privacy.players={'1': {epsilon: .inf}}")).specs
+    specs = build_game(
+        experiment("privacy={epsilon: 3, secret: false}", "privacy.players={'1': {epsilon: .inf}}")
+    ).specs
     assert specs[0].privacy is not None
     assert specs[0].model().accountant.budget == specs[0].privacy
     assert specs[1].model().accountant is specs[1].private is None
-    other = build_game(experiment("privacy.epsilon=3", "seed=5")).specs
+    other = build_game(experiment("privacy={epsilon: 3, secret: false}", "seed=5")).specs
     assert len({spec.model().accountant.budget.seed for spec in (specs[0], *other.values())}) == 3
 
 
 def test_players_without_rows_or_without_a_finite_epsilon_need_no_plan():
     assert private_learning(experiment(), [0, 1], {0: 300, 1: 400}) == {}
-    one = experiment("privacy.epsilon=3", "privacy.players={'1': {epsilon: .inf}}")
+    one = experiment("privacy={epsilon: 3, secret: false}", "privacy.players={'1': {epsilon: .inf}}")
     assert list(private_learning(one, [0, 1], {0: 300, 1: 400})) == [0]
-    assert list(private_learning(experiment("privacy.epsilon=3"), [0, 1], {0: 0, 1: 400})) == [1]
+    assert list(private_learning(experiment("privacy={epsilon: 3, secret: false}"), [0, 1], {0: 0, 1: 400})) == [1]
 
 
 @pytest.mark.parametrize("runner", ["rounds", "virtual"])
 @pytest.mark.slow
 def test_a_run_spends_its_budget_and_no_more(runner):
-    settings = ["privacy.epsilon=3", "privacy.players={'1': {epsilon: 1.0, clip: 2.0}}"]
+    settings = [
+        "privacy={epsilon: 3, secret: false}",
+        "privacy.secret=false",
+        "privacy.players={'1': {epsilon: 1.0, clip: 2.0}}",
+    ]
     game = build_game(experiment(*settings))
     outcome = play(game, runner, seed=1, moves=2, keep_states=True)
     found = spent(game, outcome.states)
@@ -87,7 +97,7 @@ def test_a_run_spends_its_budget_and_no_more(runner):
 def test_a_network_whose_budget_pays_for_no_step_is_warned_of(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     words = ["run", "digits-hvae", "--runner", "rounds", "--seed", "1", "--out", "run"]
-    settings = [*SMALL, "privacy.players={'1': {epsilon: 3, noise: 0.3}}"]
+    settings = [*SMALL, "privacy.players={'1': {epsilon: 3, noise: 0.3}}", "privacy.secret=false"]
     result = CliRunner().invoke(app, [*words, *(word for one in settings for word in ("--set", one))])
     assert result.exit_code == 0, result.output
     warning = (
@@ -105,7 +115,11 @@ def test_a_network_whose_budget_pays_for_no_step_is_warned_of(tmp_path, monkeypa
 def test_an_infinite_epsilon_changes_nothing():
     outcomes = [
         play(build_game(experiment(*settings)), "rounds", seed=1, moves=2, keep_states=True)
-        for settings in ([], ["privacy.epsilon=.inf", "privacy.clip=3"], ["privacy.epsilon=3"])
+        for settings in (
+            [],
+            ["privacy.epsilon=.inf", "privacy.clip=3"],
+            ["privacy={epsilon: 3, secret: false}", "privacy.secret=false"],
+        )
     ]
     weights = [o.states[0]["model"]["module"] for o in outcomes]
     assert all(np.array_equal(weights[0][name], weights[1][name]) for name in weights[0])
@@ -121,13 +135,16 @@ def test_models_that_cannot_learn_with_a_budget_are_refused(kind):
         f"player 0: model kind '{kind}' cannot learn with a privacy budget, expected an exponential family, .*hvae"
     )
     with pytest.raises(PrivacyError, match=expected):
-        build_game(experiment("privacy.epsilon=3", *settings))
+        build_game(experiment("privacy={epsilon: 3, secret: false}", *settings))
 
 
 @pytest.mark.slow
 def test_where_players_read_their_rows_the_laboratory_has_no_class_shares_of_private_ones():
     asked = experiment(
-        "play.runner=ray", "data.where=players", "privacy.epsilon=3", "privacy.players={'1': {epsilon: .inf}}"
+        "play.runner=ray",
+        "data.where=players",
+        "privacy={epsilon: 3, secret: false}",
+        "privacy.players={'1': {epsilon: .inf}}",
     )
     game = build_lean_game(asked, answer_here)
     private, plain = (game.specs[player] for player in (0, 1))

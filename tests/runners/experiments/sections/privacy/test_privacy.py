@@ -43,7 +43,7 @@ data: {rows: 50}
 model: {family: bernoulli, dimension: 3, smoothing: 1.0}
 play: {moves: 12, samples: 40, measure: 0}
 """
-PRIVATE = "privacy.epsilon=2"
+PRIVATE = "privacy={epsilon: 2, secret: false}"
 
 
 @pytest.fixture(autouse=True)
@@ -57,9 +57,11 @@ def privacies(game: Game) -> list[Privacy | None]:
 
 
 def test_all_have_a_budget_with_single_exceptions() -> None:
-    game = small("privacy={epsilon: 2, clip: 1, players: {'1': {epsilon: .inf}, '2': {epsilon: 0.5, delta: 0.001}}}")
+    game = small(
+        "privacy={epsilon: 2, secret: false, clip: 1, players: {'1': {epsilon: .inf}, '2': {epsilon: 0.5, delta: 0.001}}}"
+    )
     found = [None if p is None else (p.epsilon, p.delta, p.clip) for p in privacies(game)]
-    assert found == [(2.0, 1e-5, 1.0), None, (0.5, 0.001, None), (2.0, 1e-5, 1.0)]
+    assert found == [(2.0, 1e-5, 1.0), None, (0.5, 0.001, 1.0), (2.0, 1e-5, 1.0)]
     assert privacies(small("privacy.players={'1': {epsilon: 1}}"))[0] is None
 
 
@@ -82,7 +84,7 @@ def test_an_infinite_epsilon_changes_nothing() -> None:
     ("settings", "message"),
     [
         (["privacy.players={'9': {epsilon: 1}}"], "privacy.players names player '9'; the players are 0, 1, 2, 3"),
-        (["privacy.epsilon=0"], "privacy.epsilon: Input should be greater than 0"),
+        (["privacy.epsilon=0", "privacy.secret=false"], "privacy.epsilon: Input should be greater than 0"),
         (["privacy.delta=1"], "privacy.delta: Input should be less than 1"),
         ([PRIVATE, "privacy.delta=0.1"], "expected below 1/40"),
         ([PRIVATE, "privacy.noise=1"], "privacy.noise 1, which does not apply to an exponential family"),
@@ -149,7 +151,9 @@ def test_all_engines_play_the_same_releases() -> None:
 
 
 def test_the_summary_tells_what_was_spent_and_what_it_cost() -> None:
-    game = small("privacy={epsilon: 2, players: {'1': {epsilon: .inf}, '2': {epsilon: 0.5, delta: 0.001}}}")
+    game = small(
+        "privacy={epsilon: 2, secret: false, players: {'1': {epsilon: .inf}, '2': {epsilon: 0.5, delta: 0.001}}}"
+    )
     outcome = play(game, "rounds", seed=1, moves=4)
     cost = predict_privacy(game)
     assert outcome.summary()["privacy"] == {
@@ -220,7 +224,9 @@ def test_what_is_known_is_told_in_words(changes: dict[str, Any], told: str) -> N
 
 @pytest.mark.slow
 def test_a_run_tells_how_many_have_a_budget_and_where_projection_makes_it_cheaper_than_predicted() -> None:
-    result = run("--set", "privacy.players={'1': {epsilon: 0.05}}", "--set", "smoothing=0.1", "--out", "run")
+    result = run(
+        "--set", "privacy={secret: false, players: {'1': {epsilon: 0.05}}}", "--set", "smoothing=0.1", "--out", "run"
+    )
     told = " ".join(result.output.replace("│", " ").split())
     assert "(1 of 4 players has a budget); the noise shifts the equilibrium by" in told
     assert "before the noisy releases are projected onto the set of valid mean parameters" in told
@@ -292,7 +298,9 @@ def test_shadow_games_have_other_noise_and_the_same_budgets() -> None:
 
 def test_an_audit_plays_games_with_new_noise() -> None:
     """Rows held out of a game change its release; beyond that, releases of equal rows differ by their noise alone."""
-    plan = load_experiment("small.yaml", ["privacy.epsilon=0.5", "audit.batches=4", "play.samples=4000"])
+    plan = load_experiment(
+        "small.yaml", ["privacy.epsilon=0.5", "privacy.secret=false", "audit.batches=4", "play.samples=4000"]
+    )
     game = build_game(plan)
     assert isinstance(game, Game)
     rows = game.specs[0].parts[0]

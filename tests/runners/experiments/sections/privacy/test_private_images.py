@@ -18,7 +18,9 @@ DIGITS = [
 def test_a_cnn_learns_the_digits_of_others_from_private_images_on_a_ring(tmp_path):
     pytest.importorskip("torch")
     five = ["topology.arguments.n=5", "data.split.options.classes_per_player=2", "play.moves=4"]
-    experiment = load_experiment("private-images", [*DIGITS, *five, "budget=loose", "graph=ring"])
+    experiment = load_experiment(
+        "private-images", [*DIGITS, *five, "budget=loose", "privacy.secret=false", "graph=ring"]
+    )
     run = run_experiment(experiment, out=tmp_path / "run")
     assert (run.summary["privacy"]["epsilon_max"], run.summary["privacy"]["exhausted_networks"]) == (10.0, 0)
     assert run.summary["accuracy"]["mean"] > 0.5  # The players have six of the ten digits, and each has two.
@@ -40,7 +42,9 @@ def test_own_arrays_play_with_bounds_with_a_clip_or_with_neither(kind, secret, t
         "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0},
     }
     bounded = content | {"model": {"kind": kind, "options": {"bounds": {"x": [-8, 8]}}}}
-    for k, declared in enumerate((content, bounded, content | {"privacy": {**content["privacy"], "clip": 12.0}})):
+    for k, declared in enumerate(
+        (content, bounded, content | {"privacy": {**content["privacy"], "clip": 12.0, "secret": False}})
+    ):
         assert run_experiment(declared, out=tmp_path / f"run-{k}").summary["accuracy"]["mean"] > 0.9
 
 
@@ -52,13 +56,17 @@ def test_a_personal_model_trains_on_generated_rows_if_the_release_leaves_a_class
         "topology": {"generator": "complete", "arguments": {"n": 2}},
         "data": {"source": "npz", "file": tmp_path / "own.npz", "label": "y", "test_share": 0.2},
         "model": {"personal": {"kind": "naive-bayes", "own_rows": "generated"}},
-        "privacy": {"epsilon": 2.0, "clip": 15.0},
+        "privacy": {"epsilon": 2.0, "clip": 15.0, "secret": False},
         "play": {"runner": "rounds", "moves": 1, "samples": 200, "measure": 0},
     }
     assert run_experiment(content, out=tmp_path / "run").summary["accuracy"]["min"] > 0.9
 
 
 def test_the_owner_is_warned_before_play_if_images_are_too_few():
-    game = build_game(load_experiment("private-images", [DIGITS[0], "model.personal={}", "privacy.epsilon=0.1"]))
+    game = build_game(
+        load_experiment(
+            "private-images", [DIGITS[0], "model.personal={}", "privacy.epsilon=0.1", "privacy.secret=false"]
+        )
+    )
     with pytest.warns(PrivacyWarning, match="privacy noise exceeds the signal of 10 players with fewer than"):
         warn_of_privacy(game.specs)

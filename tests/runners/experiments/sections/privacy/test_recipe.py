@@ -53,7 +53,7 @@ def experiment(data, settings=None):
     content = {
         "topology": {"generator": "complete", "arguments": {"n": 2}},
         "data": data,
-        "privacy": {"epsilon": 4.0, "recipe": True},
+        "privacy": {"epsilon": 4.0, "recipe": True, "secret": False},
         "seed": 2**40,
         "play": {"runner": "rounds", "moves": 1, "samples": 100},
     }
@@ -85,7 +85,7 @@ def test_the_recipe_derives_a_personal_model_unless_one_is_given(data, settings,
     ready = prepared(data, settings)
     assert ready.experiment.model.personal.kind == kind
     assert getattr(first(ready).personal, "name", None) == kind
-    assert first(ready).privacy.adaptive == (settings != NO_RECIPE)
+    assert first(ready).privacy.adaptive
 
 
 def test_the_recipe_does_nothing_without_a_budget():
@@ -197,7 +197,12 @@ def test_players_that_read_their_own_rows_draw_one_release_with_the_derived_opti
             drawn_with.append(yaml.safe_load(text)["model"]["options"])
         return answer_here(text, players, draws)
 
-    ready = prepare(experiment(TABLE, {"privacy.secret": True, "data.where": "players", "play.runner": "ray"}), read)
+    ready = prepare(
+        experiment(
+            TABLE, {"privacy.secret": True, "privacy.selection": 0, "data.where": "players", "play.runner": "ray"}
+        ),
+        read,
+    )
     assert drawn_with == [{"resample": False}]
     assert all(spec.release.value is not None for spec in ready.game.specs.values())
 
@@ -206,7 +211,7 @@ def test_players_that_read_their_own_rows_draw_one_release_with_the_derived_opti
 def test_the_game_without_a_budget_has_the_same_test_rows_and_task(rows):
     rows.assign(years=np.random.default_rng(0).integers(20, 60, N)).to_csv("rows.csv", index=False)
     data = {**TABLE, "label": "years", "test_share": 0.2}
-    private = prepared(data)
+    private = prepared(data, {"privacy.selection": 0})
     assert first(private).label == "years"
     assert first(prepared(data, {"privacy": {}})).label is None
     public = prepared(data, settings_without_budget(private))

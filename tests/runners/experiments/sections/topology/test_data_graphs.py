@@ -40,7 +40,7 @@ def test_cliques_mix_the_classes_and_nearest_neighbours_share_them(model):
 @pytest.mark.parametrize("topology", [CLIQUES, NEAREST])
 def test_summaries_of_released_statistics_give_the_same_graph(topology):
     settings = [topology, "model.family=class-conditional-bernoulli"]
-    plan = load_experiment("private", settings)
+    plan = load_experiment("private", ["privacy.secret=false", *settings])
     graph = build_game(plan).graph
     assert set(lean_game(plan, summaries(dump_experiment(plan))).graph.edges) == set(graph.edges)
     assert set(build_game(load_experiment("private", [*settings, "budget=none"])).graph.edges) != set(graph.edges)
@@ -98,8 +98,12 @@ def test_features_of_black_boxes_are_standardised_over_common_variables():
 @pytest.mark.parametrize(
     ("summary", "other", "message"),
     [
-        (feature_means, replace(black_box(x=[1.0]), privacy=Privacy(1.0)), "a privacy budget hides them"),
-        (class_shares, replace(black_box(x=[1.0]), privacy=Privacy(1.0), class_shares=np.ones(1)), "budget hides"),
+        (feature_means, replace(black_box(x=[1.0]), privacy=Privacy(1.0, seed=0)), "a privacy budget hides them"),
+        (
+            class_shares,
+            replace(black_box(x=[1.0]), privacy=Privacy(1.0, seed=0), class_shares=np.ones(1)),
+            "budget hides",
+        ),
         (feature_means, without_rows(black_box(x=[1.0])), "stay with the players; set data.where=driver"),
         (feature_means, black_box(y=[1.0]), "no variable is common to all"),
         (class_shares, replace(black_box(x=[1.0]), class_shares=np.ones(2) / 2), "numbers of classes differ"),

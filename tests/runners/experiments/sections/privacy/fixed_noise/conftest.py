@@ -35,6 +35,7 @@ def answers(monkeypatch):
         return lambda exact, deviation: fixed(exact + deviation * rng.standard_normal(exact.shape))
 
     monkeypatch.setattr("nashgossip.games.privacy.noise_generator", lambda *_: np.random.default_rng(0))
+    monkeypatch.setattr("nashgossip.games.releases.selection.noise_generator", lambda *_: np.random.default_rng(0))
     monkeypatch.setattr("nashgossip.games.privacy.gaussian_mechanism", mechanism)
     return fixed
 

@@ -35,7 +35,7 @@ pytestmark = [
     pytest.mark.filterwarnings("ignore:play.baseline has no effect"),
 ]
 
-BUDGET = "privacy.epsilon=8"
+BUDGET = "privacy={epsilon: 8, secret: false}"
 FORM = ["data.options.size=4", "data.options.colour=false"]
 CLASSES = f"data.classes={NAMES.tolist()}"
 SCHEMA = f"data.schema={json.dumps({'columns': {'illness': ILLNESS, 'level': LEVEL, 'age': LEVEL}})}"

@@ -14,7 +14,7 @@ import pandas as pd
 import pytest
 from PIL import Image
 
-from nashgossip.games.checks.privacy_caveats import privacy_caveats
+from nashgossip.games.checks.privacy_caveats import REPEATABLE_NOISE, privacy_caveats
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
@@ -279,11 +279,14 @@ class Seen(NamedTuple):
     caveats: str
 
 
+UNCHOSEN = {"privacy.selection": 0}
+
+
 def played(data, settings):
     content = {
         "topology": {"generator": "complete", "arguments": {"n": 2}},
         "data": data,
-        "privacy": {"epsilon": 8.0},
+        "privacy": {"epsilon": 8.0, "secret": False},
         "seed": 2**40,
         "play": {"runner": "rounds", "moves": 2, "samples": 40, "measure": 0, "baseline": False},
     }
@@ -299,7 +302,7 @@ def played(data, settings):
     parts = prepared_data(experiment, run.game.players, [0, 1]).parts.values()
     owned = [[rows_in(part.shard.train), rows_in(part.shard.holdout)] for part in parts]
     trained = [spec.rows for spec in run.game.specs.values()]
-    return Seen(messages, owned, trained, " ".join(privacy_caveats(run.game)))
+    return Seen(messages, owned, trained, " ".join(one for one in privacy_caveats(run.game) if one != REPEATABLE_NOISE))
 
 
 def rows_in(batch):
@@ -420,15 +423,15 @@ def test_no_setting_lets_a_replaced_row_show(answers, settings):
 def test_a_replaced_row_reaches_a_network_only_through_noisy_gradients(gradients, source, rows, kind, options):
     model = {"kind": kind, "options": {"steps": 2, "batch": 30, **options}}
     settings = {"model": model, "privacy.noise": 2.0, **ALL_ROWS}
-    require_covered(gradients, source, rows, settings, caveats=r"ε holds for \w+ only in simulation[^.]*\.")
+    require_covered(gradients, source, rows, settings)
 
 
 @pytest.mark.slow_after(2)
 @pytest.mark.parametrize(
     ("source", "row", "settings", "caveat"),
     [
-        (table_without_schema, {"illness": "rare"}, TREES, "kinds, categories, scales and decimals"),
-        (arrays_without_classes, {"y": 2}, CLIPPED, "kinds and categories of y"),
+        (table_without_schema, {"illness": "rare"}, TREES | UNCHOSEN, "kinds, categories, scales and decimals"),
+        (arrays_without_classes, {"y": 2}, CLIPPED | UNCHOSEN, "kinds and categories of y"),
         (arrays_without_labels, {"x": np.nan}, CLIPPED | ALL_ROWS, "rows that are empty throughout"),
         (bytes_of_bits, {"x": 255}, MIXTURE, "kinds and categories of x"),
         (parquet_images_of_any_colour, {"image": png(np.ones((4, 4, 3)))}, MIXTURE, "option colour"),

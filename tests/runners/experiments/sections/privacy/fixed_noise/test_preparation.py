@@ -22,7 +22,7 @@ def prepared(data, settings=None):
         "topology": {"generator": "complete", "arguments": {"n": 2}},
         "data": data,
         "model": {"kind": "low-rank-mixture"},
-        "privacy": {"epsilon": 4.0},
+        "privacy": {"epsilon": 4.0, "secret": False},
         "play": {"runner": "rounds", "moves": 1, "samples": 500, "measure": 0},
     }
     return prepare(load_experiment(content, settings))
@@ -79,7 +79,9 @@ def test_a_private_player_waits_for_labels_only_if_their_absence_is_public():
     with pytest.warns(PrivacyWarning, match=r"no training row has y at player 0, .* in data\.observed"):
         assert prepared(by_site).game.specs[0].awaits == ()
     assert prepared({**by_site, "observed": {"0": ["x"]}}).game.specs[0].awaits == ("y",)
-    assert prepared(by_site, {"privacy": {"players": {"1": {"epsilon": 1}}}}).game.specs[0].awaits == ("y",)
+    assert prepared(by_site, {"privacy": {"players": {"1": {"epsilon": 1}}, "secret": False}}).game.specs[0].awaits == (
+        "y",
+    )
     np.savez("rows.npz", x=x, y=[0, 1] * 200)
     assert prepared({**ARRAYS, "players": {"0": {"file": "unlabelled.npz"}}}).game.specs[0].awaits == ("y",)
 

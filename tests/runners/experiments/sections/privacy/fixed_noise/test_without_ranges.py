@@ -127,7 +127,7 @@ def test_a_replaced_row_changes_no_message_without_declared_bounds(answers, sour
 @pytest.mark.parametrize("source", [undeclared_table, undeclared_target], ids=by_name)
 def test_an_extreme_number_changes_no_message_without_a_schema(answers, source):
     before = played(source({}), TREES | RECIPE)
-    assert "kinds, categories, formats" in before.caveats
+    assert "kinds and formats" in before.caveats
     assert "scales" not in before.caveats
     for row in EXTREMES:
         answers.rewind()
@@ -136,10 +136,15 @@ def test_an_extreme_number_changes_no_message_without_a_schema(answers, source):
         assert after.messages == before.messages
 
 
-def test_an_extreme_number_changes_the_messages_without_the_recipe(answers):
-    before = played(undeclared_table({}), TREES)
+@pytest.mark.slow_after(2)
+@pytest.mark.parametrize("settings", [TREES, TREES | RECIPE], ids=["generator", "recipe"])
+@pytest.mark.parametrize(
+    "row", [{"illness": "rare"}, {"level": 123456.78901}, {"age": ""}, {"age": 40.5}, {"age": "refused"}], ids=str
+)
+def test_an_unusual_cell_changes_no_message_without_a_schema(answers, row, settings):
+    before = played(undeclared_table({}), settings)
     answers.rewind()
-    assert played(undeclared_table(EXTREMES[1]), TREES).messages != before.messages
+    assert played(undeclared_table(row), settings).messages == before.messages
 
 
 def real_images(row):
@@ -194,7 +199,7 @@ def test_naive_bayes_refuses_counts():
 @pytest.mark.parametrize(
     ("source", "row", "settings", "caveat"),
     [
-        (arrays_without_classes, {"x": -1e100}, {}, "kinds and categories of y"),
+        (arrays_without_classes, {"x": -1e100}, {"privacy.selection": 0}, "kinds and categories of y"),
         (arrays_without_labels, {"x": -1e100}, ALL_ROWS, "rows that are empty throughout"),
         (bytes_of_bits, {"x": 1}, {}, "kinds and categories of x"),
         (parquet_images_of_any_colour, {"image": png(np.ones((4, 4)))}, {}, "option colour"),

@@ -28,6 +28,7 @@ from ...games.data.partition.private_rows import (
 from ...games.data.pipeline import PreparedData
 from ...games.data.readers.parsed_files import parsing_once
 from ...games.data.streams import Purpose, spawned_rng
+from ...games.errors import naming_player
 from ...games.model_traits import ModelFactory
 from ...games.personal import SAME
 from ...games.privacy import PrivacyError
@@ -165,14 +166,13 @@ def _with_behaviour(
     entries = names.by_player(experiment.model.players, "model.players")
     completed = {}
     for player, spec in specs.items():
-        budget = None
         if player in budgets and player not in commons:
             uncovered = exclusions(experiment, spec, parts.get(player))
             budget = replace(budgets[player], exclusions=uncovered)
-        with naming_player(player, PrivacyError):  # A budget with secret noise builds the model.
-            private = replace(spec, privacy=budget)
+            with naming_player(player, PrivacyError):  # With secret noise, the specification builds its model.
+                spec = replace(spec, privacy=budget)
         completed[player] = replace(
-            private,
+            spec,
             start="reference" if experiment.model.start == "reference" else "data",
             samples=experiment.play.samples,
             gossip=gossip,

@@ -161,7 +161,8 @@ def _with_words(column: Column, chosen: Sequence[str]) -> Column:
         return column
     parsed = words_of(pd.Series(chosen, dtype=object))
     if parsed.decimals is not None and set(parsed.words) == set(chosen):
-        return replace(column, words=parsed.words, decimals=parsed.decimals)
+        source_dtype = "" if column.decimals is None else column.source_dtype
+        return replace(column, words=parsed.words, decimals=parsed.decimals, source_dtype=source_dtype)
     source_dtype = column.source_dtype if column.decimals is None and OTHER not in chosen else ""
     dtype = column.dtype if source_dtype else ""
     return replace(column, words=tuple(sorted(chosen)), decimals=None, dtype=dtype, source_dtype=source_dtype)
@@ -200,6 +201,6 @@ def _require_classes(label: str, cells: NDArray[np.object_], chosen: Sequence[st
     if unchosen > _MOST_UNLABELLED * labelled or (unchosen and len(chosen) < 2):
         raise PrivacyError(
             f"{unchosen:,} of {labelled:,} rows have classes of {label!r} that are too rare to be named within the "
-            "privacy budget; if the classes are public knowledge, list them in data.classes or data.schema, and if they "
-            "are amounts, declare the label as real"
+            "privacy budget; if the classes are public knowledge, list them in data.classes or data.schema, and if "
+            "they are amounts, declare the label as real"
         )

@@ -18,7 +18,6 @@ from threadpoolctl import threadpool_limits
 from ....agents.exchange.rows.functions import MessageFunctionWarning
 from ....agents.personal.trial_fit import require_fit
 from ....games import FleetGame, Game
-from ....games.checks.privacy_caveats import REPEATABLE_NOISE
 from ....topology._support.ignored import IgnoredSettingWarning
 from ....topology._support.notes import has_kind, is_caused_by
 from ....topology._support.phrases import error_text
@@ -47,6 +46,7 @@ from ..planning.trials import Trial
 from ..planning.within_budgets import prepare_trial
 from ..ranking.budgets import LEAST_USE
 from ..ranking.defaults import DEFAULTS, defaults_record
+from ..ranking.fairness import SECRET_NOISE
 from ..ranking.unlike import ROWS
 
 _LARGE = 1.0
@@ -70,11 +70,6 @@ FAULTY_NODE = "faulty_node"
 
 This holds for any error before play, when files are read and modules are imported, and for later errors of that kind.
 """
-
-_SPENT_AGAIN = (
-    "each trial spends ε again, so this study measures the cost of ε, but its results are not private; play private "
-    "data once with `nashgossip run` or `run_data`"
-)
 
 _REPLACEABLE = {
     "spectral_gap",
@@ -147,8 +142,7 @@ def play_trial(
             if metrics.get(key, value) != value
         }
         if played.experiment.privacy.has_budget:
-            caveat = _SPENT_AGAIN if played.experiment.privacy.secret else REPEATABLE_NOISE
-            review[caveat] = caveat
+            optional[SECRET_NOISE] = played.experiment.privacy.secret
         optional |= _unscored(played)
         optional[DEFAULTS] = defaults_record(played.experiment, played.derived.left_out)
         if least_use is not None:

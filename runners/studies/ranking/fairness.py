@@ -3,6 +3,7 @@
 import math
 from collections.abc import Iterator, Sequence
 
+from ....games.checks.privacy_caveats import REPEATABLE_NOISE
 from ..columns.clock_columns import IN_SIMULATED_TIME
 from ..columns.column_checks import measure_columns
 from ..columns.curves import TRAINING_TIME
@@ -15,6 +16,9 @@ from .unlike import row_notes, window_notes
 
 COMPARISON = "compare"
 """The name of a study that consists of finished runs."""
+
+SECRET_NOISE = "secret_noise"
+"""The key of a trial's result that says whether its privacy noise was secret. It is absent without a budget."""
 
 _REMEDY = (
     "set network.example_time and use torch networks, because other personal models always train for free, as does "
@@ -33,7 +37,19 @@ def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
         *_late_training_notes(study, simulated),
         *budget_notes(budgets_of(study.budget), results, list(study.vary)),
         *default_notes(study, results),
+        *_privacy_notes(results),
     ]
+
+
+def _privacy_notes(results: Sequence[Result]) -> Iterator[str]:
+    noises = {result.get(SECRET_NOISE) for result in results}
+    if False in noises:
+        yield REPEATABLE_NOISE
+    elif True in noises:
+        yield (
+            "each trial spends ε again, so this study measures the cost of ε, but its results are not private; play "
+            "private data once with `nashgossip run` or `run_data`"
+        )
 
 
 def _free_training_notes(study: StudyFile, results: Sequence[Result]) -> Iterator[str]:

@@ -158,7 +158,7 @@ def test_generate_uses_the_protected_generator_unless_asked(model, tmp_path):
     owners = [one["player"] for one in run.players if one["personal_model"]]
     protected, personal = generate(tmp_path / "run", rows=50), generate(tmp_path / "run", rows=50, personal=True)
     assert "from the generators that played" in " ".join(protected.notes)
-    assert "personal models, which no privacy budget covers" in personal.notes[0]
+    assert "personal models, which no privacy budget covers" in " ".join(personal.notes)
     assert (len(protected.batches), list(personal.batches)) == (3, list(map(str, owners)))
     assert all(rows.digest() != protected.batches[name].digest() for name, rows in personal.batches.items())
     assert load_personal(tmp_path / "run", owners[0]).accountant is None

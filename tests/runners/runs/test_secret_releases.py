@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import signal
 from pathlib import Path
 
 import numpy as np
@@ -199,6 +200,26 @@ def test_a_run_at_a_url_uploads_its_releases_before_play(tmp_path):
     with new_run(ready, f"memory://{tmp_path.name}/run") as run:
         assert (run.path / RELEASES).is_file()
     run.path.fs.rm(run.path.path, recursive=True)
+
+
+@pytest.mark.parametrize("saves", [True, False])
+def test_dp_sgd_resumes_only_if_no_step_is_repeated(monkeypatch, saves):
+    record = Session._record
+
+    def stop(*arguments):
+        if saves:
+            signal.raise_signal(signal.SIGINT)
+        record(*arguments)
+        raise KeyboardInterrupt
+
+    model = "model={kind: dependency-network, options: {networks: {hidden: 4}, sweeps: 0, batch: 20, steps: 1}}"
+    with monkeypatch.context() as patch:
+        patch.setattr(Session, "_record", stop)
+        command("run", "plan.yaml", "--out", "run", settings=[model, "play.measure=0", "play.moves=3"], status=130)
+    if saves:
+        command("resume", "run")
+        assert read_run("run").summary["privacy"]["not_covered"] == []
+    assert "would exceed ε" in command("resume", "run", "--moves", "4", status=2)
 
 
 def test_what_would_release_several_times_is_refused(draws):

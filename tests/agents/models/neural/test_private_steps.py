@@ -33,8 +33,8 @@ class Two(nn.Module):
         return rows["x"] @ self.right
 
 
-def steps_of(module: nn.Module, *, clip: float = 1.0, noise: float = SILENT, parts=("left",)) -> PrivateSteps:
-    accountant = GradientAccountant(Privacy(1.0, clip=clip, noise=noise, seed=0))
+def steps_of(module: nn.Module, *, clip: float = 1.0, noise: float = SILENT, parts=("left",), seed=0) -> PrivateSteps:
+    accountant = GradientAccountant(Privacy(1.0, clip=clip, noise=noise, seed=seed))
     return PrivateSteps(module, {part: (part,) for part in parts}, accountant)
 
 
@@ -93,6 +93,25 @@ def test_where_nothing_is_to_be_learned_the_step_is_noise_of_sigma_c_over_b(part
         expected = 3.0 * 0.5 / 10
         assert abs(part.grad.mean().item()) < 4 * expected / math.sqrt(20_000)
         assert part.grad.std().item() == pytest.approx(expected, rel=4 / math.sqrt(2 * 20_000))
+
+
+@pytest.mark.parametrize("parts", [("left",), ("left", "right")])
+def test_secret_noise_and_sampling_come_from_the_operating_system(monkeypatch, parts):
+    def drawn(system_seed, stream_seed):
+        monkeypatch.setattr("os.urandom", np.random.default_rng(system_seed).bytes)
+        module = Two(20_000)
+        steps = steps_of(module, clip=0.5, noise=3.0, parts=parts, seed=None)
+        added(steps, [RowLosses(module.to_left, {"x": torch.ones((4, 20_000))}, "left")], 10, stream_seed)
+        rows = Space((Variable("x", "real"),)).batch({"x": np.zeros(20_000)})
+        filled = PrivateMinibatches([Source(rows, 1.0, own=True)], 2000)
+        coins, _ = steps.streams(filled, 1, np.random.default_rng(stream_seed), torch.device("cpu"))
+        return module.left.grad, filled.picks(1, coins)[0][0].tolist()
+
+    (gradient, picks), same, other = drawn(0, 0), drawn(0, 1), drawn(1, 0)
+    assert (torch.equal(gradient, same[0]), picks == same[1]) == (True, True)
+    assert (torch.equal(gradient, other[0]), picks == other[1]) == (False, False)
+    assert gradient.std().item() == pytest.approx(3.0 * 0.5 / 10, rel=4 / math.sqrt(2 * 20_000))
+    assert len(picks) == pytest.approx(2000, abs=4 * math.sqrt(2000))
 
 
 def test_noise_comes_from_the_stream():

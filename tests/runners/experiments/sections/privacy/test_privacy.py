@@ -57,9 +57,7 @@ def privacies(game: Game) -> list[Privacy | None]:
 
 
 def test_all_have_a_budget_with_single_exceptions() -> None:
-    game = small(
-        "privacy={epsilon: 2, secret: false, clip: 1, players: {'1': {epsilon: .inf}, '2': {epsilon: 0.5, delta: 0.001}}}"
-    )
+    game = small("privacy={epsilon: 2, clip: 1, players: {'1': {epsilon: .inf}, '2': {epsilon: 0.5, delta: 0.001}}}")
     found = [None if p is None else (p.epsilon, p.delta, p.clip) for p in privacies(game)]
     assert found == [(2.0, 1e-5, 1.0), None, (0.5, 0.001, 1.0), (2.0, 1e-5, 1.0)]
     assert privacies(small("privacy.players={'1': {epsilon: 1}}"))[0] is None

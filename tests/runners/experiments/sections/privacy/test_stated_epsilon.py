@@ -64,7 +64,7 @@ def test_noise_is_secret_unless_it_is_asked_to_repeat():
 def test_a_study_says_that_its_results_are_not_private(secret):
     fixed = {"privacy.secret": secret, "play.moves": 1, "topology.arguments.n": 5}
     done = ng.study({"experiment": "private", "set": fixed, "seeds": 1}, out="study", jobs=1)
-    assert ("each trial spends ε again" if secret else REPEATABLE_NOISE) in " ".join(done.warnings)
+    assert ("each trial spends ε again" if secret else REPEATABLE_NOISE) in " ".join(done.notes)
 
 
 def test_an_entry_inherits_also_after_the_experiment_was_written_out():

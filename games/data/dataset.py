@@ -296,7 +296,7 @@ def dataset_of(
             resolution. Experiments set this option for models with the tag `gaps`, which use both.
         numeric_label: whether a label without a declared kind is `real`. Experiments set this option for amounts.
         standardise: whether to standardise the continuous columns that no schema declares. If false, they keep the
-            table's numbers, and no scale or bound is taken from the rows. `privacy.recipe` turns it off.
+            table's numbers, and no scale or bound is taken from the rows. A privacy budget turns it off.
         detailed_kinds: whether to recognise stored data types, saved indices, numeric codes, repeated words for missing
             values, letters that are no units, further date formats and constant columns. Experiments turn this off for
             exponential families and for models that take only numbers.

@@ -67,7 +67,7 @@ def test_a_setting_wins_over_the_option_which_wins_over_the_file():
         "privacy": {"epsilon": 9, "secret": False},
     }
     Path("own.yaml").write_text(json.dumps(content))
-    options = ["--epsilon", "1e-3", "--set", "privacy.secret=false", "--runner", "rounds", "--out", "run"]
+    options = ["--epsilon", "1e-3", "--set", "data.classes=[a, b]", "--runner", "rounds", "--out", "run"]
     result = call("run", "own.yaml", *options, *SMALL)
     assert result.exit_code == 0, result.stderr
     privacy = read("run/experiment.yaml")["privacy"]

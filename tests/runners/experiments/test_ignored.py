@@ -213,7 +213,7 @@ SHAPES = {"shape": {"five": {"topology": {"generator": "path", "arguments": {"n"
 def test_a_study_warns_once_of_a_setting_that_is_replaced_or_without_effect(tmp_path, vary, more, expected):
     found, messages = play_study(tmp_path, vary, **more)
     assert not found.failed
-    assert read_study(tmp_path).notes == tuple(messages)
+    assert [note for note in read_study(tmp_path).notes if "spends ε again" not in note] == list(messages)
     assert [message[: len(expected or "")] for message in messages] == [expected] * (expected is not None)
 
 

@@ -75,9 +75,9 @@ def test_the_call_and_the_command_agree(table, label):
 
 
 @pytest.mark.slow
-def test_a_run_draws_secret_noise_and_a_study_warns_that_it_does_not(table, caplog):
+def test_a_run_draws_secret_noise_and_a_study_warns_that_it_spends_the_budget_again(table, caplog):
     arguments = {"label": "kind", "player": "site", "epsilon": np.float64(4)}
-    run = ng.run_data(table, **arguments, settings={"privacy": {"delta": 1e-6, "secret": False}})
+    run = ng.run_data(table, **arguments, settings={"privacy": {"delta": 1e-6}})
     assert "schema-draft.yaml" in caplog.text
     assert "ε does not cover" in str(run)
     assert run.experiment.privacy.secret
@@ -137,7 +137,7 @@ def test_a_name_in_a_frame_of_edges_is_no_comment(table):
 
 
 def test_a_whole_section_overrides_only_the_options_that_it_names():
-    settings = setting_texts({"privacy": {"delta": 1e-6, "secret": False}})
+    settings = setting_texts({"privacy": {"delta": 1e-6}})
     privacy = with_settings({}, with_options(recipe_settings(2), settings))["privacy"]
     assert privacy == {"epsilon": 2, "recipe": True, "delta": 1e-6, "secret": False}
 

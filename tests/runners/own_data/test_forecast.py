@@ -199,7 +199,7 @@ def test_rows_that_stay_with_their_players_give_a_forecast_unless_they_have_a_bu
     here, there = forecast().frame(), forecast(settings=remote).frame()
     assert there["time_to_target"][0] == pytest.approx(here["time_to_target"][0], rel=0.1)  # The scales differ.
     with pytest.raises(ValueError, match="nothing but its release may leave"):
-        forecast(settings=remote, epsilon=4)
+        forecast(settings=remote | {"privacy.selection": 0}, epsilon=4)
 
 
 # --- the commands -----------------------------------------------------------------------------------------------------

@@ -54,7 +54,7 @@ def report(tmp_path):
 @pytest.mark.slow
 def test_an_epsilon_without_a_schema_comes_with_its_caveat(tmp_path, experiment):
     shown, summary, page = run(tmp_path, experiment | PRIVATE | {"audit": {"batches": 2}}, "--details")
-    caveat = summary["privacy"]["not_covered"][0]
+    caveat = summary["privacy"]["not_covered"][1]
     assert "data.schema" in caveat
     assert caveat in shown
     assert caveat in page

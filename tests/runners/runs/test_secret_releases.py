@@ -188,7 +188,7 @@ def test_a_release_that_is_lost_is_not_drawn_again(draws):
     file.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
     assert f"{RELEASES} is damaged" in command(*resume, status=2)
     file.unlink()
-    assert "is missing, and with privacy.secret a release cannot be drawn again" in command(*resume, status=2)
+    assert "is missing, and a release with secret noise cannot be drawn again" in command(*resume, status=2)
     assert len(draws) == PLAYERS
     assert json.loads(Path("run/summary.json").read_text("utf-8"))["privacy"]["epsilon_max"] == 1.0
     with pytest.raises(PrivacyError, match="its experiment was prepared with new releases"):

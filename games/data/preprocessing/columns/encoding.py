@@ -67,7 +67,7 @@ def as_numbers(
     """
     if kind == "log" and not standardise:
         raise DatasetOptionError(
-            f"column {name!r} has the kind log, whose scale privacy.recipe cannot take from the rows; leave the kind "
+            f"column {name!r} has the kind log, whose scale a privacy budget cannot take from the rows; leave the kind "
             "out, or declare the column with its bounds in data.schema"
         )
     if not _fits(kind, numbers):

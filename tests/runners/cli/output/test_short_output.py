@@ -78,7 +78,7 @@ def test_python_prints_the_answer_of_the_command(table, budget):
     result = played(*budget)
     assert str(read_run("run")).split() == [*result.stdout.split(), "report:", "run/report.html"]
     shown = " ".join(result.output.split())
-    assert shown.count("ε does not cover personal models") == len(budget)
+    assert shown.count("ε does not cover personal models") == bool(budget)
     assert ("does not cover personal models" if budget else "leak: ") in shown
     assert "derived settings: play.moves" in shown
     assert [text for text in DETAILS if text in shown] == []

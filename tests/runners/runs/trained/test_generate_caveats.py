@@ -13,7 +13,7 @@ from ...cli.pictures import no_pictures as no_pictures
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")]
 
-PRIVATE = f"{TABLE} --runner rounds --epsilon 1 --set privacy.secret=false"
+PRIVATE = f"{TABLE} --runner rounds --epsilon 20"
 
 
 def test_inferred_categories_are_repeated_by_the_command_and_in_python():

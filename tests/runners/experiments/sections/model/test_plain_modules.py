@@ -17,7 +17,7 @@ from .....plain_modules import GAN, SEEN, Autoencoder, ClassMeans, Spy
 from .....stored_states import through_store
 
 DIGITS = load_digits(n_class=4)
-SHORT = {"model.options.steps": 30, "play.moves": 1, "play.samples": 100, "play.measure": 100}
+SHORT = {"privacy.secret": False, "model.options.steps": 30, "play.moves": 1, "play.samples": 100, "play.measure": 100}
 
 
 def play(settings, out, data=None, **arguments):

@@ -155,7 +155,7 @@ def test_the_summary_tells_what_was_spent_and_what_it_cost() -> None:
     outcome = play(game, "rounds", seed=1, moves=4)
     cost = predict_privacy(game)
     assert outcome.summary()["privacy"] == {
-        "not_covered": [],
+        "not_covered": [REPEATABLE_NOISE],
         "budgets": 3,
         "epsilon_max": 2.0,
         "delta_max": 0.001,
@@ -249,7 +249,7 @@ def test_a_study_measures_the_cost() -> None:
         {
             "experiment": "small.yaml",
             "set": {"play.moves": 2},
-            "vary": {"privacy.epsilon": [1.0]},
+            "vary": {"privacy.epsilon": [1.0], "privacy.secret": [False]},
             "measure": ["privacy"],
         },
         out="study",

@@ -134,10 +134,9 @@ def test_a_log_scale_is_refused():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("secret", "text"), [(True, "privacy.secret=false"), (False, "declared for height")])
-def test_a_network_refuses_secret_noise_and_columns_without_bounds(secret, text):
-    with pytest.raises(PrivacyError, match=text):
-        prepared({**TABLE, "drop": ["visits"]}, {"model.kind": "dependency-network", "privacy.secret": secret})
+def test_a_network_refuses_columns_without_bounds():
+    with pytest.raises(PrivacyError, match="declared for height"):
+        prepared({**TABLE, "drop": ["visits"]}, {"model.kind": "dependency-network"})
 
 
 def test_the_reviewed_draft_gives_the_same_rows_and_covers_all_columns():

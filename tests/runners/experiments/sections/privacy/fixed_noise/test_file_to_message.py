@@ -439,7 +439,7 @@ def test_a_replaced_row_reaches_a_network_only_through_noisy_gradients(gradients
         (audio_folder, {"label": 2}, CLIPPED, "paths of the files"),
         (texts, {"text": "one\n\ntwo"}, CLIPPED, "split into several rows"),
         (texts, {"text": None}, CLIPPED, "your own encoder"),
-        (own_loader, {"y": 2}, CLIPPED, "the loader"),
+        (own_loader, {"y": 2}, CLIPPED | UNCHOSEN, "the loader"),
         (arrays, {"y": 1}, CLIPPED | {"data.split": {"kind": "few", "options": {"rows_per_class": 9}}}, "the split"),
         (arrays, {"y": 2}, CLIPPED | TESTED | {"data.blind": False}, "data.blind"),
     ],

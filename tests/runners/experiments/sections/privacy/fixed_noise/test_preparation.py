@@ -34,6 +34,9 @@ def generated(run):
     return generate(steps.outcome(), 0, rows=2000)
 
 
+SCALED = {"privacy.selection": 0}  # Undeclared columns are then standardised.
+
+
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("kind", "settings", "warning"),
@@ -45,8 +48,8 @@ def generated(run):
         ("real", {"model.options.bounds": {"weight": [-1, 1]}}, "no effect on weight, which the schema bounds"),
         ("real", {"privacy.clip": 200}, "privacy.clip applies only to variables without bounds"),
         (None, {"model.options.bounds": {"weight": [30, 200]}}, None),
-        (None, {"model.options.bounds": {"weight": [0, 200]}, "data.options.kinds": {"weight": "log"}}, None),
-        (None, {"model.options.bounds": {"weight": [-4, 5]}}, "so they are read as standard deviations"),
+        (None, {"model.options.bounds": {"weight": [0, 200]}, "data.options.kinds": {"weight": "log"}, **SCALED}, None),
+        (None, {"model.options.bounds": {"weight": [-4, 5]}, **SCALED}, "so they are read as standard deviations"),
     ],
 )
 def test_generated_patients_have_the_weight_of_real_ones_however_it_is_bounded(kind, settings, warning):

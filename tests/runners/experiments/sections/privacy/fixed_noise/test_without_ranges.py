@@ -139,7 +139,7 @@ def test_an_extreme_number_changes_no_message_without_a_schema(answers, source):
 @pytest.mark.slow_after(2)
 @pytest.mark.parametrize("settings", [TREES, TREES | RECIPE], ids=["generator", "recipe"])
 @pytest.mark.parametrize(
-    "row", [{"illness": "rare"}, {"level": 123456.78901}, {"age": ""}, {"age": 40.5}, {"age": "refused"}], ids=str
+    "row", [{"illness": "rare"}, {"level": 123456.78901}, {"age": np.nan}, {"age": 40.5}, {"illness": ""}], ids=str
 )
 def test_an_unusual_cell_changes_no_message_without_a_schema(answers, row, settings):
     before = played(undeclared_table({}), settings)

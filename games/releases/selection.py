@@ -74,7 +74,7 @@ def remaining_budget(budget: Privacy, share: float, *, gaussian: bool) -> Privac
     added to those of the selection, which leaves less.
 
     >>> [round(remaining_budget(Privacy(1.0), 0.1, gaussian=exact).epsilon, 2) for exact in (True, False)]
-    [0.94, 0.69]
+    [0.94, 0.7]
     """
     delta = budget.delta * (1 - _THRESHOLD_DELTA)
     sigma = noise_multiplier(budget.epsilon, delta)

@@ -23,7 +23,7 @@ def test_the_tutorial_leads_from_a_table_to_private_predictions(folder):
     smaller = {
         "3000": "300",
         "clinic --out": f"clinic {QUICK} --out",
-        "--epsilon 4": "--epsilon 40 --set privacy.secret=false --set play.moves=1 --set play.samples=60 "
+        "--epsilon 4": "--epsilon 4 --set privacy.secret=false --set play.moves=1 --set play.samples=60 "
         "--set play.measure=60 --runner rounds",
     }
     walk("tutorials/own-data.md", smaller=smaller)

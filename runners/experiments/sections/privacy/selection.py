@@ -58,4 +58,5 @@ def _row_weights(prepared: PreparedData, budgets: Mapping[int, Privacy | None]) 
         own = weights[id(part.dataset)]
         rows = np.concatenate([part.training_rows, part.held_out_rows])
         own[rows] = np.minimum(own[rows], row_weight(budgets[k]))
-    return np.nan_to_num(np.concatenate([weights[id(dataset)] for dataset in prepared.datasets]), posinf=0.0)
+    joined = np.concatenate([weights[id(dataset)] for dataset in prepared.datasets])
+    return np.where(np.isinf(joined), 0.0, joined)

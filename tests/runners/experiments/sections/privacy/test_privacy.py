@@ -9,6 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.games import Game, PlayerSpec, Privacy, equilibrium
+from nashgossip.games.checks.privacy_caveats import REPEATABLE_NOISE
 from nashgossip.games.theory import predict_privacy
 from nashgossip.runners import (
     build_game,
@@ -156,6 +157,7 @@ def test_the_summary_tells_what_was_spent_and_what_it_cost() -> None:
     cost = predict_privacy(game)
     assert outcome.summary()["privacy"] == {
         "not_covered": [REPEATABLE_NOISE],
+        "not_covered_in_rows": [REPEATABLE_NOISE],
         "budgets": 3,
         "epsilon_max": 2.0,
         "delta_max": 0.001,

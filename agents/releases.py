@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 
-from ..games import FleetGame, Game, PlayerSpec
+from ..games import Game, PlayerSpec
 from ..games.model_hooks import DelegatesRelease, implements
 from ..games.model_traits import building_on_cpu
 from ..games.privacy import PrivacyError
@@ -18,7 +18,7 @@ def releases_of(game: Game) -> dict[Hashable, Any]:
     return {player: named_release(player, spec) for player, spec in game.specs.items() if spec.release is not None}
 
 
-def draws_secret_noise_in_play(game: Game | FleetGame) -> bool:
+def draws_secret_noise_in_play(game: object) -> bool:
     """Returns whether a player has secret noise but no release, as with DP-SGD. A repeated move then spends ε again."""
     specs = game.specs.values() if isinstance(game, Game) else ()
     return any(spec.private is not None and spec.private.secret and spec.release is None for spec in specs)

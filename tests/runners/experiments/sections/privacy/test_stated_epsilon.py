@@ -157,7 +157,7 @@ def test_what_cannot_be_chosen_is_refused_by_name():
     with pytest.raises(PrivacyError, match="data.where: players.* declare ill, drug"):
         player_specs(experiment({"data.where": "players", "play.runner": "ray"}), [0, 1, 2])
     columns = {name: {"kind": "categorical", "categories": ["no", "yes", "none"]} for name in ("ill", "drug")}
-    with pytest.raises(PrivacyError, match="rules on 'ill', but is a draft"):
+    with pytest.raises(ValueError, match="rules on 'ill', but is a draft"):
         build_game(
             experiment(
                 {"data.schema": {"draft": True, "columns": columns, "rules": ["if ill is no then drug is none"]}}

@@ -24,7 +24,7 @@ from ..values import Values
 from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, restricted, separate_rows_like
 from .agreement.pixel_scales import scaled_like
 from .chosen_categories import with_chosen
-from .columns.columns import Table, key_of
+from .columns.columns import OTHER, Table, key_of
 from .columns.known_columns import table_like
 from .conversion import converted
 from .inferences import inferences_of
@@ -156,7 +156,9 @@ class Preprocessor:
         cells = replace(table, frame=frame, units={name: table.units.get(own, "") for name, own in columns.items()})
 
         media = [name for name in columns if space[name].shape or name in template.encoders]
-        parts = table_like(template, replace(cells, frame=frame.drop(columns=media)), arguments_of(source, self.spec))
+        merging = [name for name, words in self.spec.chosen.items() if OTHER in words and name != template.label]
+        scalars = replace(cells, frame=frame.drop(columns=media))
+        parts = table_like(template, scalars, arguments_of(source, self.spec), merging)
         encoders = {v.name: None for v in space if is_text(v)} | encoders_of(source, self.spec)
         for name in media:
             if isinstance(frame[name].iloc[0], bytes):

@@ -1,6 +1,6 @@
 """Reads further rows of a table, such as test rows, with the kinds, categories and scales that it already has."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -14,14 +14,16 @@ from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
-from .columns import Table, clean, key_of, word_of
+from .columns import OTHER, Table, clean, key_of, word_of
 from .dates import DAY_OR_MONTH_FIRST, compact_dates
 from .gap_variables import gap_states
 from .number_cells import is_gap, number_in
 from .number_reader import Conventions, NumberReader, Numbers, conventions_of
 
 
-def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict[str, Values]:
+def table_like(
+    known: Dataset, table: Table, options: Mapping[str, Any], merging: Container[str] = ()
+) -> dict[str, Values]:
     """Returns the scalar variables of `known` whose columns a table has, with their missing-value indicators.
 
     A cell that its variable cannot hold, such as a new category, causes a warning. It becomes a missing value, unless
@@ -30,6 +32,7 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
     Arguments:
         table: the cells. Its columns have the names of the variables, and others are skipped.
         options: those of `dataset_of`.
+        merging: the columns whose new categories become `OTHER`.
 
     Raises:
         DatasetCorrupt: the table has another class or another unit, or a numeric column holds only texts.
@@ -61,7 +64,10 @@ def table_like(known: Dataset, table: Table, options: Mapping[str, Any]) -> dict
                 values = _codes(table, column, words.tolist(), is_label=is_label)
             values = np.where(missing, np.nan, values)
         elif column.words:
-            values = _codes(table, column, _spelled_like(column.words, reader), is_label=is_label)
+            texts = _spelled_like(column.words, reader)
+            if name in merging:
+                texts = [text if text in ("", *column.words) else OTHER for text in texts]
+            values = _codes(table, column, texts, is_label=is_label)
         else:
             numbers = _numbers(table, column, reader, conventions, known.coding.decimal)
             if column.kind == "count":

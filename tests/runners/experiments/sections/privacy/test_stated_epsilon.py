@@ -143,6 +143,14 @@ def test_declared_categories_cost_nothing():
     assert (spec.privacy.epsilon, spec.variables["ill"].categories) == (4.0, 3)
 
 
+def test_predictions_read_a_rare_category_as_in_training(rows, recwarn):
+    rows.loc[:299, "drug"] = [f"drug {k}" for k in range(300)]
+    rows.assign(ill=np.where(rows.index < 300, "yes", "no")).to_csv("rows.csv", index=False)
+    run = ng.run_experiment(experiment({"privacy.epsilon": 20}), out="run", progress=False)
+    assert set(ng.predict(run, rows[:20].drop(columns=["ill", "site"]), player="A")["ill"]) == {"yes"}
+    assert not [one for one in recwarn if "missing values" in str(one.message)]
+
+
 def test_a_run_reports_the_whole_budget_and_keeps_its_choice(monkeypatch):
     run = ng.run_experiment(experiment({"privacy.secret": True, "privacy.epsilon": 50}), out="run", progress=False)
     assert (run.summary["privacy"]["epsilon_max"], run.summary["privacy"]["delta_max"]) == (50.0, 1e-5)

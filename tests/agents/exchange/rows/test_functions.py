@@ -239,7 +239,7 @@ def table():
 
 
 def played(tmp_path, data=None, **arguments):
-    settings = SETTINGS | arguments.pop("settings", {})
+    settings = SETTINGS | {"privacy.secret": False} | arguments.pop("settings", {})
     data = table() if data is None else data
     out = tmp_path / str(len(list(tmp_path.iterdir())))
     return run_data(data, label="kind", player="site", settings=settings, out=out, **arguments)

@@ -26,6 +26,10 @@ TEXT_BYTES = 256
 """The number of categories of a text variable, whose symbols are bytes."""
 
 
+FEWEST_ROWS = 5
+"""A category or an exact number is rare if fewer rows have it. The default generators do not reproduce rare values."""
+
+
 class SpaceError(ValueError):
     """A definition of variables is invalid, or two definitions are incompatible.
 
@@ -88,6 +92,8 @@ class Variable:
             `games.metadata.grid`.
         rules: the rules of a schema that concern the variable, as JSON; see
             `games.data.preprocessing.schemas.declared_rules`. They do not take part in comparisons of variables.
+        common: the categories that at least `FEWEST_ROWS` rows of the whole table have, if the categories were found
+            in its cells. None means that they are declared. It does not take part in comparisons either.
 
     Raises:
         SpaceError: the kind, shape or bounds are invalid, or `categories` is missing or given for another kind.
@@ -106,6 +112,7 @@ class Variable:
     units: Units | None = field(default=None, repr=False)
     gap_of: str | None = field(default=None, repr=False)
     rules: str = field(default="", repr=False, compare=False, metadata={"seeds_noise": False})
+    common: tuple[int, ...] | None = field(default=None, repr=False, compare=False, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "shape", tuple(int(s) for s in self.shape))

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, Spans
 from ....games.data.preprocessing.schemas.rules import WINDOW, Rule, comparable
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array
 from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate
@@ -143,6 +144,7 @@ def fit_codings(
     real: int | None = None,
     *,
     declared: DeclaredRules,
+    smooth: bool = False,
 ) -> tuple[list[Coding], Cells]:
     """Chooses the codes of all columns.
 
@@ -154,6 +156,7 @@ def fit_codings(
         real: the number of private rows. The private rows come before the received rows. None means that all rows are
             private.
         declared: the declared rules. A bin begins wherever the result of one of their checks changes.
+        smooth: whether the rows are private, so that no coding may reproduce a rare number.
 
     Returns:
         A pair. The first element holds the coding of each column. The second element is a copy of the training rows. In
@@ -161,14 +164,17 @@ def fit_codings(
     """
     values, present = cells.values.copy(order="F"), cells.states == PRESENT
     sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()
+    fewest = FEWEST_ROWS if smooth else 2
     exact = {k for rule in rules if rule.kind == "determines" for k in rule[1:3]}
     exact |= {rule.second for rule in rules if rule.kind == "bands"}
     banded = {rule.first for rule in rules if rule.kind == "bands"}
     for j, field in enumerate(fields):
         if not field.categories and j not in exact and present[:, j].any():
-            values[present[:, j], j], sentinels[j] = isolate(values[present[:, j], j])
+            values[present[:, j], j], sentinels[j] = isolate(
+                values[present[:, j], j], stepped=field.stepped, smooth=smooth
+            )
             amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
-    summaries = [_summary(field, values[amounts[:, j], j]) for j, field in enumerate(fields)]
+    summaries = [_summary(field, values[amounts[:, j], j], fewest) for j, field in enumerate(fields)]
     curves = fit_curves(fields, cells, amounts, rules, exact | banded, real)
     bases = {j: base for j, (base, _) in curves.items()}
 
@@ -203,6 +209,7 @@ def fit_codings(
             cuts=np.concatenate([[], *cuts]),
             exact=j in exact,
             real=int(rows[:real].sum()),
+            smooth=smooth,
         )
         codings.append(
             Coding(len(marginal), sentinels[j], field.gap_states, marginal, base, summaries[j], known, curve)
@@ -210,7 +217,7 @@ def fit_codings(
     return codings, Cells(values, cells.states)
 
 
-def _summary(field: Field, x: Array) -> tuple[float, float, float, float]:
+def _summary(field: Field, x: Array, fewest: int) -> tuple[float, float, float, float]:
     """Returns the lowest value, the median, the highest value and the scale of a column, for `Coding.summary`.
 
     If the column has no numeric values, the lowest value, the median and the highest value are all set to the mean of a
@@ -219,7 +226,7 @@ def _summary(field: Field, x: Array) -> tuple[float, float, float, float]:
     if field.categories or not len(x):
         centre, one = field.to_steps(np.clip([0.0, 1.0], *field.variable.bounds)).tolist()
         return centre, centre, centre, max(one - centre, 1.0)
-    low, high = inner_range(x, stepped=field.stepped)
+    low, high = inner_range(x, fewest, stepped=field.stepped)
     ordered = np.sort(x)
     middle = float(ordered[max(len(x) // 2 - 1, 0) : len(x) // 2 + 1].mean())
     scale = float(np.abs(x - middle).mean()) or 1.0

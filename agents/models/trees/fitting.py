@@ -11,6 +11,7 @@ from ....games.data.preprocessing.schemas.allowed import Allowed
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.metadata.grid import UNKNOWN, Cells, Field
+from ....games.variables.variable import FEWEST_ROWS
 from ....topology._support.values.mappings import by_position
 from ..protocol import Array
 from ..seeding import draw_seed
@@ -47,6 +48,8 @@ def fit_chain(
     effect_scale: float = 1.0,
     clustered: bool = False,
     noisy: bool = False,
+    smooth: bool = False,
+    synthetic: bool = False,
 ) -> Chain:
     """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
 
@@ -65,10 +68,14 @@ def fit_chain(
         effect_scale: the scale of the effects of numeric columns on the label; see `Logistic.fit`.
         clustered: whether to draw rows from clusters if these suit the table. They then determine the label.
         noisy: whether the rows stem from noisy releases, in which a rule would hold only by chance.
+        smooth: whether the rows are private, so that the chain must hold no rare number and less detail.
+        synthetic: whether stand-ins have replaced the private rows.
     """
-    rules = [] if noisy else find_rules(fields, cells, real)
+    rules = (
+        [] if noisy else find_rules(fields, cells, real, 2 * FEWEST_ROWS if smooth else 2, exact_curves=not synthetic)
+    )
     bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
-    codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared)
+    codings, clipped = fit_codings(fields, cells, weights, rules, bins, real, declared=declared, smooth=smooth)
     observed = np.asfortranarray(cells.states != UNKNOWN)
     whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)
     data = Coded(codings, encode(codings, whole), observed, weights, real)
@@ -77,10 +84,10 @@ def fit_chain(
     ruled = _declared_masks(declared, codings)
     orders = [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"]
     clustering = None
-    inputs, numeric, copula_order = copula_roles(data, order, rules, strength, label)
+    inputs, numeric, copula_order = copula_roles(data, order, rules, strength, label, smooth=smooth)
     if clustered and suits_clusters(data, numeric, label, rows):
         order = copula_order
-        clustering = Clustering(data, whole.values, inputs, numeric, label, leaf, rng)
+        clustering = Clustering(data, whole.values, inputs, numeric, label, leaf, rng, smooth=smooth)
         # A class never has a number far from its clusters. Rejecting the near misses would change the class shares.
         for j in set(numeric).difference(rule.first for rule in rules if rule.second == label):
             allowed.pop((min(j, label), max(j, label)), None)
@@ -98,7 +105,10 @@ def fit_chain(
         masks = [(i, mask if i < j else mask.T.copy()) for i, mask in pairs if mask is not None]
         masks += [(i, mask) for (i, k), mask in ruled.items() if k == j and position[i] < position[j]]
         logistic = Logistic.fit(data, j, tree, effect_scale) if j == label and clustering is None else None
-        links.append(calibrated(Link(j, tree, logistic, masks, np.ones(len(codings[j]))), data))
+        factors = np.ones(len(codings[j]))
+        if not codings[j].known and fields[j].variable.common:  # An arbitrary category must not be a rare one.
+            factors = np.isin(np.arange(len(factors)), fields[j].variable.common).astype(np.float64)
+        links.append(calibrated(Link(j, tree, logistic, masks, factors), data))
     if clustering is None:
         return Chain(codings, links, orders)
     links = [replace(link, cluster_factors=clustering.factors(link)) for link in links]

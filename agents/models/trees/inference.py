@@ -41,12 +41,12 @@ class ConditionError(ValueError):
 
 def sample(chain: Chain, rules: DeclaredRules, n: int, rng: np.random.Generator) -> Cells:
     """Samples n rows from the model. Rows that violate a learned or declared rule are sampled again."""
-    cells = _unknown(n, len(chain.codings))
+    cells = unknown(n, len(chain.codings))
     pending = np.arange(n)
     tried = 0
     ordered = 0
     for _ in range(_ATTEMPTS):
-        drawn = chain.draw(_unknown(len(pending), len(chain.codings)), rng)
+        drawn = chain.draw(unknown(len(pending), len(chain.codings)), rng)
         tried += len(pending)
         ordered += int(chain.order_rules.hold(drawn.cells).sum())
         if tried >= _JUDGED_ROWS and ordered < _FEWEST_ORDERED * tried:
@@ -146,7 +146,8 @@ def _checked(chain: Chain, rules: DeclaredRules, drawn: Drawn) -> Drawn:
     return drawn._replace(possible=drawn.possible & ~rules.broken(with_unknown(drawn.cells, unseen)).any(axis=0))
 
 
-def _unknown(n: int, columns: int) -> Cells:
+def unknown(n: int, columns: int) -> Cells:
+    """Returns n rows of which nothing is known."""
     return Cells(np.zeros((n, columns), order="F"), np.full((n, columns), UNKNOWN, order="F"))
 
 

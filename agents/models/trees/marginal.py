@@ -5,7 +5,9 @@ from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
+from scipy.special import ndtr, ndtri
 
+from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array
 
 _ATOM_ROWS, _ATOM_SHARE = 3, 0.005
@@ -21,6 +23,15 @@ A column is treated in this way if at most this fraction of its distinct values 
 """
 
 _MOST_CODES, _MOST_KNOTS = 1000, 128
+
+_SPARSE, _LISTED, _CLOSED = 1.5, 0.7, 0.95
+"""A private column is a list if its range has so many steps per value, and the share `_LISTED` is not rare.
+
+From the share `_CLOSED` on, its rare values are moved to the nearest common ones, instead of being smoothed.
+"""
+
+_SMOOTH_KNOTS, _BANDWIDTH = 33, 1.1
+"""The knots of a private column, and the width of their kernel in normal scores, which is divided by n^(1/5)."""
 
 _FEWEST_REAL = 10
 """The minimum number of private values for classifying a column by these values alone, without the received rows.
@@ -41,13 +52,14 @@ If the column has more than 8 distinct values, no values are sampled from a gap 
 """
 
 
-def isolate(x: Array) -> tuple[Array, Array]:
+def isolate(x: Array, *, stepped: bool, smooth: bool) -> tuple[Array, Array]:
     """Finds the extreme values that lie far from all others.
 
     Returns:
         A pair of arrays. The first array is `x` with one change: if an isolated value occurs only once, it is replaced
         by the nearest ordinary value. The second array holds the isolated values that occur repeatedly, such as −999 or
-        9999-12-31. These values are called sentinels, and are not treated as quantities.
+        9999-12-31. These values are called sentinels, and are not treated as quantities. With `smooth`, no rare value
+        is a sentinel or a replacement.
     """
     values, counts = np.unique(x, return_counts=True)
     if len(values) < 8:
@@ -57,8 +69,10 @@ def isolate(x: Array) -> tuple[Array, Array]:
     holes = np.flatnonzero(np.diff(values) > _FAR * (values[-1 - trim] - values[trim]))
     low = max((k + 1 for k in holes if k < min(trim, 3)), default=0)
     high = min((k for k in holes if k >= len(values) - 1 - min(trim, 3)), default=len(values) - 1)
-    sentinels = values[((values < values[low]) | (values > values[high])) & (counts > 1)]
-    return np.where(np.isin(x, sentinels), x, np.clip(x, values[low], values[high])), sentinels
+    is_ordinary = (values[low] <= x) & (x <= values[high])
+    sentinels = values[((values < values[low]) | (values > values[high])) & (counts >= (FEWEST_ROWS if smooth else 2))]
+    ends = inner_range(x[is_ordinary], FEWEST_ROWS if smooth else 1, stepped=stepped and smooth)
+    return np.where(is_ordinary | np.isin(x, sentinels), x, np.clip(x, *ends)), sentinels
 
 
 def holds_codes(counts: NDArray[Any]) -> bool:
@@ -79,13 +93,13 @@ def _stands_out(values: Array, counts: NDArray[Any]) -> NDArray[np.bool_]:
     return np.asarray(counts > near / 3 + 3 * np.sqrt(near / 6 + 1))
 
 
-def inner_range(x: Array, *, stepped: bool) -> tuple[float, float]:
+def inner_range(x: Array, fewest: int = 2, *, stepped: bool) -> tuple[float, float]:
     """Returns a lower and an upper bound for a column, so that the model need not store its exact minimum and maximum.
 
-    The lower bound is the mean of the two smallest values, and the upper bound is the mean of the two largest values.
+    They are the means of the `fewest` smallest values, and of as many largest ones.
     """
     ordered = np.sort(x)
-    low, high = float(ordered[:2].mean()), float(ordered[-2:].mean())
+    low, high = float(ordered[:fewest].mean()), float(ordered[-fewest:].mean())
     return (min(np.ceil(low), np.floor(high)), float(np.floor(high))) if stepped else (low, high)
 
 
@@ -123,6 +137,7 @@ class Marginal:
         cuts: Array | None = None,
         exact: bool = False,
         real: int | None = None,
+        smooth: bool = False,
     ) -> "Marginal":
         """Estimates the distribution of weighted values.
 
@@ -139,6 +154,7 @@ class Marginal:
             real: the number of private values. The private values come before the received values. None means that all
                 values are private. Rounded values repeat by chance among many received rows. Such repetitions alone
                 therefore do not make a value count as frequent, or the column count as a fixed list.
+            smooth: whether the values are private. There must then be at least five, and no rare one is reproduced.
         """
         values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
         mass = np.bincount(inverse, weights) / weights.sum()
@@ -152,16 +168,23 @@ class Marginal:
                 codes, rows = False, real
                 atom = (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE) & _stands_out(values, counts)
         atom |= exact
+        if smooth:
+            codes, atom = _common_values(values, counts, stepped=stepped, exact=exact)
         holes = values[1:][np.diff(values) > _HOLE * (values[-1] - values[0])]
         group = np.searchsorted(np.union1d(cuts, holes if len(values) > 8 else []), values, "right")
+        if smooth and not atom.any() and np.bincount(group, counts).max() < FEWEST_ROWS:
+            group[:] = 0
         knots, below = [np.zeros(0)], [np.zeros(0)]
+        knots_of = _smooth_knots if smooth else _quantile_knots
         smoothed = np.zeros(len(values), bool)
         for g in () if codes else np.unique(group[~atom]):
             members = np.flatnonzero(~atom & (group == g))
+            if smooth and counts[members].sum() < FEWEST_ROWS:
+                continue
             if len(members) == 1 and counts[members[0]] > 1:
                 atom[members] = True
             elif len(members) > 1:
-                edges, cdf = _quantile_knots(values[members], mass[members], counts[members], stepped=stepped)
+                edges, cdf = knots_of(values[members], mass[members], counts[members], stepped=stepped)
                 knots.append(edges)
                 below.append(mass[smoothed].sum() + cdf)
                 smoothed[members] = True
@@ -259,3 +282,47 @@ def _quantile_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped
     low, high = inner_range(ends, stepped=stepped)
     knots = np.r_[low, np.floor(middle) + 1 if stepped else middle, _after(np.array([high]), stepped=stepped)]
     return np.maximum.accumulate(knots), np.r_[0.0, below[last], below[-1]]
+
+
+def _common_values(
+    values: Array, counts: NDArray[Any], *, stepped: bool, exact: bool
+) -> tuple[bool, NDArray[np.bool_]]:
+    """Returns whether a private column is a closed list, and a mask of the values that keep their own probability.
+
+    No such value is rare. Unless the column is a list, it must also stand out, because the frequency of an ordinary
+    value on a dense grid would tell whether one more row has it.
+    """
+    common = counts >= FEWEST_ROWS
+    is_sparse = not stepped or np.ptp(values) > _SPARSE * len(values)
+    share = counts[common].sum() / counts.sum()
+    if (exact and common.any()) or (holds_codes(counts) and is_sparse and share >= _LISTED):
+        return exact or bool(share >= _CLOSED), common
+    return False, common & _stands_out(np.arange(len(values), dtype=np.float64), counts)
+
+
+def _smooth_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped: bool) -> tuple[Array, Array]:
+    """Like `_quantile_knots`, but each knot is an average of many values, and so are both ends of the range.
+
+    The knots are a local linear regression of the sorted values on their normal scores.
+    """
+    x = np.repeat(values, counts)
+    weights = np.repeat(mass / counts, counts)
+    low, high = inner_range(x, FEWEST_ROWS, stepped=stepped)
+    high = _after(np.array([high]), stepped=stepped)[0]
+    if stepped:  # The rows of a whole number are spread over its step.
+        x += (np.arange(len(x)) - np.repeat(counts.cumsum() - counts, counts) + 0.5) / np.repeat(counts, counts)
+    for extreme in (x[:FEWEST_ROWS], x[-FEWEST_ROWS:]):
+        extreme[:] = extreme.mean()
+    z = ndtri((weights.cumsum() - weights / 2) / weights.sum())
+    levels = np.linspace(z[0], z[-1], _SMOOTH_KNOTS)
+    kernel = np.exp(-(((z - levels[:, None]) / (_BANDWIDTH * len(x) ** -0.2)) ** 2) / 2)
+    kernel /= kernel.sum(axis=1, keepdims=True)
+    centres = kernel @ z
+    centred = z - centres[:, None]
+    slopes = (kernel * centred) @ (x - low) / (kernel * centred**2).sum(axis=1)
+    knots = np.sort(low + kernel @ (x - low) + slopes * (levels - centres))
+    inside = (low < knots) & (knots < high)
+    knots = np.r_[low, knots[inside], high]
+    ranks = np.r_[0.0, ndtr(levels[inside]), 1.0]
+    edges = np.unique(np.r_[np.floor(knots), np.ceil(knots)] if stepped else knots)
+    return edges, np.interp(edges, knots, ranks) * mass.sum()

@@ -3,6 +3,7 @@
 import copy
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any, get_args
 
 import numpy as np
@@ -12,12 +13,13 @@ from ....games import Batch, Privacy, Space, SpaceError
 from ....games.data.preprocessing.schemas.allowed import mended
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
-from ....games.space import Groups, groups_of
+from ....games.variables.variable import FEWEST_ROWS
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import (
     Array,
     Source,
     State,
+    TooFewRowsError,
     contributing,
     has_numeric_target,
     limited_threads,
@@ -34,7 +36,8 @@ from .clustered.clustering import MOSTLY
 from .description import DESCRIPTION
 from .fitting import fit_chain
 from .release import fewest_rows, private_rows
-from .resampling import PostponedFit, PrivateFit, Resampler
+from .resampling import PostponedFit, Resampler
+from .stand_ins import digest_of, draw_stand_ins
 from .training_rows import PackedRows, WeightedRows, counted_row, effective_row, joined
 
 _DISTINCT = 0.95
@@ -173,25 +176,27 @@ class TreeModel:
         self._chain: Chain | None = None
         self._pending: PostponedFit | None = None  # the postponed fit that replaces `_chain`
         self._resampler: Resampler | None = None
-        self._private_fit: PrivateFit | None = None
+        self._private_fit: tuple[WeightedRows, Chain] | None = None
+        self._stand_ins: tuple[int, WeightedRows] | None = None  # with the digest of the rows that they replace
         self._seed: int | None = None
         self._released: Cells | None = None  # rows drawn from noisy marginals, which replace the private ones
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Fits the model to the weighted rows. A source may lack variables, which are then imputed."""
+        """Fits the model to the weighted rows. A source may lack variables, which are then imputed.
+
+        Raises:
+            TooFewRowsError: there are no received rows, and fewer than five private ones that need protection.
+        """
         sources = contributing(sources)
         if not sources:
             return
         own, unit = self._private_rows([source for source in sources if source.own])
         received = WeightedRows.of(self._grid, [source for source in sources if not source.own])
+        if not own and not received:
+            raise TooFewRowsError(f"expected at least {FEWEST_ROWS} private rows, as fewer cannot be protected")
         if self._resamples and own and own.know_all_columns(MOSTLY) and received.know_all_columns(1.0):
-            seed = draw_seed(rng)
-            if self._is_adaptive:
-                self._resample_release(own, received, seed)
-            else:
-                # Under a budget, `own` holds the rows of the release, which must not depend on the groups.
-                groups = None if self.accountant else groups_of([source.batch for source in sources if source.own])
-                self._resample(own, received, unit, seed, groups)
+            resample = self._pass_on if self._is_adaptive or self._uses_stand_ins else self._resample
+            resample(own, received, unit, draw_seed(rng))
         else:
             previous = self._chain if self._resampler is None else self._resampler.private
             self._chain = self._fit(own, received, unit, previous, rng)
@@ -213,7 +218,7 @@ class TreeModel:
         """Draws the n rows of a message. With `resample`, these include received rows."""
         if self._resampler is None:
             return self.generate(n, rng)
-        cells = self._with_critic(self._resampler).sample(self._grid, self._rules, n, rng)
+        cells = self._resampler.sample(self._rules, n, rng)
         return self._batch(self._resampler.private, cells, np.zeros(len(self._grid.fields), bool), rng)
 
     def _message_noise(self, n: int) -> MessageNoise:
@@ -296,6 +301,7 @@ class TreeModel:
 
     def _postponed_state(self, pending: PostponedFit) -> State:
         postponed = {"weights": pending.own.weights.copy(), "unit": pending.unit, "seed": pending.seed}
+        postponed["stand_ins"] = pending.stand_ins
         return self._state_with({"chain": None, "postponed": postponed})
 
     def _load_given(self, state: State, private: Sequence[Batch]) -> None:
@@ -307,7 +313,7 @@ class TreeModel:
 
     def _state_with(self, state: dict[str, Any]) -> State:
         if self._resamples:
-            state["resampler"] = None if self._resampler is None else self._with_critic(self._resampler).state()
+            state["resampler"] = None if self._resampler is None else self._resampler.state()
             state["seed"] = self._seed
         if self._prior_ratios is not None:
             state["prior_ratios"] = self._prior_ratios.copy()
@@ -327,21 +333,26 @@ class TreeModel:
         self._chain = None if state["chain"] is None else Chain.load(state["chain"])
         self._pending = None
         self._private_fit = None
-        self._resampler = None if state.get("resampler") is None else Resampler.load(self._grid, state["resampler"])
+        self._resampler = None if state.get("resampler") is None else Resampler.load(state["resampler"])
         self._seed = state.get("seed")
         if self._resampler is not None and (postponed := state.get("postponed")):
             self._chain = self._resampler.private
             weights, seed = postponed["weights"], postponed["seed"]
-            stand_ins = self._grid.cells([])
+            drawn = self._grid.cells([])
             if self._chain is not None:
-                stand_ins = inference.sample(self._chain, self._rules, len(weights), np.random.default_rng(seed))
-            self._pending = PostponedFit(WeightedRows(stand_ins, weights), postponed["unit"], seed)
+                drawn = inference.sample(self._chain, self._rules, len(weights), np.random.default_rng(seed))
+            own = WeightedRows(drawn, weights)
+            self._pending = PostponedFit(own, postponed["unit"], seed, postponed.get("stand_ins", 0))
         self._prior_ratios = state.get("prior_ratios")
         self._class_weights = state.get("class_weights")
         if self.accountant is not None:
             self.accountant.load(state["privacy"])
             released = state["privacy"]["released"]
             self._released = None if released is None else Cells(*released)
+
+    @property
+    def _uses_stand_ins(self) -> bool:
+        return self.accountant is None and not self._faithful
 
     @property
     def _is_adaptive(self) -> bool:
@@ -352,23 +363,26 @@ class TreeModel:
         """The model of all training rows."""
         if (pending := self._pending) is not None:
             assert self._resampler is not None
-            received = self._resampler.received.unpacked()
+            rows = self._resampler.received.unpacked()
+            own = pending.own or rows.select(slice(pending.stand_ins))
+            received = rows.select(slice(pending.stand_ins, None))
             # A row that arrives along several paths would look like a frequent one. Some tables do repeat their rows.
-            if len(pending.own.distinct()) >= _DISTINCT * len(pending.own):
+            if len(own.distinct()) >= _DISTINCT * len(own):
                 received = received.distinct()
-            most = max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(pending.own)) if pending.own else _RELEASED_ROWS
-            received = received.thinned(most)
+            received = received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(own)) if own else _RELEASED_ROWS)
             with limited_threads(1):  # The result must not depend on which caller needs it first.
-                self._chain = self._fit(pending.own, received, pending.unit, self._resampler.private, pending.seed)
+                self._chain = self._fit(own, received, pending.unit, self._resampler.private, pending.seed)
             self._pending = None
         if self._chain is None:
             raise not_learned("TreeModel")
         return self._chain
 
     def _private_rows(self, own: Sequence[Source]) -> tuple[WeightedRows, float]:
-        """Returns the private rows, or their replacement under a privacy budget, and the mean weight of a row."""
+        """Returns the private rows or the synthetic rows that replace them, and the mean weight of a row."""
         rows = WeightedRows.of(self._grid, own)
-        if not own:
+        if self._uses_stand_ins:
+            rows = self._stand_ins_for(rows)
+        if not rows:
             return rows, 0.0
         if self.accountant is None:
             return rows, float(rows.weights.mean())
@@ -382,31 +396,39 @@ class TreeModel:
         unit = float(f"{sum(s.weight for s in own):.12g}") / len(self._released.values)
         return WeightedRows(self._released, np.full(len(self._released.values), unit)), unit
 
-    def _resample(
-        self, own: WeightedRows, received: WeightedRows, unit: float, seed: int, groups: Groups | None
-    ) -> None:
+    def _stand_ins_for(self, private: WeightedRows) -> WeightedRows:
+        """Returns the stand-ins with the total weight of the private rows. Too few rows get none."""
+        if len(private) < FEWEST_ROWS:
+            return private.select(slice(0))
+        digest = digest_of(private)
+        if self._stand_ins is None or self._stand_ins[0] != digest:
+            fit = partial(self._fit_alone, smooth=True)
+            self._stand_ins = digest, draw_stand_ins(self._grid.fields, private.normalised(), self._label, fit)
+        rows = self._stand_ins[1]
+        return WeightedRows(rows.cells, rows.weights * private.weights.sum())
+
+    def _resample(self, own: WeightedRows, received: WeightedRows, unit: float, seed: int) -> None:
         """Fits the private rows unless they are unchanged, and postpones the fit of all rows until it is needed."""
         if self._seed is None:  # A restored model repeats the fit of its private rows with this seed.
             self._seed = seed
-        alone = WeightedRows(own.cells, (own.weights / unit).astype(np.float32).astype(np.float64))
-        if self._private_fit is None or not alone.equals(self._private_fit.rows):
-            chain = self._fit(alone, WeightedRows.of(self._grid, []), 1.0, None, self._seed)
-            self._private_fit = PrivateFit(self._grid, alone, chain, self._target, self._seed, groups)
-        private = self._private_fit.chain
-        self._resampler = Resampler(private, float(own.weights.sum()), PackedRows.of(received), None)
-        self._chain = private
+        alone = own.normalised()
+        if self._private_fit is None or not alone.equals(self._private_fit[0]):
+            self._private_fit = alone, self._fit_alone(alone, self._seed)
+        self._chain = self._private_fit[1]
+        self._resampler = Resampler(self._chain, float(own.weights.sum()), PackedRows.of(received))
         self._pending = PostponedFit(own, unit, seed) if received else None
 
-    def _resample_release(self, released: WeightedRows, received: WeightedRows, seed: int) -> None:
-        """Passes the rows of the release on like received ones, because a model of them could only lose detail."""
-        rows = WeightedRows(joined(released.cells, received.cells), np.r_[released.weights, received.weights])
-        self._resampler = Resampler(None, 0.0, PackedRows.of(rows), None)
+    def _pass_on(self, synthetic: WeightedRows, received: WeightedRows, unit: float, seed: int) -> None:
+        """Passes the synthetic rows on like received ones, because a model of them could only lose detail."""
+        rows = WeightedRows(joined(synthetic.cells, received.cells), np.r_[synthetic.weights, received.weights])
+        self._resampler = Resampler(None, 0.0, PackedRows.of(rows))
         self._chain = None
         self._pending = PostponedFit(WeightedRows.of(self._grid, []), 0.0, seed)
+        if self._uses_stand_ins:
+            self._pending = self._pending._replace(unit=unit, stand_ins=len(synthetic))
 
-    def _with_critic(self, resampler: Resampler) -> Resampler:
-        """A restored model has no private fit, but its resampler has the critic already."""
-        return resampler if self._private_fit is None else replace(resampler, critic=self._private_fit.critic)
+    def _fit_alone(self, own: WeightedRows, seed: int | np.random.Generator, *, smooth: bool = False) -> Chain:
+        return self._fit(own, WeightedRows.of(self._grid, []), 1.0, None, seed, smooth=smooth)
 
     def _fit(
         self,
@@ -415,6 +437,8 @@ class TreeModel:
         unit: float,
         previous: Chain | None,
         seed: int | np.random.Generator,
+        *,
+        smooth: bool = False,
     ) -> Chain:
         """Fits a chain. `unit` is the weight of a private row, and `previous` imputes unknown cells."""
         rng = np.random.default_rng(seed) if isinstance(seed, int) else seed
@@ -436,6 +460,8 @@ class TreeModel:
             effect_scale=self._effect_scale,
             clustered=self._clustered,
             noisy=self._is_adaptive,
+            smooth=smooth,
+            synthetic=self._uses_stand_ins and not smooth,
         )
 
     def _batch(self, chain: Chain | None, cells: Cells, given: NDArray[np.bool_], rng: np.random.Generator) -> Batch:

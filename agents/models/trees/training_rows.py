@@ -40,6 +40,14 @@ class WeightedRows:
         """Returns whether both have the same cells and weights."""
         return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights)))
 
+    def select(self, rows: Any) -> "WeightedRows":
+        """Returns some of the rows."""
+        return WeightedRows(self.cells.select(rows), self.weights[rows])
+
+    def normalised(self) -> "WeightedRows":
+        """Returns the rows with the mean weight 1. Rounding makes the result independent of their total weight."""
+        return WeightedRows(self.cells, (self.weights / self.weights.mean()).astype(np.float32).astype(np.float64))
+
     def distinct(self) -> "WeightedRows":
         """Returns each row once, in the order of first occurrence, with the total weight of its copies."""
         firsts: dict[bytes, int] = {}

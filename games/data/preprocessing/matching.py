@@ -181,8 +181,12 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         numbers = np.array([words[name].index(word) for word in column.words], np.int32)
         recoded[name] = numbers[dataset.batch[name]]
         categories = max(len(words[name]), variables[name].categories or 0)
+        common = variables[name].common
         variables[name] = replace(
-            variables[name], categories=categories, rules=recoded_rules(variables[name], words[name])
+            variables[name],
+            categories=categories,
+            rules=recoded_rules(variables[name], words[name]),
+            common=common and tuple(numbers[list(common)].tolist()),
         )
         note = Note(f"{len(words[name])} categories of all players ({numbered(words[name])})", about=column.name)
         notes = [note if old == column.note else old for old in notes]

@@ -5,8 +5,11 @@ from typing import final
 
 import numpy as np
 from scipy import sparse
+from scipy.spatial.distance import cdist
+from scipy.special import chdtrc
 
-from .....games.data.preprocessing.schemas.rules import Rule
+from .....games.data.preprocessing.schemas.rules import EVIDENCE, Rule
+from .....games.variables.variable import FEWEST_ROWS
 from .....topology._support.values.shares import row_shares_or_zeros
 from ...protocol import Array
 from ..coding import Codes
@@ -14,7 +17,7 @@ from ..link import Link
 from ..pairs import Coded
 from .clusters import Clusters
 from .effects import category_effects
-from .gaussians import fit_copula, latent_scores
+from .gaussians import Smoothing, fit_copula, latent_scores
 from .partition import partition
 
 MOSTLY = 0.6
@@ -32,6 +35,14 @@ _CLUSTER_SIZE = 0.7
 _SIZE_PER_COLUMN, _FREE_COLUMNS = 0.2, 4
 """In a wide table with two classes, that size is this much for each numeric column beyond the first few."""
 
+_ROWS_IF_LUMPY, _SMOOTHEST, _USUAL_LEAF = 0.1, 0.02, 10
+"""With the usual leaf, a cluster of private rows has 0.1 × columns / `_lumpiness` rows or more, but needs at most five
+for each column. Small clusters of a smooth distribution add nothing but the positions of their rows.
+"""
+
+_COMPARED_ROWS = 300
+"""The number of rows of a class on which `_lumpiness` is measured."""
+
 _FEW_ROWS = 2000
 """With fewer rows, pruned trees miss most of the small effects that categories have on numbers."""
 
@@ -46,7 +57,13 @@ _CLASS_PRIOR, _CLUSTER_PRIOR = 1.0, 3.0
 
 
 def copula_roles(
-    data: Coded, order: Sequence[int], rules: Sequence[Rule], strength: Sequence[Mapping[int, float]], label: int
+    data: Coded,
+    order: Sequence[int],
+    rules: Sequence[Rule],
+    strength: Sequence[Mapping[int, float]],
+    label: int,
+    *,
+    smooth: bool,
 ) -> tuple[list[int], list[int], list[int]]:
     """Returns the inputs of the copula, its columns, and the order of all columns, which begins with the inputs.
 
@@ -58,7 +75,9 @@ def copula_roles(
     numeric = []
     for j in order:
         coding = data.codings[j]
-        if j == label or j in bands - exact or coding.base >= 0 or not data.observed[:, j].all():
+        # Among private rows, the rare categories are unknown.
+        is_known = data.observed[:, j].mean() >= (MOSTLY if smooth and coding.marginal is None else 1.0)
+        if j == label or j in bands - exact or coding.base >= 0 or not is_known:
             continue
         if coding.marginal is None or j in exact:
             inputs.append(j)
@@ -101,6 +120,8 @@ class Clustering:
         label: the label column, or −1.
         leaf: the smallest weight of a tree's leaf.
         rng: the random generator.
+        smooth: whether to leave out detail that mainly describes single rows. Clusters are then larger, and classes
+            within which the numeric columns seem independent get one diagonal Gaussian each.
     """
 
     def __init__(
@@ -112,6 +133,8 @@ class Clustering:
         label: int,
         leaf: float,
         rng: np.random.Generator,
+        *,
+        smooth: bool = False,
     ) -> None:
         self._classes = np.zeros(len(values), np.int64)
         if label >= 0:
@@ -127,7 +150,15 @@ class Clustering:
         self._effects = category_effects(data, self._scores, self._classes, inputs)
         points = np.hstack([self._scores - self._effects.shifts, _indicators(data, inputs)])
         classes = data.codings[label].values if label >= 0 else 0
-        leaf = max(_cluster_size(len(numeric), classes) * leaf, data.weights.sum() / _FINEST)
+        size = _cluster_size(len(numeric), classes)
+        residuals = self._scores - self._effects.shifts
+        self._smoothing = None
+        if smooth:
+            is_diagonal = label >= 0 and not _are_dependent(residuals, self._classes)
+            rows_needed = _ROWS_IF_LUMPY * len(numeric) / max(_lumpiness(residuals, self._classes, rng), _SMOOTHEST)
+            self._smoothing = Smoothing(rows_needed, is_diagonal)
+            size = np.inf if is_diagonal else max(size, rows_needed / _USUAL_LEAF)
+        leaf = max(size * leaf, data.weights.sum() / _FINEST)
         leaf *= 1 - 1e-9  # Sums of equal weights are inexact.
         self._members: list[Codes] = []
         for _ in range(_PARTITIONS):
@@ -171,7 +202,9 @@ class Clustering:
     def clusters(self, rng: np.random.Generator) -> Clusters:
         """Returns the shares and the Gaussians of the clusters."""
         masses = self._by_cluster.sum(axis=1)
-        copula = fit_copula(self._data, self._scores, self._classes, self._effects, self._numeric, self._members, rng)
+        copula = fit_copula(
+            self._data, self._scores, self._classes, self._effects, self._numeric, self._members, self._smoothing, rng
+        )
         return Clusters(masses / masses.sum(), copula)
 
 
@@ -183,6 +216,38 @@ def _cluster_size(columns: int, classes: int) -> float:
     """
     for_two_classes = _SIZE_PER_COLUMN * (columns - _FREE_COLUMNS)
     return max(_CLUSTER_SIZE, for_two_classes * float(np.sqrt(2 / max(classes, 2))))
+
+
+def _lumpiness(scores: Array, classes: Codes, rng: np.random.Generator) -> float:
+    """Returns by what fraction rows are nearer to their neighbours than Gaussian rows of the same covariance."""
+    ratios = []
+    for c in np.flatnonzero(np.bincount(classes) > FEWEST_ROWS):
+        rows = scores[rng.permutation(np.flatnonzero(classes == c))[:_COMPARED_ROWS]]
+        spreads = np.linalg.svd(rows - rows.mean(axis=0), compute_uv=False)
+        noise = rng.standard_normal((len(rows), len(spreads)))
+        gaussian = np.linalg.qr(noise - noise.mean(axis=0))[0] * spreads
+        real, usual = (np.median(np.sort(cdist(points, points))[:, 1]) for points in (rows, gaussian))
+        ratios += [real / max(usual, 1e-12)] * len(rows)
+    return 1 - float(np.mean(ratios or [1.0]))
+
+
+def _are_dependent(scores: Array, classes: Codes) -> bool:
+    """Returns whether the columns of `scores`, or their magnitudes, are significantly correlated within the classes.
+
+    For independent columns, each squared correlation times the degrees of freedom is about χ² with one degree. Both
+    their sum and the largest are tested.
+    """
+    pairs = np.triu_indices(scores.shape[1], 1)
+    squares = [np.zeros(0)]
+    for c in np.flatnonzero(np.bincount(classes) > 2):
+        centred = scores[classes == c] - scores[classes == c].mean(axis=0)
+        for columns in (centred, np.abs(centred) - np.abs(centred).mean(axis=0)):
+            unit = columns / np.maximum(np.linalg.norm(columns, axis=0), 1e-12)
+            squares.append((len(unit) - 1) * (unit.T @ unit)[pairs] ** 2)
+    found = np.concatenate(squares)
+    if not len(found):
+        return True
+    return bool(min(chdtrc(len(found), found.sum()), len(found) * chdtrc(1, found.max())) < np.exp(-EVIDENCE))
 
 
 def _indicators(data: Coded, columns: Sequence[int]) -> Array:

@@ -1,6 +1,7 @@
 """Estimates the local Gaussians of a `Copula`."""
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import numpy as np
 from scipy.special import ndtr, ndtri
@@ -24,6 +25,12 @@ _SMALL_CLASS_PRIOR = 0.4
 _MEAN_NOISE = 0.75
 """The noise of the mean of a class that has no more rows than columns, in standard errors."""
 
+_WIDE, _SMALL = 14, 5
+"""For private rows, (columns / 14)⁴ or (`Smoothing.rows` / 5)² is added too. Wide or smooth clusters reveal more."""
+
+_KEPT = 0.35
+"""The factor on √rows / columns that gives the part of insignificant correlations that private rows pass on."""
+
 _SKEWED = 3.0
 """The skewness from which a column is replaced by its normal scores. A less skewed one is blended with them."""
 
@@ -36,6 +43,13 @@ _SIMULATED = 8000
 """The number of latent vectors from which their quantiles are estimated."""
 
 
+class Smoothing(NamedTuple):
+    """How many `rows` a cluster of private rows needs, and whether its columns are taken to be independent."""
+
+    rows: float
+    is_diagonal: bool
+
+
 def fit_copula(
     data: Coded,
     scores: Array,
@@ -43,6 +57,7 @@ def fit_copula(
     effects: Effects,
     columns: Sequence[int],
     members: Sequence[Codes],
+    smoothing: Smoothing | None,
     rng: np.random.Generator,
 ) -> Copula:
     """Fits a Gaussian to the `scores` of the `members` of each cluster, apart from the common `effects`."""
@@ -62,7 +77,12 @@ def fit_copula(
     class_of = classes[rows[starts]]
     class_masses = np.bincount(classes, data.weights)[class_of]
     priors = (_COVARIANCE_PRIOR + _SMALL_CLASS_PRIOR * len(columns) ** 2 / class_masses)[:, None, None]
+    if smoothing is not None:
+        pooled = _flattened(pooled, freedom)
+        priors += max((len(columns) / _WIDE) ** 4, (smoothing.rows / _SMALL) ** 2)
     covariances = (scatters + priors * pooled) / (masses[:, :, None] + priors)
+    if smoothing is not None and smoothing.is_diagonal:
+        covariances *= np.eye(len(columns))
     means += _class_noise(scores, classes, data.weights, rng)[class_of]
     covariances += _SMALLEST_VARIANCE * np.eye(len(columns))
 
@@ -107,6 +127,22 @@ def _pooled_covariance(scatter: Array, freedom: float) -> Array:
     covariance = (scatter + identity / (freedom + 1)) / (freedom + 1)
     shrinkage = len(scatter) / (len(scatter) + 2 * freedom + 1)
     return np.asarray(covariance * (1 - shrinkage + shrinkage * identity))
+
+
+def _flattened(covariance: Array, freedom: float) -> Array:
+    """Shrinks those eigenvalues of the correlation matrix towards their mean that chance could explain.
+
+    They lie between the edges of the Marchenko–Pastur law. The more pairs of columns there are for each row, the
+    more they tell about single rows, and the less of their variation is kept.
+    """
+    scales = np.outer(*[np.sqrt(np.diag(covariance))] * 2)
+    values, vectors = np.linalg.eigh(covariance / scales)
+    rows = max(freedom, 1.0)
+    spread = np.sqrt(len(values) / rows)
+    bulk = (np.median(values) * max(1 - spread, 0.0) ** 2 <= values) & (values <= (1 + spread) ** 2)
+    kept = min(1.0, _KEPT * np.sqrt(rows) / len(values))
+    values[bulk] = kept * values[bulk] + (1 - kept) * values[bulk].sum() / max(bulk.sum(), 1)
+    return np.asarray((vectors * values) @ vectors.T * scales)
 
 
 def _scores(x: Array, marginal: Marginal) -> Array:

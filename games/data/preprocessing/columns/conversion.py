@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from .....topology._support.notes import Note
 from ....metadata.columns import Column, with_units
+from ....variables.variable import FEWEST_ROWS
 from ...class_count import require_few_classes
 from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
 from ...readers.strings import array_of_cells
@@ -97,7 +98,8 @@ class Conversion:
             name = variable.name
             self.variables[k] = Values(with_units(variable, self.columns[name]), values, missing)
             can_have_gaps = declared[name].fill is None if name in declared else missing.any()
-            if can_have_gaps:
+            # If all categories are rare, a generator can only leave the cells empty.
+            if can_have_gaps or (variable.common == () and (variable.categories or 0) >= FEWEST_ROWS):
                 self.columns[name], gap, states = gap_variable(
                     self.columns[name], self._cells[name], missing, self.columns, declared=name in declared
                 )

@@ -55,7 +55,9 @@ class Rule(NamedTuple):
         return self.kind in ("rises", "falls")
 
 
-def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -> list[Rule]:
+def find_rules(
+    fields: Sequence[Field], cells: Cells, real: int | None = None, repeats: int = 2, *, exact_curves: bool = True
+) -> list[Rule]:
     """Finds the functional dependencies and order constraints between the columns of a table.
 
     Arguments:
@@ -63,6 +65,8 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
         cells: the values and states of the table's cells.
         real: the number of real rows; None if all rows are real. In `cells`, the real rows must precede the synthetic
             rows. A rule is reported only if no real row breaks it.
+        repeats: how often the values of a column must occur on average, if it is to determine another.
+        exact_curves: whether the real rows must follow a monotone rule exactly. Generated rows only come close.
     """
     real = len(cells.values) if real is None else real
     present = cells.states == PRESENT
@@ -84,7 +88,7 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
         rows = rows[np.argsort(ranks[rows, i], kind="stable")]
         for j in _candidates(ranks, present, rows, i, near[distinct[near] <= min(distinct[i], _MOST_VALUES)]):
             both = rows[present[rows, j]]
-            if kind := _dependency(ranks[both, i], ranks[both, j], both < real, ordered=not field.categories):
+            if kind := _dependency(ranks[both, i], ranks[both, j], both < real, repeats, ordered=not field.categories):
                 rules.append(Rule(kind, i, j))
         for j in near.tolist() if not field.categories else ():
             if comparable(field, fields[j]) and not _exceeds_early(cells, present, i, j, real):
@@ -93,7 +97,7 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
                 rules += [] if significant is None else [Rule("precedes", i, j, significant)]
         for j, sign in _trends(ranks, present, rows, i, near[varied[near] & (near > i)]) if varied[i] else ():
             both = rows[present[rows, j]]
-            if _rises(cells.values[both, i], sign * cells.values[both, j], both < real):
+            if _rises(cells.values[both, i], sign * cells.values[both, j], (both < real) & exact_curves):
                 rules.append(Rule("rises" if sign > 0 else "falls", i, j))
     exact = {frozenset(rule[1:3]) for rule in rules if rule.kind == "determines"}
     return [rule for rule in rules if not (rule.monotone and frozenset(rule[1:3]) in exact)]
@@ -148,7 +152,7 @@ def _candidates(
 
 
 def _dependency(
-    a: NDArray[np.int64], b: NDArray[np.int64], real: NDArray[np.bool_], *, ordered: bool
+    a: NDArray[np.int64], b: NDArray[np.int64], real: NDArray[np.bool_], repeats: int, *, ordered: bool
 ) -> Literal["determines", "bands"] | None:
     """Tests whether column b is a function of column a, and returns the kind of the rule, or None if there is none.
 
@@ -170,7 +174,7 @@ def _dependency(
     intervals = ordered and runs == values <= _MOST_BANDS and not wrong.any() and new.sum() > values
     if intervals and (len(b) - 3 * runs) * surprise > EVIDENCE and np.sort(counts)[-2] >= 4:
         return "bands"
-    enough = repeated.sum() - repeated.max() >= 4 and 2 * new.sum() <= len(b) and new.sum() <= _MOST_VALUES
+    enough = repeated.sum() - repeated.max() >= 4 and repeats * new.sum() <= len(b) and new.sum() <= _MOST_VALUES
     return "determines" if enough and (len(b) - new.sum()) * surprise > EVIDENCE else None
 
 

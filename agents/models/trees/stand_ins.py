@@ -1,0 +1,155 @@
+"""The synthetic rows that replace a player's private rows by default.
+
+They are drawn once, from a smooth model that knows no rare value. Their small number is the second protection: however
+many messages a receiver collects, it sees this model only through the sampling noise of these rows.
+"""
+
+import hashlib
+from collections.abc import Callable, Sequence
+
+import numpy as np
+
+from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
+from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.variables.variable import FEWEST_ROWS
+from ..protocol import Array
+from . import inference
+from .chain import Chain, encode
+from .clustered.clustering import MOSTLY
+from .coding import Codes
+from .training_rows import WeightedRows, joined
+
+_ROWS_PER_COLUMN, _LOWEST_RATIO = 2, 0.7
+"""A class gets at least 0.7 stand-ins per private row. If it has few rows, one per row needs two rows per column."""
+
+_WIDEST = 20
+"""Further numeric columns do not lower the number of stand-ins, because their covariances are shrunk instead."""
+
+_ENOUGH = 4000
+"""Beyond this number, the stand-ins do not outnumber the private rows."""
+
+_CANDIDATES, _BALANCED_CATEGORIES = 3, 8
+"""The rows that are drawn for each stand-in, and the number of a column's categories whose shares are kept."""
+
+
+def digest_of(rows: WeightedRows) -> int:
+    """Returns the seed of the stand-ins. It depends on the rows alone, so that no other seed can remove the noise."""
+    known = np.where(rows.cells.states == PRESENT, rows.cells.values, 0.0)
+    return int.from_bytes(hashlib.sha256(known.tobytes() + rows.cells.states.tobytes()).digest())
+
+
+def draw_stand_ins(
+    fields: Sequence[Field],
+    private: WeightedRows,
+    label: int,
+    fit: Callable[[WeightedRows, np.random.Generator], Chain],
+) -> WeightedRows:
+    """Returns stand-ins with the class shares of the private rows. Their weights sum to 1.
+
+    Arguments:
+        fields, label: the columns, and the index of the label or −1.
+        private: the private rows, whose mean weight is 1.
+        fit: fits the smooth model.
+    """
+    rng = np.random.default_rng(digest_of(private))
+    rules = DeclaredRules(fields)
+    chain = fit(WeightedRows(_without_rare(fields, private.cells, label), private.weights), rng)
+    classes = _classes(private.cells, label)
+    labelled = classes >= 0
+    if not labelled.any():
+        label = -1
+        classes = np.zeros(len(private), np.int64)
+        labelled = ~labelled
+    shares = np.bincount(classes[labelled], private.weights[labelled]) / private.weights[labelled].sum()
+
+    wanted = _counts(shares * len(private), chain)
+    drawn = inference.sample(chain, rules, _CANDIDATES * max(wanted.sum(), len(private)) + 200, rng)
+    cells = drawn.select(_balanced(chain, drawn, _classes(drawn, label).clip(0), wanted, shares))
+    cells = joined(cells, inference.complete(chain, rules, _lacking(fields, private.cells, cells, label), rng))
+
+    classes = _classes(cells, label).clip(0)
+    weights = shares[classes] / np.bincount(classes)[classes]
+    # The model must not pass its guesses of a column that most rows lack for data.
+    unknown = private.cells.states == UNKNOWN
+    guessed = unknown[rng.integers(len(private), size=len(weights))] & ((~unknown).mean(axis=0) < MOSTLY)
+    cells.states[guessed | [not coding.known for coding in chain.codings]] = UNKNOWN
+    return WeightedRows(cells, weights / weights.sum())
+
+
+def _counts(sizes: Array, chain: Chain) -> Codes:
+    """Returns the number of stand-ins of each class, given the numbers of its private rows.
+
+    A model reveals more about a row the fewer rows it has for each parameter. Pruned trees have a few parameters for
+    each column, and clusters have a covariance matrix for each class.
+    """
+    rows_needed = _ROWS_PER_COLUMN * len(chain.codings)
+    ratios = np.full(len(sizes), sizes.sum() / rows_needed)
+    if chain.clusters is not None:
+        ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2
+    ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), max(1.0, _ENOUGH / sizes.sum()))
+    return np.ceil(sizes * ratios).astype(np.int64)
+
+
+def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares: Array) -> Codes:
+    """Chooses `counts` rows of each class, so that their sampling errors cancel in the overall mean of each column.
+
+    These means reveal little, and their errors would keep all players away from the equilibrium.
+    """
+    features = []
+    for coding, codes in zip(chain.codings, encode(chain.codings, drawn).T, strict=True):
+        if coding.marginal is None:
+            features += [codes == code for code in np.argsort(-np.bincount(codes))[:_BALANCED_CATEGORIES]]
+        else:
+            features.append(codes / (codes.std() or 1.0))
+    points = np.array(features, np.float64).T
+    error = np.zeros(len(features))
+    chosen = []
+    for c in np.argsort(-shares / counts.clip(1), kind="stable"):  # Later rows weigh less, and correct the earlier.
+        rows = np.flatnonzero(classes == c)
+        if count := min(counts[c], len(rows)):
+            centre = points[rows].mean(axis=0)
+            for candidates in np.array_split(rows[: _CANDIDATES * count], count):
+                chosen.append(candidates[(points[candidates] @ error).argmin()])
+                error += (points[chosen[-1]] - centre) * shares[c] / count
+    return np.sort(np.array(chosen, np.int64))
+
+
+def _without_rare(fields: Sequence[Field], cells: Cells, label: int) -> Cells:
+    """Marks rare categories as unknown, and so all numbers of a column that has too few to be smoothed."""
+    states = cells.states.copy(order="F")
+    for j, field in enumerate(fields):
+        is_rare_gap = np.bincount(states[:, j])[states[:, j]] < FEWEST_ROWS
+        states[is_rare_gap & (states[:, j] > EMPTY), j] = EMPTY  # These states stand for texts.
+        present = np.flatnonzero(states[:, j] == PRESENT)
+        if not field.categories and len(present) < FEWEST_ROWS:
+            states[present, j] = UNKNOWN
+        elif field.categories and not _is_exempt(field, j == label):
+            codes = cells.values[present, j].astype(np.int64)
+            states[present[np.bincount(codes)[codes] < FEWEST_ROWS], j] = UNKNOWN
+    return Cells(cells.values, states)
+
+
+def _is_exempt(field: Field, is_label: bool) -> bool:
+    """Returns whether a column has classes or declared categories, which are generated even if they are rare."""
+    return is_label or (bool(field.categories) and field.variable.common is None)
+
+
+def _classes(cells: Cells, label: int) -> Codes:
+    """Returns the class of each row, or −1 if it has none."""
+    if label < 0:
+        return np.full(len(cells.values), -1)
+    return np.where(cells.states[:, label] == PRESENT, cells.values[:, label], -1).astype(np.int64)
+
+
+def _lacking(fields: Sequence[Field], private: Cells, drawn: Cells, label: int) -> Cells:
+    """Returns a row for each exempt category that the `drawn` rows have missed. Its other cells are unknown."""
+    missed = []
+    for j, field in enumerate(fields):
+        if _is_exempt(field, j == label):
+            wanted, found = (cells.values[cells.states[:, j] == PRESENT, j] for cells in (private, drawn))
+            missed += [(j, category) for category in np.setdiff1d(wanted, found)]
+    cells = inference.unknown(len(missed), len(fields))
+    for row, (j, category) in enumerate(missed):
+        cells.values[row, j] = category
+        cells.states[row, j] = PRESENT
+    return cells

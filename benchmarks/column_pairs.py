@@ -71,15 +71,12 @@ def mean_strengths(table: pd.DataFrame, rows: int, *, classes: bool, model: str)
 
 
 def first_message(private: pd.DataFrame, *, classes: bool, model: str = "default", seed: int = 0) -> pd.DataFrame:
-    """Returns a message of the model `default` or `trees`. The last column holds `classes` or a numeric target."""
+    """Returns a message of `default`, `faithful` or plain `trees`. The last column holds `classes` or a target."""
     target = private.columns[-1]
     label = target if classes else None
     data = Dataset.of(private, label, model_gaps=True)
-    if model == "default":
-        numeric = None if classes else target
-        generator = TreeModel(data.batch.space, label=label, clusters=True, resample=True, target=numeric)
-    else:
-        generator = TreeModel(data.batch.space, label=label)
+    options = {} if model == "trees" else {"clusters": True, "resample": True, "faithful": model == "faithful"}
+    generator = TreeModel(data.batch.space, label=label, **options)
     rng = np.random.default_rng(seed)
     generator.learn([Source(data.batch, 1.0, own=True)], rng)
     message = data.table(generator._generate_message(MESSAGE_ROWS, rng)).reindex(columns=private.columns)

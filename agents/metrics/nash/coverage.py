@@ -104,12 +104,12 @@ def _differences(
         return
     is_category = variable.kind in ("binary", "categorical") and not variable.shape
     if len(values):
-        sets = _categories(values, weights, drawn) if is_category else _intervals(variable, values, weights, drawn)
+        sets = (_categories if is_category else _intervals)(variable, values, weights, drawn)
         if found := _clearest(variable, sets, len(drawn), significance):
             yield Difference(variable.name, "coverage", found.value, found.limit)
     values, weights = _known_values(variable, [*private, *received] if is_category else [])
     if len(values):
-        found = _clearest(variable, _categories(values, weights, drawn), len(drawn), significance)
+        found = _clearest(variable, _categories(variable, values, weights, drawn), len(drawn), significance)
         if found and found.value > found.limit:
             # New messages can explain a share of the rows, so this shortfall is given on the absolute scale.
             yield Difference(variable.name, "distribution", found.value * found.required, found.limit * found.required)
@@ -124,18 +124,20 @@ def _known_values(variable: Variable, sources: Sequence[Source]) -> tuple[Array,
     return values[is_known], row_weights(sources)[is_known]
 
 
-def _categories(values: Array, weights: Array, drawn: Array) -> _Sets:
+def _categories(variable: Variable, values: Array, weights: Array, drawn: Array) -> _Sets:
     """Returns each category as a set, and one more set of all that were never generated.
 
     The last set reveals a generator that lacks many rare categories. The number of categories that were generated
-    once estimates how often further rows would fall into it.
+    once estimates how often further rows would fall into it. It stays empty if a table does not declare its
+    categories, because the rare ones should then stay at their site.
 
     Source: Good, *The population frequencies of species and the estimation of population parameters*, 1953.
     """
     count = int(max(values.max(), drawn.max())) + 1
     found = np.bincount(drawn[:, 0].astype(np.intp), minlength=count)
     sums = np.stack([np.bincount(values[:, 0].astype(np.intp), weights**power, count) for power in (1, 2)])
-    required, squares = np.column_stack([sums, sums[:, found == 0].sum(axis=1)])
+    is_lacking = (found == 0) & (variable.common is None)
+    required, squares = np.column_stack([sums, sums[:, is_lacking].sum(axis=1)])
     support = required**2 / squares.clip(min=1e-300)
     required[support.round() < _FEWEST_OF_CATEGORY] = 0
     return _Sets(required[None], support[None], np.append(found, np.sum(found == 1))[None])

@@ -80,7 +80,6 @@ class Description:
         announce: logs any long preparation that the given options call for. The driver calls it before play.
         most_rows: the limit on the derived rows of a message and of an evaluation, if generating them is costly.
         takes_tokens: whether it needs arrays of integers to be read as categories.
-        disclosures: for each Boolean option that makes messages reveal more, the note for a run that derives it.
         passes_rows_on: whether its option `resample` sends received rows on, even without a privacy budget.
         keeps_rules: whether its rows keep the rules that the schema of a table declares.
         gaussian_release: whether a privacy budget lets it read private rows only through Gaussian mechanisms, which
@@ -102,7 +101,6 @@ class Description:
     announce: Callable[[Mapping[str, Any]], None] = lambda options: None
     most_rows: int | None = None
     takes_tokens: bool = False
-    disclosures: Mapping[str, str] = field(default_factory=dict)
     passes_rows_on: bool = False
     keeps_rules: bool = False
     gaussian_release: bool = False

@@ -32,7 +32,7 @@ from ..seeding import draw_seed
 from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
-from .clustered.clustering import MOSTLY
+from .clustered.clustering import MOSTLY, USUAL_LEAF
 from .description import DESCRIPTION
 from .fitting import fit_chain
 from .release import fewest_rows, private_rows
@@ -77,10 +77,12 @@ class TreeModel:
     Clusters are used if at least half of the features are numeric and most rows have their label, and also for fewer
     than 2,000 rows without a class. Log-densities are then estimates.
 
-    Every refit loses detail, so with `resample` the private rows are fitted only once. A generator also blurs sharp
-    relations, such as a threshold. If a predictor of at least 80 private rows has a clearly larger error on generated
-    rows than on held-out ones, four times as many rows are generated, and those that it explains are preferred. If a
-    run stops before the model of all rows is fitted, that fit uses generated rows in place of the private ones.
+    Unless the model is `faithful`, synthetic stand-ins replace the private rows before any such fit. They are drawn
+    once, from a smoother model that has no category or exact number of fewer than five rows. The fewer rows a class has
+    for its columns, the fewer stand-ins it gets. This weakens membership inference, but guarantees no ε.
+
+    Every refit loses detail, so with `resample`, messages hold the stand-ins themselves. A `faithful` model fits its
+    private rows once instead. If a run stops before it has fitted all rows, that fit uses generated rows for them.
 
     With a privacy budget, column histograms use 30 % of the budget, pairwise dependence scores 10 %, and contingency
     tables along their maximum spanning tree 60 %. The bins come from the declared schema, and the number of rows is
@@ -97,20 +99,19 @@ class TreeModel:
             load the table.
         label: the name of the class variable, or None if there is no class. The variable must be scalar and
             categorical.
-        leaf: the minimum size of a leaf of a tree, as an equivalent number of private rows. Larger values reveal less
-            about single rows. A cluster has at least 0.7 times as many rows, and more in a wide table with few classes.
+        leaf: the minimum size of a leaf of a tree, as an equivalent number of private rows. Values below 10 apply to
+            private rows only with `faithful`. A cluster has at least 0.7 times as many rows, and more in a wide table.
         prior: the class prior of `class_probabilities` once labelled rows have been received. `fitted` is the class
             shares of all training rows, `received` is those of the received rows, and `equal` treats all known classes
             alike. Generated rows and densities do not depend on it.
         effect_scale: the expected size of the effects of numeric columns on the label's log-odds. Larger values
             regularise the logistic regression less.
         clusters: whether small clusters with local Gaussians draw the numeric columns and the label, in tables that
-            are mostly numeric. They keep far more detail than binned trees, and reveal more about single rows.
-        resample: whether a player's messages mix rows of a model of its private rows with received rows, by their
+            are mostly numeric. They keep far more detail than binned trees.
+        resample: whether a player's messages mix synthetic rows for its private ones with received rows, by their
             weights. The model of all rows, which every public method uses, is then fitted only when it is needed.
             Rows that lack variables are never passed on. Do not use it if a neighbour sends real rows.
-        target: the name of a numeric target. With `resample`, the new rows of a message are selected so that it, or
-            else the label, is as predictable as in the private rows.
+        target: the name of a numeric target, which an adaptive privacy budget describes in more detail.
         faithful: whether to model the private rows without protection, which suits only public data.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals. If it is
             adaptive, these describe how the columns depend on the label or the `target`, and need no declared bounds.
@@ -141,7 +142,7 @@ class TreeModel:
         space: Space,
         *,
         label: str | None = None,
-        leaf: int = 10,
+        leaf: int = USUAL_LEAF,
         prior: Prior = "fitted",
         effect_scale: float = 1.0,
         clusters: bool = False,
@@ -453,7 +454,7 @@ class TreeModel:
             weights / one_row,
             real=len(own),
             label=self._label,
-            leaf=self._leaf * real_row / one_row,
+            leaf=(max(self._leaf, USUAL_LEAF) if smooth else self._leaf) * real_row / one_row,
             rows=weights.sum() / real_row,
             declared=self._rules,
             rng=rng,

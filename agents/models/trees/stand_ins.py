@@ -19,8 +19,11 @@ from .clustered.clustering import MOSTLY
 from .coding import Codes
 from .training_rows import WeightedRows, joined
 
-_ROWS_PER_COLUMN, _LOWEST_RATIO = 2, 0.7
-"""A class gets at least 0.7 stand-ins per private row. If it has few rows, one per row needs two rows per column."""
+_LOWEST_RATIO = 0.7
+"""The stand-ins per private row that a class gets at least, if it has enough rows to hide them in its mean."""
+
+_ROWS_PER_COLUMN, _VERY_WIDE = 2, 50
+"""A mean hides its rows if there are so many for each column, and proportionally more beyond so many columns."""
 
 _WIDEST = 20
 """Further numeric columns do not lower the number of stand-ins, because their covariances are shrunk instead."""
@@ -82,7 +85,8 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
     A model reveals more about a row the fewer rows it has for each parameter. Pruned trees have a few parameters for
     each column, and clusters have a covariance matrix for each class.
     """
-    rows_needed = _ROWS_PER_COLUMN * len(chain.codings)
+    columns = len(chain.codings)
+    rows_needed = _ROWS_PER_COLUMN * columns * max(1.0, columns / _VERY_WIDE)
     ratios = np.full(len(sizes), sizes.sum() / rows_needed)
     if chain.clusters is not None:
         ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2

@@ -12,6 +12,7 @@ experiment:
     split: {kind: dirichlet, options: {concentration: 1.0}}
     test_share: 0.25
     holdout: test
+  model: {options: {faithful: true}}
   play: {runner: rounds}
 variants:
   table:

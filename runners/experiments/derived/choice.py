@@ -23,7 +23,7 @@ from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows, most_rows
 from .mixed_kinds import default_players, without_own_kinds
 from .moves import moves_needed, paying_reach, plans_steps
-from .notice import WITHHELD_NOTE, disclosure_notes
+from .notice import WITHHELD_NOTE
 from .predictor import Predictor, derived_predictor, ensemble_options, network_options
 from .reach import Reach
 from .recommendations import implied_options, recommendation
@@ -61,7 +61,7 @@ class DerivedSettings:
     """The name in `model.players` of each player with settings of its own, by the name of its node."""
 
     def notes(self) -> list[str]:
-        """Returns the lines that report the settings in the syntax of `--set`, and their cost in privacy."""
+        """Returns the lines that report the settings in the syntax of `--set`."""
         settings = self.assignments()
         notes = [f"derived settings: {', '.join(settings)}; a key that you give is not derived"] if settings else []
         if len(settings) > 3:  # These do not fit on a line.
@@ -69,7 +69,7 @@ class DerivedSettings:
             notes = [Detail(notes[0], f"derived settings: {', '.join(settings[:2])}, and {rest}")]
         if self.withheld:
             notes.append(WITHHELD_NOTE)
-        return [*notes, *disclosure_notes(settings)]
+        return notes
 
     def assignments(self) -> list[str]:
         """Returns each setting as `key=value`."""

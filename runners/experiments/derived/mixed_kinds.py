@@ -1,7 +1,7 @@
 """The defaults of a game in which some players name their own generator.
 
-Larger messages and the derived options of generators reveal more about private rows, so such a game derives them only
-with `model.kind: default`.
+Larger messages and rows that are passed on expose more of these generators, so such a game derives them only with
+`model.kind: default`.
 """
 
 from collections.abc import Hashable, Mapping

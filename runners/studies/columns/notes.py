@@ -3,7 +3,6 @@
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from ...experiments.derived.notice import disclosure_notes
 from ...scoring.gain_summary import METRICS, ROWS
 from ..ranking.budgets import BEST_OF, WITHIN, curve_behind
 from ..rows import ReadOnlyRows
@@ -114,7 +113,7 @@ def derived_notes(trials: ReadOnlyRows) -> list[str]:
         differing = anywhere - anywhere.intersection(*assignments)
         keys = ", ".join(sorted({one.partition("=")[0] for one in differing}))
         notes = [f"derived settings differ between trials ({keys}); see {DERIVED_SETTINGS} in table.parquet"]
-    return [*notes, *disclosure_notes(anywhere)]
+    return notes
 
 
 def as_sentence(note: str) -> str:

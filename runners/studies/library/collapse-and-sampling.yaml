@@ -17,7 +17,10 @@ variants:
     full covariance: {model.family: gaussian-full, model.dimension: 4}
     trees:
       data: {source: breast-cancer, split: {kind: iid}}
-      model: {kind: trees, options: {variables: [diagnosis, area, concavity]}}
+      model:  # Each move refits all rows, as the other models do.
+        kind: trees
+        options: {variables: [diagnosis, area, concavity], faithful: true, clusters: false, resample: false}
+        personal: {kind: null}
       play.moves: 10
       play.samples: 100
     neural:

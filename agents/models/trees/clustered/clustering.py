@@ -23,6 +23,9 @@ from .partition import partition
 MOSTLY = 0.6
 """The share of the training weight that must have a label for clusters, or a number for a column of the copula."""
 
+USUAL_LEAF = 10
+"""The default number of rows in the smallest leaf of a tree, and the least for private rows."""
+
 _MOST_COLUMNS = 80
 """The largest number of columns in the copula, whose cost is quadratic in it."""
 
@@ -35,7 +38,7 @@ _CLUSTER_SIZE = 0.7
 _SIZE_PER_COLUMN, _FREE_COLUMNS = 0.2, 4
 """In a wide table with two classes, that size is this much for each numeric column beyond the first few."""
 
-_ROWS_IF_LUMPY, _SMOOTHEST, _USUAL_LEAF = 0.1, 0.02, 10
+_ROWS_IF_LUMPY, _SMOOTHEST = 0.1, 0.02
 """With the usual leaf, a cluster of private rows has 0.1 × columns / `_lumpiness` rows or more, but needs at most five
 for each column. Small clusters of a smooth distribution add nothing but the positions of their rows.
 """
@@ -157,7 +160,7 @@ class Clustering:
             is_diagonal = label >= 0 and not _are_dependent(residuals, self._classes)
             rows_needed = _ROWS_IF_LUMPY * len(numeric) / max(_lumpiness(residuals, self._classes, rng), _SMOOTHEST)
             self._smoothing = Smoothing(rows_needed, is_diagonal)
-            size = np.inf if is_diagonal else max(size, rows_needed / _USUAL_LEAF)
+            size = np.inf if is_diagonal else max(size, rows_needed / USUAL_LEAF)
         leaf = max(size * leaf, data.weights.sum() / _FINEST)
         leaf *= 1 - 1e-9  # Sums of equal weights are inexact.
         self._members: list[Codes] = []

@@ -34,10 +34,10 @@ def trained(sources, **options):
 )
 def test_prior_survives_a_checkpoint_and_changes_no_generated_row(prior, odds, tmp_path):
     model = TreeModel(SPACE, label="y", prior=prior)
-    model.load(through_a_file(trained([OWN, RECEIVED], prior=prior).state(), tmp_path))
+    model.load(through_a_file(trained([OWN, RECEIVED], prior=prior, faithful=True).state(), tmp_path))
     one_row = 1 / len(OWN.batch)
     assert model.class_probabilities(OWN.batch)[0] == pytest.approx(np.divide(odds, sum(odds)), abs=one_row)
-    plain = trained([OWN, RECEIVED]).generate(50, np.random.default_rng(1))
+    plain = trained([OWN, RECEIVED], faithful=True).generate(50, np.random.default_rng(1))
     assert frozen(model.generate(50, np.random.default_rng(1))) == frozen(plain)
 
 

@@ -19,8 +19,8 @@ OWN, FIRST, SECOND = rows(50, 0), rows(200, 1), rows(200, 2)
 SOURCES = [Source(OWN, 0.2, own=True), Source(FIRST, 0.8, own=False)]
 
 
-def fitted(sources):
-    model = TreeModel(SPACE, label="y", clusters=True, resample=True)
+def fitted(sources, faithful=False):
+    model = TreeModel(SPACE, label="y", clusters=True, resample=True, faithful=faithful)
     model.learn(sources, np.random.default_rng(0))
     return model
 
@@ -36,7 +36,7 @@ def shared(batch, other):
 def test_a_message_has_received_rows_by_their_weights_and_no_private_row():
     sent = message(fitted([SOURCES[0], Source(FIRST, 0.6, own=False), Source(SECOND, 0.2, own=False)]))
     assert shared(sent, OWN) == 0
-    assert shared(sent, FIRST) + shared(sent, SECOND) == 160
+    assert abs(shared(sent, FIRST) + shared(sent, SECOND) - 160) < 3 * np.sqrt(200 * 0.8 * 0.2)
     assert abs(shared(sent, FIRST) - 120) < 3 * np.sqrt(160 * 0.75 * 0.25)
 
 
@@ -57,9 +57,10 @@ def test_rows_that_lack_a_variable_are_not_passed_on():
     assert shared(message(fitted([SOURCES[0], unlabelled])), FIRST) == 0
 
 
-def test_neither_a_checkpoint_nor_a_measurement_changes_later_rows():
-    untouched, restored = fitted(SOURCES), fitted([])
-    restored.load(fitted(SOURCES).state())
+@pytest.mark.parametrize("faithful", [False, True])
+def test_neither_a_checkpoint_nor_a_measurement_changes_later_rows(faithful):
+    untouched, restored = fitted(SOURCES, faithful), fitted([], faithful)
+    restored.load(fitted(SOURCES, faithful).state())
     np.testing.assert_array_equal(message(untouched)["x"], message(restored)["x"])
     for model in (untouched, restored):
         model.learn([Source(OWN, 0.5, own=True), Source(SECOND, 0.5, own=False)], np.random.default_rng(2))
@@ -67,32 +68,16 @@ def test_neither_a_checkpoint_nor_a_measurement_changes_later_rows():
     np.testing.assert_array_equal(untouched.log_density(OWN), restored.log_density(OWN))
 
 
-def test_the_checkpoint_of_a_player_postpones_the_fit_and_restores_it_exactly():
-    model, restored, without_rows = fitted(SOURCES), fitted([]), fitted([])
+@pytest.mark.parametrize("faithful", [False, True])
+def test_the_checkpoint_of_a_player_postpones_the_fit_and_restores_it_exactly(faithful):
+    model, restored, without_rows = fitted(SOURCES, faithful), fitted([], faithful), fitted([], faithful)
     state = checkpoint_of(model, [OWN])
     assert state["chain"] is None
-    assert checkpoint_of(fitted(SOURCES), [SECOND])["chain"] is not None
+    assert (checkpoint_of(fitted(SOURCES, faithful), [SECOND])["chain"] is not None) == faithful
     restore(restored, state, [OWN])
     np.testing.assert_array_equal(model.log_density(SECOND), restored.log_density(SECOND))
     without_rows.load(state)
     assert shared(without_rows.generate(100, np.random.default_rng(0)), FIRST) == 0
-
-
-def test_the_critic_sharpens_a_threshold_and_keeps_the_class_shares():
-    private = rows(400, 3)
-    model = fitted([Source(private, 1.0, own=True)])
-    sent, unselected = message(model, 2000), model.generate(2000, np.random.default_rng(1))
-    wrong = [np.sum(((b["x"][:, 0] > 0.5) | (b["x"][:, 1] > 0.8)) != b["y"]) for b in (sent, unselected)]
-    assert wrong[0] < wrong[1] - 4 * np.sqrt(sum(wrong))
-    assert abs(sent["y"].mean() - private["y"].mean()) < 4 * np.sqrt(0.25 / 2000)
-    restored = fitted([])
-    restored.load(model.state())
-    np.testing.assert_array_equal(message(restored, 2000)["x"], sent["x"])
-
-
-def test_a_noisy_label_gets_no_critic():
-    noisy = SPACE.batch({"x": FIRST["x"], "y": SECOND["y"]})
-    assert fitted([Source(noisy, 1.0, own=True)]).state()["resampler"]["critic"] is None
 
 
 def test_a_target_must_be_numeric():
@@ -100,21 +85,10 @@ def test_a_target_must_be_numeric():
         TreeModel(SPACE, target="y")
 
 
-def test_the_critic_keeps_a_group_whose_target_is_noisy():
-    rng = np.random.default_rng(0)
-    x, noisy = rng.normal(size=(800, 5)), rng.random(800) < 0.15
-    space = Space((SPACE["x"], Variable("noisy", "binary"), Variable("y", "real")))
-    y = 3 * np.abs(x).sum(axis=1) + rng.normal(size=800) * np.where(noisy, 1.5, 0.05)
-    model = TreeModel(space, clusters=True, resample=True, target="y")
-    model.learn([Source(space.batch({"x": x, "noisy": noisy, "y": y}), 1.0, own=True)], rng)
-    assert model.state()["resampler"]["critic"]["predictor"]["own"] is None
-    assert abs(message(model, 2000)["noisy"].mean() - noisy.mean()) < 4 * np.sqrt(0.15 * 0.85 / 2000)
-
-
 @pytest.mark.parametrize(("factor", "stored"), [(1, np.int8), (1000, np.int16), (2**31, np.float64), (0.5, np.float64)])
 def test_received_rows_are_kept_in_the_smallest_exact_type(factor, stored):
     x = factor * np.random.default_rng(3).integers(-9, 10, FIRST["x"].shape).astype(float)
     received = SPACE.batch({"x": x, "y": FIRST["y"]})
-    model = fitted([Source(OWN, 1e-9, own=True), Source(received, 1.0, own=False)])
+    model = fitted([Source(OWN, 1e-9, own=True), Source(received, 1.0, own=False)], faithful=True)
     assert model.state()["resampler"]["values"].dtype == stored
     np.testing.assert_array_equal(np.sort(message(model)["x"], axis=0), np.sort(x, axis=0))

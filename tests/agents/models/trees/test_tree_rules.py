@@ -54,7 +54,7 @@ def sources(data, weight=1.0):
 
 
 def fitted(data, epsilon=np.inf):
-    model = TreeModel(data.batch.space, label="status", privacy=Privacy(epsilon, seed=1))
+    model = TreeModel(data.batch.space, label="status", faithful=len(data) < 5, privacy=Privacy(epsilon, seed=1))
     model.learn(sources(data), np.random.default_rng(0))
     return model
 

@@ -166,7 +166,7 @@ def test_rounded_values_that_repeat_in_messages_do_not_become_a_closed_list():
     rng = np.random.default_rng(0)
     data = Dataset.of({"bmi": rng.normal(27, 4, 660).round(1), "age": rng.integers(20, 80, 660)}, model_gaps=True)
     own, received = data.batch.select(slice(60)), data.batch.select(slice(60, None))
-    model = TreeModel(data.batch.space)
+    model = TreeModel(data.batch.space, faithful=True)
     model.learn([Source(own, 0.3, own=True), Source(received, 0.7)], rng)
     seen, generated = data.table(data.batch)["bmi"], data.table(model.generate(5000, rng))["bmi"]
     assert set(generated) - set(seen)
@@ -182,7 +182,7 @@ def test_the_sampling_noise_of_a_message_is_fitted_no_more_than_that_of_private_
     rows = answers(2500, np.random.default_rng(0))
     train, test, densities = rows.select(slice(500)), rows.select(slice(500, None)), []
     for own in (True, False):
-        model = TreeModel(rows.space)
+        model = TreeModel(rows.space, faithful=True)
         model.learn([Source(train, 1.0, own=own)], np.random.default_rng(0))
         densities.append(model.log_density(test))
     assert densities[1] == pytest.approx(densities[0])

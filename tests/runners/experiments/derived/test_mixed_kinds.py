@@ -128,7 +128,6 @@ def test_a_player_that_names_plain_trees_keeps_them(tmp_path):
     ready = prepared(tmp_path, DEFAULT, "model.players.0.kind=trees")
     assert ["clusters" in options for _, _, options in senders(ready)] == [False, True, True, True]
     assert senders(prepare(ready.experiment, examined=False)) == senders(ready)
-    assert "reveal more" in ready.derived.notes()[-1]
 
 
 def test_default_changes_nothing_without_own_kinds(tmp_path):

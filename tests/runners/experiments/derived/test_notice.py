@@ -7,11 +7,9 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from nashgossip.games.privacy import PrivacyWarning
 from nashgossip.runners import build_game, load_experiment, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.derived import notice
-from nashgossip.runners.studies.columns.notes import DERIVED_SETTINGS, derived_notes
 
 from ...cli.pictures import no_pictures as no_pictures
 
@@ -70,21 +68,3 @@ def test_a_study_logs_once_and_its_command_only_prints(caplog, tmp_path):
     study("s", jobs=1)
     [message] = notices(caplog)
     assert "play.moves" in message
-
-
-@pytest.mark.parametrize(
-    "given", [{}, {"model.kind": "trees"}, {"privacy": {"epsilon": 8, "recipe": True, "secret": False}}], ids=str
-)
-def test_a_table_without_a_model_or_budget_logs_that_messages_reveal_more(caplog, tmp_path, given):
-    values = np.random.default_rng(0).normal(size=60)
-    (tmp_path / "t.csv").write_text("x,y\n" + "".join(f"{x:.3f},{'ab'[k % 2]}\n" for k, x in enumerate(values)))
-    content = PAIR | {"data": {"source": "table", "file": "t.csv", "label": "y"}, "model": {}}
-    with warnings.catch_warnings(action="ignore", category=PrivacyWarning):
-        build_game(load_experiment(content, given))
-    assert sum("reveal more" in line and "model.kind=trees" in line for line in caplog.messages) == (not given)
-
-
-def test_a_study_notes_the_larger_leak_if_any_trial_has_it():
-    trials = [{DERIVED_SETTINGS: "play.moves=3"}, {DERIVED_SETTINGS: "play.moves=3, model.options.clusters=true"}]
-    assert "reveal more" in derived_notes(trials)[-1]
-    assert "reveal more" not in derived_notes(trials[:1])[-1]

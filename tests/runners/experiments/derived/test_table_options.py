@@ -36,7 +36,7 @@ def experiment(folder, y, *settings, skewed=True):
     [
         (HALVES, (), {"prior": "equal", **SCALE, **DEFAULT}),
         (FIFTHS, (), {"prior": "received", **SCALE, **DEFAULT}),
-        (HALVES, ("model.kind=trees",), {"prior": "equal", **SCALE}),
+        (HALVES, ("model.kind=trees",), {"prior": "equal", **SCALE, **DEFAULT}),
         (HALVES, ("model.options.prior=fitted",), {"prior": "fitted", **SCALE, **DEFAULT}),
         (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal", "resample": True}),
         (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {}),
@@ -59,10 +59,10 @@ def test_no_prior_is_derived_without_label_skew(tmp_path):
         ("seed=0", "ensemble"),
         ("data.where=players", "ensemble"),
         ("model.personal.kind=null", None),
-        ("model.kind=trees", None),
+        ("model.kind=trees", "ensemble"),
     ],
 )
-def test_only_the_default_model_gets_the_predictor(setting, kind, tmp_path):
+def test_the_trees_get_the_predictor(setting, kind, tmp_path):
     ready = prepare(experiment(tmp_path, HALVES, "play.runner=ray", setting), answer_here, examined=False)
     assert ready.experiment.model.personal.kind == kind
     assert {spec.personal and spec.personal.kind for spec in ready.game.specs.values()} == {kind}

@@ -18,7 +18,6 @@ from nashgossip.agents.models.ensemble.committee import _trend
 from nashgossip.agents.models.ensemble.discriminant import Rows
 from nashgossip.agents.models.ensemble.model import EnsembleClassifier, EnsembleRegressor
 from nashgossip.agents.models.ensemble.stacking import out_of_fold
-from nashgossip.agents.models.trees.critic import Critic
 from nashgossip.agents.personal.sources import validated_sources
 from nashgossip.agents.weighting.learned.moments import Moments
 from nashgossip.agents.weighting.learned.statistics import SufficientStatistics
@@ -160,17 +159,6 @@ def test_repeated_visits_do_not_change_the_variance_for_learned_weights(statisti
     once, often = statistics(with_groups(visits(12, 1), None)), statistics(visits(12, 10))
     expected, found = (one.variances([FAMILY.space], one.own)[0] for one in (once, often))
     np.testing.assert_allclose(found, expected, rtol=1e-6)
-
-
-@pytest.mark.slow
-def test_the_critic_does_not_demand_a_memorised_target():
-    space = Space((*FAMILY.space, Variable("y", "real")))
-    real, new = visits(40, 8), visits(500, 1, seed=1)
-    noise = np.random.default_rng(2).normal(size=540)
-    private = space.batch({"x": real["x"], "y": noise[:40].repeat(8)})
-    generated = space.batch({"x": new["x"], "y": noise[40:]})
-    assert Critic.fit(private, generated, "y", np.random.default_rng(0)) is not None
-    assert Critic.fit(with_groups(private, groups_of([real])), generated, "y", np.random.default_rng(0)) is None
 
 
 def test_equal_visits_of_one_patient_do_not_explain_copies():

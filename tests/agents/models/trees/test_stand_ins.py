@@ -1,0 +1,146 @@
+"""The protection of the table model's private rows: rare values stay at their site, and members stay hidden."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.metrics import roc_auc_score
+
+from nashgossip.agents import Source, TreeModel
+from nashgossip.agents.models.protocol import TooFewRowsError, lift_budget
+from nashgossip.games import Dataset
+
+DERIVED = {"clusters": True, "resample": True}
+KINDS = {"remark": "categorical"}
+ROWS = 200
+
+
+def site(rng):
+    """Each of the first rows has a rare remark, amount, town, fee, outlier, text or class."""
+    x = rng.normal(size=ROWS)
+    town = rng.choice(["Oslo", "Rome"], ROWS).astype(object)
+    town[:4] = "Visby"
+    table = pd.DataFrame(
+        {
+            "x": x.round(6),
+            "amount": np.where(rng.random(ROWS) < 0.5, 0, rng.lognormal(8, 1, ROWS).round(2)),
+            "town": town,
+            "fee": pd.Series(town).map({"Oslo": 10.25, "Rome": 31.75, "Visby": 77.77}),
+            "remark": "none",
+            "level": rng.uniform(5, 90, ROWS).round(3).astype(str),
+            "ill": np.where(x > 0, "yes", "no"),
+        }
+    )
+    table.loc[:9, "remark"] = [f"call 555-01{k}" for k in range(10)]
+    table.loc[:3, "amount"] = 1234.56
+    table.loc[4:7, "x"] = 99999.0
+    table.loc[:3, "level"] = "<5"
+    table.loc[0, "ill"] = "unsure"
+    return table
+
+
+def fitted(data, rows=slice(None), received=(), seed=0, **options):
+    model = TreeModel(data.batch.space, label=data.label, **options)
+    model.learn([Source(data.batch.select(rows), 1.0, own=True), *received], np.random.default_rng(seed))
+    return model
+
+
+def outputs(data, model):
+    """Returns a message and rows of the whole model, as one table."""
+    rng = np.random.default_rng(1)
+    return pd.concat([data.table(model._generate_message(4000, rng)), data.table(model.generate(4000, rng))])
+
+
+def rare_values(real, generated):
+    counts = {name: real[name].value_counts() for name in ("x", "amount", "town", "fee", "remark")}
+    return {name for name, count in counts.items() if generated[name].isin(count.index[count < 5]).mean() > 0.001}
+
+
+@pytest.mark.parametrize("options", [DERIVED, {}], ids=["derived", "plain"])
+def test_rare_values_are_not_generated_but_common_ones_and_all_classes_are(options):
+    real = site(np.random.default_rng(0))
+    data = Dataset.of(real, "ill", model_gaps=True, kinds=KINDS)
+    rows = outputs(data, fitted(data, **options))
+    assert not rare_values(real, rows)
+    assert set(zip(rows.town, rows.fee.astype(float), strict=True)) == {("Oslo", 10.25), ("Rome", 31.75)}
+    assert set(rows.remark) == {"none"}
+    assert "<5" not in set(rows.level)
+    assert set(rows.ill) == {"yes", "no", "unsure"}
+    assert rows.amount.max() < real.amount.max()
+    assert (rows.amount == 0).mean() == pytest.approx((real.amount == 0).mean(), abs=3 * np.sqrt(0.25 / ROWS))
+
+
+def test_a_faithful_model_and_one_that_sends_nothing_keep_rare_values():
+    real = site(np.random.default_rng(0))
+    data = Dataset.of(real, "ill", model_gaps=True, kinds=KINDS)
+    faithful, lifted = fitted(data, faithful=True), TreeModel(data.batch.space, label="ill")
+    assert {"amount", "town", "remark"} <= rare_values(real, outputs(data, faithful))
+    lift_budget(lifted)
+    lifted.learn([Source(data.batch, 1.0, own=True)], np.random.default_rng(0))
+    assert outputs(data, lifted).equals(outputs(data, faithful))
+
+
+def test_a_declared_category_of_one_row_is_generated():
+    drugs = [f"drug {k}" for k in range(8)]
+    table = {"drug": ["none"] * 32 + drugs, "x": np.random.default_rng(0).normal(size=40)}
+    schema = {"columns": {"drug": {"kind": "categorical", "categories": ["none", *drugs]}}}
+    data = Dataset.of(table, schema=schema, model_gaps=True)
+    assert set(outputs(data, fitted(data, **DERIVED)).drug) == {"none", *drugs}
+
+
+def test_a_site_with_only_rare_categories_generates_those_that_are_common_elsewhere():
+    table = {"remark": [f"call {k}" for k in range(10)] + ["none"] * 90, "x": np.random.default_rng(0).normal(size=100)}
+    data = Dataset.of(table, model_gaps=True, kinds=KINDS)
+    assert set(outputs(data, fitted(data, slice(10), **DERIVED)).remark) == {"none"}
+
+
+def test_a_column_without_any_common_category_stays_empty():
+    table = {"remark": [f"call {k // 3}" for k in range(30)], "x": np.random.default_rng(0).normal(size=30)}
+    data = Dataset.of(table, model_gaps=True, kinds=KINDS)
+    assert outputs(data, fitted(data, **DERIVED)).remark.isna().all()
+
+
+def test_fewer_than_five_private_rows_are_not_used():
+    data = Dataset.of({"x": np.r_[np.full(4, 50.5), np.random.default_rng(0).normal(size=100)]}, model_gaps=True)
+    with pytest.raises(TooFewRowsError, match="at least 5 private rows"):
+        fitted(data, slice(4))
+    assert outputs(data, fitted(data, slice(4), [Source(data.batch.select(slice(4, None)), 1.0)])).x.max() < 5
+
+
+def test_later_moves_and_other_seeds_send_the_same_stand_ins_and_other_rows_do_not():
+    data = Dataset.of(site(np.random.default_rng(0)), "ill", model_gaps=True, kinds=KINDS)
+
+    def sent(model):
+        return set(model._generate_message(20_000, np.random.default_rng(0))["x"])
+
+    model = fitted(data, **DERIVED)
+    first = sent(model)
+    model.learn([Source(data.batch, 0.3, own=True)], np.random.default_rng(5))
+    assert first == sent(model) == sent(fitted(data, seed=1, **DERIVED))
+    assert len(first & sent(fitted(data, slice(1, None), **DERIVED))) < 0.01 * len(first)
+
+
+def exact_values(candidates, sent):
+    """Compares how often each value is sent with how common it is among the candidates."""
+    found, usual = ((candidates[:, None] == rows).mean(axis=1) for rows in (sent, candidates))
+    return np.log((found + 0.001) / (usual + 0.001)).sum(axis=1)
+
+
+def second_moments(candidates, sent):
+    """The log-likelihood ratio of the sent rows' Gaussian and the true one."""
+    centred = candidates - sent.mean(axis=0)
+    precision = np.linalg.inv(np.cov(sent.T) + 1e-3 * np.eye(sent.shape[1]))
+    return (candidates**2).sum(axis=1) - (centred @ precision * centred).sum(axis=1)
+
+
+@pytest.mark.parametrize(("columns", "decimals", "attack"), [(20, 6, second_moments), (20, 1, exact_values)])
+def test_an_attack_finds_the_members_of_the_faithful_model_only(columns, decimals, attack):
+    x = np.random.default_rng(0).normal(size=(2 * ROWS, columns)).round(decimals)
+    data = Dataset.of(pd.DataFrame(x).add_prefix("x"), model_gaps=True)
+    aucs = []
+    for faithful in (False, True):
+        model = fitted(data, slice(ROWS), faithful=faithful, **DERIVED)
+        message = model._generate_message(2000, np.random.default_rng(0))
+        scores = attack(x, data.table(message).to_numpy(float).round(decimals))
+        aucs.append(roc_auc_score(np.arange(len(x)) < ROWS, scores))
+    error = np.sqrt(1 / (6 * ROWS))
+    assert aucs[0] < min(0.7, aucs[1] - 2 * error)

@@ -5,12 +5,15 @@ experiment:
   topology: {generator: complete, arguments: {n: 4}}
   alpha: {self_weight: 0.3}
   data: {source: adult, split: {kind: iid, options: {rows: 1000}}, holdout: 0.8}
-  model: {kind: trees}
+  model: {kind: naive-bayes}
   play: {runner: rounds, moves: 5, samples: 50, measure: 0, baseline: false}
 variants:
+  kind:
+    naive-bayes: {}
+    trees: {model: {kind: trees, options: {faithful: true, clusters: false, resample: false}, personal: {kind: null}}}
   sent: {independent: {}, stratified: {gossip.sampling: stratified}, doubled: {play.samples: 100}}
 vary:
-  model.kind: [naive-bayes, trees]
+  kind: [naive-bayes, trees]
   sent: [independent, stratified, doubled]
 seeds: [0, 1, 2, 3]
 curves: false

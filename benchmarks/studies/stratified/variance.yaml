@@ -6,11 +6,11 @@ experiment:
   topology: {generator: complete, arguments: {n: 1}}
   alpha: {self_weight: 1.0}
   data: {source: adult, split: {kind: iid, options: {rows: 2000}}, holdout: 0.0}
-  model: {kind: trees}
+  model: {kind: naive-bayes}
   play: {runner: rounds, moves: 1, measure: 0, baseline: false, metrics: {variance_ratio: "benchmarks.studies.stratified.metrics:variance_ratio"}}
 variants:
   generator:
-    trees: {}
+    trees: {model: {kind: trees, options: {faithful: true, clusters: false, resample: false}, personal: {kind: null}}}
     naive-bayes: {model.kind: naive-bayes}
     ppca: {data: {source: digits}, model.kind: ppca}
     hvae:

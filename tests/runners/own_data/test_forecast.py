@@ -70,7 +70,7 @@ def test_rounds_follow_the_linear_algebra_of_the_mean_features():
     noise = np.cumsum([0, *((power**2 @ variance).mean() for power in powers[1:])])
     bias = np.array([((power @ (own - equilibrium)) ** 2).mean() for power in powers])
 
-    found = forecast(settings={"model.kind": "trees"})  # The rows of plain trees are independent.
+    found = forecast(settings={"model.options.resample": False})  # The rows of a message are then independent.
     curve, (point,) = found.frame("curves"), found.frame().to_dict("records")
     expected = np.sqrt(bias + noise)[: len(curve)]
     np.testing.assert_allclose(curve["predicted_error_rms"], expected, rtol=2e-3)  # Effective rows are whole numbers.

@@ -122,6 +122,22 @@ class Component:
         coupling *= directions[gains > 0].any(axis=0)
         return Component(label, weight, rows, centre, noise, directions, lengths, gains, coupling, codes, low, step)
 
+    @staticmethod
+    def of_censored(
+        label: int, rows: float, mean: Array, factors: Array, residual: Array, bounds: Array, columns: Columns
+    ) -> "Component":
+        """Returns a component of continuous values with about these moments, within standardised bounds `[2, d]`."""
+        whole = np.zeros(columns.size, bool)
+        for _, scale, at in columns:
+            whole[at][scale.whole] = True
+            if scale.tails is not None:
+                whole[at][scale.tails.positions] = False
+        gaussian = Component.of_gaussian(label, rows, rows, mean, factors, residual, columns)
+        component = gaussian.censored(bounds[0], bounds[1], whole, columns)
+        quantiles = component.low[:, None] + component.step[:, None] * component.codes
+        gains, coupling = _copula(component.loadings, component.lengths**2 + component.residual, quantiles)
+        return replace(component, gains=gains, coupling=coupling * component.directions[gains > 0].any(axis=0))
+
     def within(self, lowest: Array, highest: Array, columns: Columns) -> "Component":
         """Returns the component with the values of continuous variables clipped to standardised bounds `[d]`."""
         quantiles = (self.low[:, None] + self.step[:, None] * self.codes).clip(lowest[:, None], highest[:, None])

@@ -1,5 +1,7 @@
 """The description of the low-rank mixture, with the options that it recommends."""
 
+from dataclasses import replace
+
 from ....games import PlayerSpec
 from ....games.model_traits import ModelTags
 from ....games.privacy import noise_multiplier
@@ -37,7 +39,11 @@ def _recommend(game: GameSummary) -> Recommendation:
     if game.has_budget or not (_have_one_array(game) or any(game.targets)):
         return Recommendation()
     if game.is_default and "covariance" not in game.given:
-        return _with_shared_covariance(game, _capacity(game))
+        if game.is_faithful:
+            return _with_shared_covariance(game, _capacity(game))
+        # The generator knows the private rows only with noise. A predictor learns from them as they are.
+        options = _capacity(game) | ({"resample": True} if game.may_resample else {})
+        return replace(_with_shared_covariance(game, options), wants_predictor=True)
     return Recommendation(options=_capacity(game) if _cluster_limit(game) < MAX_CLUSTERS else {})
 
 

@@ -35,7 +35,8 @@ from .discriminant import Discriminant
 from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_variables
 from .parts import mixture_parts, read_mixture
 from .private.pool import Pool
-from .private.rows import PrivateRows, total_weight
+from .private.rows import PrivateRows, stand_ins, total_weight
+from .protected.fitting import protected_mixture
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
@@ -46,6 +47,11 @@ _BACKGROUND = 1e-6
 
 class LowRankMixtureModel:
     """A mixture of low-rank Gaussians for each class, with the marginal distributions of the training rows.
+
+    The private rows are read once, and replaced by a mixture of their noisy moments; see `protected_mixture`. The noise
+    is just strong enough to keep membership inference weak, so it is large only for few rows of many values. This is no
+    privacy guarantee. A player needs ten different private rows, and is trained on received rows alone if it has fewer.
+    The following describes the fit to rows of this mixture and received rows, or with `faithful` to the private rows.
 
     Each call of `learn` refits the model. The rows of a class are clustered by weighted k-means. Each cluster gets a
     Gaussian with the covariance WᵀW + Ψ, where W has low rank and Ψ is diagonal, and a quantile map for each value.
@@ -72,7 +78,7 @@ class LowRankMixtureModel:
     covariances, repeated rows count once, and a class with only one such row is left out. Shorter vectors are not
     checked for copies, so with a shared covariance a class needs four of them. This is not a privacy guarantee.
 
-    With a privacy budget, the private rows are read once, through noisy counts and moments of clusters. The model is
+    With a privacy budget, the private rows are instead read through noisy counts and moments of clusters. The model is
     then this release, or is fitted to rows drawn from it and to received rows. Noisy counts decide which classes the
     player has. The mean and the covariance of each class give principal axes, along which four steps of k-means find
     the clusters. A row belongs to one class and one cluster, so these do not divide the budget. Only the total number
@@ -92,17 +98,17 @@ class LowRankMixtureModel:
             `shared`, the values of a discrete variable or an image share one scale.
         label: the class variable. By default it is the categorical variable, if there is exactly one. The others are
             modelled as one bit for each category, and rule out `resample`.
-        rows_per_cluster: the effective number of rows per cluster in a class with private rows. Fewer rows give better
-            samples, and reveal more about the private rows. A class that is known only from received rows has at most
+        rows_per_cluster: the effective number of rows per cluster in a class with private rows. A class that is known only from received rows has at most
             125 rows per cluster.
         max_clusters: the largest number of clusters of one class. A cluster takes about 100 bytes per value of a row.
         rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
         covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
             than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
             such as labelled images. `shared` fits clusters with correlated residuals.
-        resample: whether a player with a privacy budget sends rows of its release and received rows, by their weights.
-            The mixture of all rows, which every public method uses, is then fitted only when it is needed. Rows that
-            lack variables are never passed on. Do not use it if a neighbour sends real rows.
+        resample: whether a player sends rows of its noisy mixture and received rows, by their weights. The mixture of
+            all rows, which every public method uses, is then fitted only when it is needed. Rows that lack variables are
+            never passed on, and neither does a `faithful` model without a budget pass on any. Do not use it if a
+            neighbour sends real rows.
         faithful: whether to fit the private rows without protection, which suits only public data.
         privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
             Without either, the variable's centres and scales are estimated within the budget.
@@ -175,6 +181,7 @@ class LowRankMixtureModel:
         self._mixture: Mixture | None = None
         self._equal_priors = False
         self._discriminants: dict[bytes, Discriminant] = {}  # They are built on demand, for each mask of columns.
+        self._protected: tuple[list[bytes], Mixture] | None = None  # with the digests of its private rows
         self._private = None
         if privacy is not None and privacy.finite:
             self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
@@ -202,17 +209,29 @@ class LowRankMixtureModel:
         own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
         if sources:
             self._pool = None
-        if self._private is not None and self.accountant is not None and own:
-            released = self._private.released(own)
+        # Under a budget, not even the class shares of the private rows may be used.
+        if sources and self._label is not None and self.accountant is None:
+            self._equal_priors = has_label_skew(sources, self._label.name)
+        if own and (self.accountant is not None or not self._faithful):
+            try:
+                released = self._released(own)
+            except TooFewRowsError:
+                if not received:
+                    raise
+                self._fit(received, rng)
+                return
             whole = released.columns.variables == self._values and len(set(released.labels == ANY_CLASS)) == 1
             if whole and not received:
                 self._mixture = released
                 return
             if whole and self._resamples and self._are_complete(released, received):
-                self._pool = Pool.of(self.space, released, total_weight(own), received, rng)
+                self._pool = Pool.of(
+                    self.space, released, total_weight(own), received, rng, keep_means=bool(self._private)
+                )
                 self._mixture = None
                 return
-            sources = [*self._private.stand_ins(own, rng), *received]
+            rows = None if self._private is None else self._private.rows
+            sources = [*stand_ins(released, self._label, own, rng, rows), *received]
         if sources:
             self._fit(sources, rng)
 
@@ -247,6 +266,8 @@ class LowRankMixtureModel:
 
     def _expected_variance(self, concentration: float, *, balanced: bool) -> float:
         """Returns the factor of `_message_noise` for large messages."""
+        if self._resamples and self._private is None and not self._faithful:
+            return (1 - concentration) / 2
         return MATCHED_VARIANCE if balanced and self._covariance == "shared" else 1.0
 
     @property
@@ -328,14 +349,24 @@ class LowRankMixtureModel:
         if self._private is not None and self.accountant is not None:
             self._private.load(state["privacy"])
 
+    def _released(self, own: Sequence[Source]) -> Mixture:
+        """Returns the mixture that stands for the private rows. It is fitted again only if they have changed."""
+        if self._private is not None:
+            return self._private.released(own)
+        batches = [source.batch for source in own]
+        digests = [batch.digest() for batch in batches]
+        if self._protected is None or self._protected[0] != digests:
+            labels = np.concatenate([self._labels(batch) for batch in batches])
+            most = 1 if self._covariance == "pooled" else self._max_clusters
+            self._protected = digests, protected_mixture(self._values, batches, labels, self._rows_per_cluster, most)
+        return self._protected[1]
+
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         covariance = self._chosen_covariance(sources)
         if covariance == "shared" and not self._are_images(sources):
             self._mixture = self._shared_or_pooled(sources, rng)
         else:
             self._mixture = self._mixture_with(covariance, sources, rng)
-        is_shared = self._mixture.shared is not None
-        self._equal_priors = is_shared and self._label is not None and has_label_skew(sources, self._label.name)
 
     def _shared_or_pooled(self, sources: Sequence[Source], rng: np.random.Generator) -> Mixture:
         """Fits clusters, or pools if a class varies in so few values that its clusters would copy its rows."""

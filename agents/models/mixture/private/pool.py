@@ -1,4 +1,4 @@
-"""The rows that a player with a privacy budget passes on, instead of rows of a mixture that was fitted to them."""
+"""The rows that a player passes on, instead of rows of a mixture that was fitted to them."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from .....games import Batch, Space
 from .....games.variables.variable import holds_integers
 from ...protocol import Array, Source, State
 from ...sampling import allocate, allocated_indices, class_weights, classes_of
-from ..mixture import ANY_CLASS, Mixture, no_variables
+from ..mixture import ANY_CLASS, MATCHED_VARIANCE, Mixture, no_variables
 
 _FEWEST_ROWS, _FEWEST_PER_CLASS = 2000, 50
 """The smallest size of a pool, and of each of its classes."""
@@ -23,20 +23,29 @@ class Pool:
     """A sample of α_ii q_i + Σ_j α_ij p_j, where q_i is the release, and received rows stand for the p_j.
 
     It has equally many `rows` of each class, and `shares` holds the probabilities of the classes. A refit at each hop
-    would distort the releases, whose class means are all that a tight budget leaves. Resampling would add an error to
-    these means, so the chosen rows of a class are shifted to the mean of those from which they were chosen.
+    would distort the releases.
     """
 
     rows: Batch
     label: str | None
     shares: Array
-    released: float  # The share of the rows that were newly drawn from the release.
+    released: float  # The variance of its class means, relative to that of as many independent rows.
 
     @staticmethod
     def of(
-        space: Space, release: Mixture, weight: float, received: Sequence[Source], rng: np.random.Generator
+        space: Space,
+        release: Mixture,
+        weight: float,
+        received: Sequence[Source],
+        rng: np.random.Generator,
+        *,
+        keep_means: bool = True,
     ) -> "Pool":
-        """Mixes a release that has the given weight with sources. All of them must have every variable of `space`."""
+        """Mixes a release that has the given weight with sources. All of them must have every variable of `space`.
+
+        With `keep_means`, the chosen rows of a class are shifted to the mean of those from which they were chosen. This
+        suits a tight budget, which leaves little but the class means. It moves values off their levels.
+        """
         label = space.labels[0] if space.labels else None
         classes = 1 if label is None else space[label].categories or 1
         labels = [classes_of(source.batch, label) for source in received]
@@ -55,9 +64,13 @@ class Pool:
                 having = [(s, y) for s, y in zip(received, labels, strict=True) if (y == c).any()]
                 rows = [s.batch if (y == c).all() else s.batch.select(np.flatnonzero(y == c)) for s, y in having]
                 weights = np.repeat([s.weight / len(y) for s, y in having], list(map(len, rows)))
-                parts.append(_resampled(space, rows, weights, size - new, rng))
+                parts.append(_resampled(space, rows, weights, size - new, rng, keep_means))
         arrays = {name: np.concatenate([part[name] for part in parts]) for name in space.names}
-        return Pool(space.batch(arrays), label, masses / masses.sum(), float(weight / masses.sum()))
+        variance = float(weight / masses.sum())
+        if not keep_means:  # The received rows were drawn without replacement.
+            passed_on = 1 - variance
+            variance = MATCHED_VARIANCE * variance + passed_on * max(1 - passed_on * total / sum(map(len, labels)), 0)
+        return Pool(space.batch(arrays), label, masses / masses.sum(), variance)
 
     def draw(self, wanted: int | Batch, rng: np.random.Generator) -> Batch:
         """Returns a number of rows, or one row for each given label. No row is repeated before all others are used."""
@@ -94,9 +107,9 @@ class Pool:
 
 
 def _resampled(
-    space: Space, batches: Sequence[Batch], weights: Array, n: int, rng: np.random.Generator
+    space: Space, batches: Sequence[Batch], weights: Array, n: int, rng: np.random.Generator, keep_mean: bool
 ) -> dict[str, NDArray[Any]]:
-    """Draws n rows by their weights. Continuous values are shifted to the weighted mean, within their range."""
+    """Draws n rows by their weights. With `keep_mean`, real values are shifted to their mean, within their range."""
     weights = weights / weights.sum()
     order = rng.permutation(len(weights))
     chosen = np.repeat(order, allocate(weights[order].tolist(), n, rng))
@@ -104,7 +117,7 @@ def _resampled(
     for variable in space:
         values = np.concatenate([batch[variable.name] for batch in batches])
         arrays[variable.name] = drawn = values[chosen]
-        if variable.kind == "real" and not holds_integers(variable):
+        if keep_mean and variable.kind == "real" and not holds_integers(variable):
             drawn += np.tensordot(weights, values, 1) - drawn.mean(axis=0)
             np.clip(drawn, values.min(axis=0), values.max(axis=0), out=drawn)
     return arrays

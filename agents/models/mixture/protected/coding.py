@@ -1,0 +1,171 @@
+"""The coordinates in which the private values of one variable are measured, and the form in which they are generated."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import final
+
+import numpy as np
+
+from .....games import Variable
+from .....games.variables.variable import FEWEST_ROWS
+from ...protocol import Array
+from ..columns import CODES, Scale
+from ..tails import Tails
+from .noise import noisy_mean
+
+_MOST_CHANNELS = 4
+"""A longer axis may be one of space or time."""
+
+_SHORTEST_SIGNAL = 100
+"""A shorter vector is never taken for a signal, even if its neighbouring values are correlated."""
+
+_SMOOTH = 0.3
+"""The mean correlation of neighbouring values from which on an axis gets the cosine transform."""
+
+_BLUR = 1 / 16
+"""The width over which the variances of neighbouring frequencies are averaged, as a part of their axis."""
+
+_HEAVY = 12.0
+"""A column is heavy-tailed if its fence is this many times as far from its median as its typical value."""
+
+_SPREAD_EXPOSURE = 0.1
+"""The exposure of the spreads of a vector's columns."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Coding:
+    """Maps the values of a variable to nearly uncorrelated coordinates, without revealing single rows.
+
+    The coordinates of an image or a signal are its cosine coefficients, and those of a vector are its scaled values.
+
+    Arguments:
+        scale: the spreads, the compression of tails, and the rounding of generated values. Its centre is 0.
+        axes: the axes of a row along which the cosine transform is taken.
+        bounds: the lowest and the highest scaled values, `[2, size]`. They are equal for a constant column.
+    """
+
+    variable: Variable
+    scale: Scale
+    axes: tuple[int, ...]
+    bounds: Array
+
+    @staticmethod
+    def fit(variable: Variable, x: Array, rng: np.random.Generator) -> tuple["Coding", Array]:
+        """Returns the coding for private values `[n, size]`, and their coordinates."""
+        from scipy.fft import dctn  # imported late, so that actors start without SciPy
+
+        axes = _smooth_axes(x.reshape(len(x), *variable.shape))
+        bounds = _frequent_bounds(x, variable, axes)
+        whole = np.flatnonzero((x == np.rint(x)).all(axis=0))
+        non_negative = np.flatnonzero((x >= 0).all(axis=0))
+        grid = _frequent_levels(x)
+        tails = None
+        if axes:
+            variances = x.var(axis=0).reshape(variable.shape).mean(axis=axes, keepdims=True)
+            spread = np.broadcast_to(np.sqrt(variances), variable.shape).ravel()
+            # Single pixels must not show which of them are always 0 or 1.
+            whole = whole if len(whole) == variable.size else whole[:0]
+            non_negative = non_negative if len(non_negative) == variable.size else non_negative[:0]
+        else:
+            x, tails = _without_outliers(x)
+            is_constant = np.ptp(x, axis=0) == 0
+            bounds[:, is_constant] = x[0, is_constant]
+            if tails is not None:
+                x, bounds = tails.compressed(x), tails.compressed(bounds)
+            spread = np.ones(variable.size)
+            if not is_constant.all():
+                spread[~is_constant] = _noisy_spreads(x[:, ~is_constant], rng)
+        spread = np.where(spread > 0, spread, 1.0)
+        scale = Scale(0.0, spread, np.empty(0), grid, whole, non_negative, tails)
+        coding = Coding(variable, scale, axes, bounds / spread)
+        return coding, coding._transformed(dctn, x / spread)
+
+    def scaled_values(self, coordinates: Array) -> Array:
+        """Returns the scaled values that have these coordinates, `[n, size]`."""
+        from scipy.fft import idctn
+
+        return self._transformed(idctn, coordinates)
+
+    def rough_variances(self, residuals: Array) -> Array:
+        """Returns the variances of centred coordinates `[n, size]`, each averaged over many similar coordinates."""
+        from scipy.ndimage import gaussian_filter
+
+        variances = (residuals**2).mean(axis=0)
+        if not self.axes:
+            varies = self.bounds[0] < self.bounds[1]
+            return np.asarray(varies * variances.sum() / max(varies.sum(), 1))
+        shape = self.variable.shape
+        widths = [_BLUR * side * (axis in self.axes and side > _MOST_CHANNELS) for axis, side in enumerate(shape)]
+        logs = np.log(variances.reshape(shape).clip(min=1e-12))
+        return np.asarray(np.exp(gaussian_filter(logs, widths, mode="nearest")).ravel())
+
+    def _transformed(self, transform: Callable[..., Array], x: Array) -> Array:
+        if not self.axes:
+            return x
+        rows = x.reshape(len(x), *self.variable.shape)
+        return transform(rows, axes=[axis + 1 for axis in self.axes], norm="ortho").reshape(x.shape)
+
+
+def _smooth_axes(rows: Array) -> tuple[int, ...]:
+    """Returns the axes of a row along which neighbouring values are correlated, unless all of them are short."""
+    shape = rows.shape[1:]
+    if len(shape) < 2 and rows[0].size < _SHORTEST_SIGNAL:
+        return ()
+    centred = rows - rows.mean(axis=0)
+    variance = np.mean(centred**2)
+    axes = []
+    for axis, side in enumerate(shape):
+        lines = np.moveaxis(centred, axis + 1, 0)
+        if side > 1 and np.mean(lines[1:] * lines[:-1]) > _SMOOTH * variance:
+            axes.append(axis)
+    return tuple(axes) if any(shape[axis] > _MOST_CHANNELS for axis in axes) else ()
+
+
+def _frequent_bounds(x: Array, variable: Variable, axes: tuple[int, ...]) -> Array:
+    """Returns the extremes that several rows reach, or else the declared bounds, `[2, size]`.
+
+    The values along `axes` have common bounds.
+    """
+    rows = x.reshape(len(x), *variable.shape)
+    bounds = []
+    for extreme, declared in zip((np.min, np.max), variable.bounds, strict=True):
+        of_rows = extreme(rows, axis=tuple(axis + 1 for axis in axes), keepdims=True)
+        bound = extreme(of_rows, axis=0)
+        is_frequent = (of_rows == bound).sum(axis=0) >= FEWEST_ROWS
+        bounds.append(np.broadcast_to(np.where(is_frequent, bound, declared), variable.shape).ravel())
+    return np.stack(bounds)
+
+
+def _frequent_levels(x: Array) -> Array:
+    """Returns the frequent values of a discrete variable, such as grey levels, and none for a continuous one."""
+    levels, counts = np.unique(x[:: 1 + x.size // 1_000_000], return_counts=True)
+    is_frequent = counts >= FEWEST_ROWS
+    is_discrete = len(levels) <= CODES and counts[is_frequent].sum() > 0.98 * counts.sum()
+    return np.asarray(levels[is_frequent & is_discrete])
+
+
+def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
+    """Clips each column at a fence, and returns the compression of those whose tails are still heavy.
+
+    The fence is twice as far from the median as the fifth farthest row. A column in which fewer than five rows differ
+    from the median therefore becomes constant.
+    """
+    median = np.median(x, axis=0)
+    distances = np.sort(np.abs(x - median), axis=0)
+    fence = 2 * distances[-FEWEST_ROWS]
+    differing = np.count_nonzero(distances, axis=0)
+    typical = distances[-1 - differing // 2, np.arange(x.shape[1])]
+    heavy = np.flatnonzero(fence > _HEAVY * typical)
+    tails = Tails(heavy, median[heavy], 2 * typical[heavy]) if len(heavy) else None
+    return x.clip(median - fence, median + fence), tails
+
+
+def _noisy_spreads(x: Array, rng: np.random.Generator) -> Array:
+    """Returns the standard deviations of the columns, with noise on their logarithms."""
+    squares = (x - x.mean(axis=0)) ** 2
+    variances = squares.mean(axis=0).clip(min=1e-200)
+    logs = np.log(variances)
+    influences = (squares / variances).var(axis=0)
+    differences = noisy_mean(logs - logs.mean(), influences, len(x), _SPREAD_EXPOSURE, rng)
+    return np.asarray(np.exp((logs.mean() + differences) / 2))

@@ -1,0 +1,118 @@
+"""The noisy moments of the private rows: first of all rows, then of each class, and then of each of its clusters."""
+
+from collections.abc import Sequence
+from typing import NamedTuple, final
+
+import numpy as np
+
+from ...protocol import Array
+from ..columns import Indices
+from .noise import noisy_covariance, noisy_mean
+
+_SITE_MEAN, _CLASS_MEAN, _CLUSTER_MEAN, _COVARIANCE = 0.15, 0.45, 0.3, 2.0
+"""The exposures. That of a covariance can be larger, because few of its directions survive the noise in full."""
+
+_OWN_AXES = 48
+"""The number of leading principal axes along which each class and each cluster has its own covariance."""
+
+_FEWEST_FOR_COVARIANCE = 20
+"""A smaller class or cluster gets the covariance of the level above."""
+
+_PRIOR_ROWS = 4
+"""The weight, in rows, of the pooled variances in those that calibrate the noise of a mean."""
+
+_MOST_CLIPPED = 50
+"""The number of rows that are pulled towards their cluster's mean, if that is at most a tenth of all."""
+
+
+class Moments(NamedTuple):
+    """The `mean`, `[d]`, and the `covariance` along the own axes, in the coordinates of `NoisyMoments`.
+
+    `total` is the total variance, and `rest` is the factor on the variances along the other axes.
+    """
+
+    mean: Array
+    covariance: Array
+    total: float
+    rest: float
+
+
+@final
+class NoisyMoments:
+    """Measures private rows along their noisy principal axes. Each level is shrunk towards the level above.
+
+    Arguments:
+        z: the coordinates of the rows, `[n, d]`.
+        residuals: their differences from the mean of their cluster, scaled to estimate the covariance.
+        rough: the rough variances of the residuals, `[d]`.
+        correlated: the coordinates whose covariance is measured. The others are taken for independent.
+
+    Attributes:
+        site: the moments of all rows.
+    """
+
+    def __init__(self, z: Array, residuals: Array, rough: Array, correlated: Indices, rng: np.random.Generator) -> None:
+        self._rng = rng
+        self._correlated = correlated
+        order = np.argsort(-rough, kind="stable")
+        self._others = order[~np.isin(order, correlated)]
+        covariance = noisy_covariance(residuals[:, correlated], np.diag(rough[correlated]), _COVARIANCE, rng)
+        variances, axes = np.linalg.eigh(covariance)
+        self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
+        self._z, self._residuals = self._rotated(z), self._rotated(residuals)
+        self._pooled = (self._residuals**2).mean(axis=0)
+        mean = self._mean(np.arange(len(z)), np.zeros(z.shape[1]), _SITE_MEAN)
+        self.site = Moments(mean, np.diag(self._variances[:_OWN_AXES]), float(self._pooled.sum()), 1.0)
+
+    def of_class(self, clusters: Sequence[Indices]) -> list[Moments]:
+        """Returns the moments of the clusters of one class, given the positions of their rows."""
+        whole = self._measured(np.concatenate(clusters), self.site, _CLASS_MEAN)
+        if len(clusters) == 1:
+            return [whole]
+        return [self._measured(rows, whole, _CLUSTER_MEAN) for rows in clusters]
+
+    def shared_factors(self) -> Array:
+        """Returns the factors of the covariance beyond the own axes, `[rank, d]`, in the original coordinates."""
+        return self.restored(np.diag(np.sqrt(self._variances))[_OWN_AXES:])
+
+    def restored(self, rotated: Array) -> Array:
+        """Returns the original coordinates `[n, d]` of rows along the first axes. Those along the others are 0."""
+        leading = rotated[:, : len(self._correlated)]
+        further = rotated[:, len(self._correlated) :]
+        z = np.zeros((len(rotated), len(self._pooled)))
+        z[:, self._correlated] = leading @ self._axes[:, : leading.shape[1]].T
+        z[:, self._others[: further.shape[1]]] = further
+        return z
+
+    def _rotated(self, z: Array) -> Array:
+        return np.hstack([z[:, self._correlated] @ self._axes, z[:, self._others]])
+
+    def _measured(self, rows: Indices, above: Moments, exposure: float) -> Moments:
+        mean = self._mean(rows, above.mean, exposure)
+        if len(rows) < _FEWEST_FOR_COVARIANCE:
+            return above._replace(mean=mean)
+        residuals, own = self._residuals[rows], len(above.covariance)
+        covariance = noisy_covariance(residuals[:, :own], above.covariance, _COVARIANCE, self._rng)
+        variances = (residuals**2).mean(axis=0)
+        rest = variances[own:].sum() / max(self._pooled[own:].sum(), 1e-12)
+        return Moments(mean, covariance, float(variances.sum()), float(rest))
+
+    def _mean(self, rows: Indices, prior: Array, exposure: float) -> Array:
+        z = self._z[rows]
+        variances = (len(z) * z.var(axis=0) + _PRIOR_ROWS * self._pooled) / (len(z) - 1 + _PRIOR_ROWS)
+        return prior + noisy_mean(z.mean(axis=0) - prior, variances, len(z), exposure, self._rng)
+
+
+def residuals_in(z: Array, clusters: Sequence[Indices]) -> Array:
+    """Returns the difference of each row from the mean of its cluster, `[n, d]`."""
+    residuals = np.empty_like(z)
+    for rows in clusters:
+        residuals[rows] = z[rows] - z[rows].mean(axis=0)
+    return residuals
+
+
+def outlying_parts(residuals: Array, rough: Array) -> Array:
+    """Returns the parts of the longest residuals that exceed the others. Noise for typical rows would not hide them."""
+    norms = np.sqrt(residuals**2 @ rough.clip(min=1e-12) ** -0.5)
+    bound = max(np.sort(norms)[-1 - min(len(norms) // 10, _MOST_CLIPPED)], 1e-12)
+    return np.asarray(residuals * (1 - bound / np.maximum(norms, bound))[:, None])

@@ -35,8 +35,8 @@ from .discriminant import Discriminant
 from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_variables
 from .parts import mixture_parts, read_mixture
 from .private.pool import Pool
-from .private.rows import PrivateRows, stand_ins, total_weight
-from .protected.fitting import protected_mixture
+from .private.rows import PrivateRows, Release
+from .protected.fitting import FEWEST_PROTECTED, protected_mixture
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
@@ -44,13 +44,18 @@ _IMPUTATIONS = 3
 _BACKGROUND = 1e-6
 """The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
 
+_TOO_FEW_TO_HIDE = (
+    f"the private rows are too few to hide among each other, expected {FEWEST_PROTECTED} different ones in classes of "
+    "at least five; give the player more rows, or set model.options.faithful=true for public data"
+)
+
 
 class LowRankMixtureModel:
     """A mixture of low-rank Gaussians for each class, with the marginal distributions of the training rows.
 
     The private rows are read once, and replaced by a mixture of their noisy moments; see `protected_mixture`. The noise
     is just strong enough to keep membership inference weak, so it is large only for few rows of many values. This is no
-    privacy guarantee. A player needs ten different private rows, and is trained on received rows alone if it has fewer.
+    privacy guarantee. A class needs five private rows, and a player needs ten, or it learns from received rows alone.
     The following describes the fit to rows of this mixture and received rows, or with `faithful` to the private rows.
 
     Each call of `learn` refits the model. The rows of a class are clustered by weighted k-means. Each cluster gets a
@@ -98,17 +103,17 @@ class LowRankMixtureModel:
             `shared`, the values of a discrete variable or an image share one scale.
         label: the class variable. By default it is the categorical variable, if there is exactly one. The others are
             modelled as one bit for each category, and rule out `resample`.
-        rows_per_cluster: the effective number of rows per cluster in a class with private rows. A class that is known only from received rows has at most
-            125 rows per cluster.
+        rows_per_cluster: the effective number of rows per cluster in a class with private rows. Short vectors get
+            smaller clusters in the noisy mixture, and any other class has at most 125 rows per cluster.
         max_clusters: the largest number of clusters of one class. A cluster takes about 100 bytes per value of a row.
         rank: the largest rank of W. A class that is known only from received rows may always have rank 32.
         covariance: `separate` fits the clusters, and `pooled` one Gaussian per class. `auto` pools if there are fewer
             than `rows_per_cluster` private rows per class, except for complete rows of one variable with several axes,
             such as labelled images. `shared` fits clusters with correlated residuals.
         resample: whether a player sends rows of its noisy mixture and received rows, by their weights. The mixture of
-            all rows, which every public method uses, is then fitted only when it is needed. Rows that lack variables are
-            never passed on, and neither does a `faithful` model without a budget pass on any. Do not use it if a
-            neighbour sends real rows.
+            all rows, which every public method uses, is then fitted only when it is needed. Rows that lack variables
+            are never passed on. It has no effect on a `faithful` model without a budget. Do not use it if a neighbour
+            sends real rows.
         faithful: whether to fit the private rows without protection, which suits only public data.
         privacy: a differential privacy budget. Its `clip` bounds the norm of each real variable without bounds.
             Without either, the variable's centres and scales are estimated within the budget.
@@ -181,7 +186,7 @@ class LowRankMixtureModel:
         self._mixture: Mixture | None = None
         self._equal_priors = False
         self._discriminants: dict[bytes, Discriminant] = {}  # They are built on demand, for each mask of columns.
-        self._protected: tuple[list[bytes], Mixture] | None = None  # with the digests of its private rows
+        self._protected: dict[bytes, Mixture | None] = {}  # by the digests of their private rows
         self._private = None
         if privacy is not None and privacy.finite:
             self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
@@ -212,28 +217,25 @@ class LowRankMixtureModel:
         # Under a budget, not even the class shares of the private rows may be used.
         if sources and self._label is not None and self.accountant is None:
             self._equal_priors = has_label_skew(sources, self._label.name)
-        if own and (self.accountant is not None or not self._faithful):
-            try:
-                released = self._released(own)
-            except TooFewRowsError:
-                if not received:
-                    raise
-                self._fit(received, rng)
-                return
+        if not own or (self._faithful and self.accountant is None):
+            if sources:
+                self._fit(sources, rng)
+            return
+        releases = self._releases(own)
+        if not releases and not received:
+            raise TooFewRowsError(_TOO_FEW_TO_HIDE)
+        if len(releases) == 1:
+            ((released, weight, _),) = releases
             whole = released.columns.variables == self._values and len(set(released.labels == ANY_CLASS)) == 1
             if whole and not received:
                 self._mixture = released
                 return
             if whole and self._resamples and self._are_complete(released, received):
-                self._pool = Pool.of(
-                    self.space, released, total_weight(own), received, rng, keep_means=bool(self._private)
-                )
+                self._pool = Pool.of(self.space, released, weight, received, rng, keep_means=self._private is not None)
                 self._mixture = None
                 return
-            rows = None if self._private is None else self._private.rows
-            sources = [*stand_ins(released, self._label, own, rng, rows), *received]
-        if sources:
-            self._fit(sources, rng)
+        stand_ins = [source for release in releases for source in release.stand_ins(self._label, rng)]
+        self._fit([*stand_ins, *received], rng)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
@@ -349,17 +351,23 @@ class LowRankMixtureModel:
         if self._private is not None and self.accountant is not None:
             self._private.load(state["privacy"])
 
-    def _released(self, own: Sequence[Source]) -> Mixture:
-        """Returns the mixture that stands for the private rows. It is fitted again only if they have changed."""
+    def _releases(self, own: Sequence[Source]) -> list[Release]:
+        """Returns the mixtures that stand for the private rows. Without a budget, each source gets its own."""
         if self._private is not None:
-            return self._private.released(own)
-        batches = [source.batch for source in own]
-        digests = [batch.digest() for batch in batches]
-        if self._protected is None or self._protected[0] != digests:
-            labels = np.concatenate([self._labels(batch) for batch in batches])
-            most = 1 if self._covariance == "pooled" else self._max_clusters
-            self._protected = digests, protected_mixture(self._values, batches, labels, self._rows_per_cluster, most)
-        return self._protected[1]
+            return [self._private.release(own)]
+        earlier, self._protected = self._protected, {}
+        releases = []
+        for batch, weight, _ in own:
+            if (digest := batch.digest()) in earlier:
+                mixture = earlier[digest]
+            else:
+                variables = [v for v in self._values if v.name in batch.space]
+                most = 1 if self._covariance == "pooled" else self._max_clusters
+                mixture = protected_mixture(variables, batch, self._labels(batch), self._rows_per_cluster, most)
+            self._protected[digest] = mixture
+            if mixture is not None:
+                releases.append(Release(mixture, weight, len(batch)))
+        return releases
 
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         covariance = self._chosen_covariance(sources)

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import final
+from typing import NamedTuple, final
 
 import numpy as np
 
@@ -32,7 +32,6 @@ class PrivateRows:
         bounds: public bounds by variable, which override those that the variables declare.
 
     Attributes:
-        rows: the public number of private rows, once it is known.
         rows_needed: the number of rows of one class below which the release is mostly noise.
 
     Raises:
@@ -54,36 +53,36 @@ class PrivateRows:
         self._adaptive = budget.adaptive or not self._domain.is_uniform
         sigma = noise_multiplier(budget.epsilon, budget.delta)
         self.rows_needed = rows_needed(self._domain, sigma, adaptive=self._adaptive)
-        self.rows = None if plan is None else plan.rows
+        self._rows = None if plan is None else plan.rows
         self._released: Mixture | None = None
 
-    def released(self, own: Sequence[Source]) -> Mixture:
+    def release(self, own: Sequence[Source]) -> "Release":
         """Returns the release. Only the first call reads the private rows."""
         if self._released is None:
             budget, batches = self.accountant.budget, [source.batch for source in own]
-            self.rows = self.rows or sum(map(len, batches))
+            self._rows = self._rows or sum(map(len, batches))
             words = [word for batch in batches for word in np.frombuffer(batch.digest(), "<u8").tolist()]
             label = None if self._label is None else (self._label.name, self._label.categories)
             ranges = [(r.variable.name, r.variable.shape, r.centre, r.width, r.bounded) for r in self._domain.ranges]
-            query: tuple[object, ...] = (budget.epsilon, budget.delta, self.rows, label, ranges)
+            query: tuple[object, ...] = (budget.epsilon, budget.delta, self._rows, label, ranges)
             if self._adaptive:
                 query += ("adaptive", [r.known for r in self._domain.ranges])
             queries, rng = queries_of(budget, words, query)
             release = adaptive_mixture if self._adaptive else released_mixture
-            self._released = release(batches, self.rows, self._label, self._domain, queries, rng)
+            self._released = release(batches, self._rows, self._label, self._domain, queries, rng)
         self.accountant.used = True
-        return self._released
+        return Release(self._released, total_weight(own), self._rows or 0)
 
     def stand_ins(self, own: Sequence[Source], rng: np.random.Generator) -> list[Source]:
         """Returns rows drawn from the release, with the total weight of the private sources."""
-        return stand_ins(self.released(own), self._label, own, rng, self.rows)
+        return self.release(own).stand_ins(self._label, rng)
 
     def state(self) -> State:
         """Returns the state of the accountant, and the release if it has been drawn."""
         released = None
         if self._released is not None:
             names = [v.name for v in self._released.columns.variables]
-            released = {"rows": self.rows, "variables": names, "mixture": self._released.state()}
+            released = {"rows": self._rows, "variables": names, "mixture": self._released.state()}
         return {**self.accountant.state(), "released": released}
 
     def load(self, state: State) -> None:
@@ -92,25 +91,27 @@ class PrivateRows:
         saved, self._released = state["released"], None
         if saved is not None:
             variables = tuple(one.variable for one in self._domain.ranges if one.variable.name in saved["variables"])
-            self.rows, self._released = int(saved["rows"]), Mixture.load(variables, saved["mixture"])
+            self._rows, self._released = int(saved["rows"]), Mixture.load(variables, saved["mixture"])
 
 
-def stand_ins(
-    mixture: Mixture, label: Variable | None, own: Sequence[Source], rng: np.random.Generator, rows: int | None = None
-) -> list[Source]:
-    """Returns rows of a release in place of the private sources, whose public number of `rows` may be given.
+class Release(NamedTuple):
+    """A `mixture` that stands for private rows, with their total `weight` and their public number of `rows`."""
 
-    The rows have only the variables of the release, and those of its components without a class have no label.
-    """
-    n, weight = stand_in_count(rows or sum(len(source.batch) for source in own)), total_weight(own)
-    values, labels = mixture.draw(no_variables(n), np.full(n, ANY_CLASS), rng)
-    batches: list[Batch] = []
-    if (unlabelled := labels == ANY_CLASS).any():
-        batches.append(Space(mixture.columns.variables).batch({name: x[unlabelled] for name, x in values.items()}))
-    if label is not None and not unlabelled.all():
-        arrays = {name: x[~unlabelled] for name, x in {label.name: labels, **values}.items()}
-        batches.append(Space((label, *mixture.columns.variables)).batch(arrays))
-    return [Source(batch, weight * len(batch) / n) for batch in batches]
+    mixture: Mixture
+    weight: float
+    rows: int
+
+    def stand_ins(self, label: Variable | None, rng: np.random.Generator) -> list[Source]:
+        """Returns rows of the mixture. They have only its variables, and no label if their component has no class."""
+        n, variables = stand_in_count(self.rows), self.mixture.columns.variables
+        values, labels = self.mixture.draw(no_variables(n), np.full(n, ANY_CLASS), rng)
+        batches: list[Batch] = []
+        if (unlabelled := labels == ANY_CLASS).any():
+            batches.append(Space(variables).batch({name: x[unlabelled] for name, x in values.items()}))
+        if label is not None and not unlabelled.all():
+            arrays = {name: x[~unlabelled] for name, x in {label.name: labels, **values}.items()}
+            batches.append(Space((label, *variables)).batch(arrays))
+        return [Source(batch, self.weight * len(batch) / n) for batch in batches]
 
 
 def stand_in_count(rows: int) -> int:

@@ -1,10 +1,11 @@
-"""The coordinates in which the private values of one variable are measured, and the form in which they are generated."""
+"""The coordinates in which the private values of a variable are measured, and the form of its generated values."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import final
+from typing import Any, final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .....games import Variable
 from .....games.variables.variable import FEWEST_ROWS
@@ -51,10 +52,11 @@ class Coding:
     bounds: Array
 
     @staticmethod
-    def fit(variable: Variable, x: Array, rng: np.random.Generator) -> tuple["Coding", Array]:
-        """Returns the coding for private values `[n, size]`, and their coordinates."""
+    def fit(variable: Variable, values: NDArray[Any], rng: np.random.Generator) -> tuple["Coding", Array]:
+        """Returns the coding for private values `[n, ...]`, and their coordinates `[n, size]`."""
         from scipy.fft import dctn  # imported late, so that actors start without SciPy
 
+        x = values.reshape(len(values), variable.size).astype(np.float64).clip(-1e100, 1e100)
         axes = _smooth_axes(x.reshape(len(x), *variable.shape))
         bounds = _frequent_bounds(x, variable, axes)
         whole = np.flatnonzero((x == np.rint(x)).all(axis=0))
@@ -157,7 +159,11 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
     differing = np.count_nonzero(distances, axis=0)
     typical = distances[-1 - differing // 2, np.arange(x.shape[1])]
     heavy = np.flatnonzero(fence > _HEAVY * typical)
-    tails = Tails(heavy, median[heavy], 2 * typical[heavy]) if len(heavy) else None
+    # Amounts get about their logarithm, and other columns are compressed on both sides.
+    is_amount = (x >= 0).all(axis=0) & (median > 0) & (median < 3 * typical)
+    centre = np.where(is_amount, 0.0, median)
+    width = np.where(is_amount, median / 2, 2 * typical)
+    tails = Tails(heavy, centre[heavy], width[heavy]) if len(heavy) else None
     return x.clip(median - fence, median + fence), tails
 
 

@@ -1,5 +1,6 @@
 """Fits a mixture to the noisy moments of private rows."""
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -7,7 +8,7 @@ import numpy as np
 
 from .....games import Batch, Variable
 from .....games.variables.variable import FEWEST_ROWS
-from ...protocol import Array, TooFewRowsError
+from ...protocol import Array
 from ..clustering import partition
 from ..columns import Columns, Indices
 from ..component import Component
@@ -18,10 +19,13 @@ from .coding import Coding
 from .moments import Moments, NoisyMoments, outlying_parts, residuals_in
 
 FEWEST_PROTECTED = 2 * FEWEST_ROWS
-"""The fewest private rows that must have a variable. With fewer, even its median would be a rare value."""
+"""The fewest private rows of a mixture. With fewer, even the median of a column would be a rare value."""
 
 _MOST_COLUMNS = 2048
 """The number of columns of a vector whose correlations are measured."""
+
+_SMALLEST_CLUSTER, _ROWS_PER_COORDINATE = 25, 5
+"""Short vectors get small clusters, which need little noise and must follow skewed or curved distributions."""
 
 _GRAIN = 0.15
 """The part of the variance of an image's high frequencies that is generated, as independent noise in each pixel."""
@@ -37,42 +41,36 @@ _NEGLIGIBLE = 1e-4
 
 
 def protected_mixture(
-    variables: Sequence[Variable], batches: Sequence[Batch], labels: Indices, rows_per_cluster: int, max_clusters: int
-) -> Mixture:
-    """Returns a mixture of the private rows that hides which rows they are. It has the variables that enough rows have.
+    variables: Sequence[Variable], batch: Batch, labels: Indices, rows_per_cluster: int, max_clusters: int
+) -> Mixture | None:
+    """Returns a mixture of private rows that hides which rows they are, or None if they are too few.
+
+    The mixture lacks the classes that have fewer than five different rows.
 
     The noise is seeded by a digest of the rows. The same rows therefore always give the same mixture, so that neither
     further moves nor further runs average the noise away, and nobody can compute it without all the rows.
 
     Arguments:
-        batches: the private rows, which may lack variables.
-        labels: their classes, `[n]`.
-
-    Raises:
-        TooFewRowsError: fewer than `FEWEST_PROTECTED` different rows have any of the variables.
+        variables: those of the batch's variables that are modelled.
+        labels: the class of each row, `[n]`.
     """
-    rng = np.random.default_rng(np.frombuffer(b"".join(batch.digest() for batch in batches), "<u4"))
-    values = {v: np.concatenate([_values(v, batch) for batch in batches]) for v in variables}
-    classes, class_sizes = np.unique(labels, return_counts=True)
-    if large := identifying(variables):  # A repeated row would stand out from the noise.
-        distinct = np.unique(sum(fingerprints(values[v]) for v in large) + labels.astype(np.uint64), return_index=True)
-        if len(distinct[1]) < len(labels) and all(v.name in batch.space for v in large for batch in batches):
-            values, labels = {v: x[distinct[1]] for v, x in values.items()}, labels[distinct[1]]
-    values = {v: x for v, x in values.items() if np.isfinite(x[:, 0]).sum() >= FEWEST_PROTECTED}
-    if not values:
-        raise TooFewRowsError(
-            f"the model has {len(labels)} different private rows, expected at least {FEWEST_PROTECTED} among which each "
-            "can hide; give the player more rows, or set model.options.faithful=true if they are public"
-        )
-    codings, parts, shares = zip(*(_coded(v, x, labels, rng) for v, x in values.items()), strict=True)
+    used = _usable_rows(variables, batch, labels)
+    if len(used) < FEWEST_PROTECTED or not variables:
+        return None
+    rng = np.random.default_rng(np.frombuffer(batch.digest(), "<u4"))
+    class_sizes = Counter(labels.tolist())
+    labels = labels[used]
+    classes = np.unique(labels).tolist()
+    codings, parts = zip(*(Coding.fit(v, batch[v.name][used], rng) for v in variables), strict=True)
     z = np.hstack(parts)
     by_class = [_clusters(z, np.flatnonzero(labels == c), rows_per_cluster, max_clusters, rng) for c in classes]
-    form = _Form(codings, z, np.concatenate(shares), [rows for clusters in by_class for rows in clusters], rng)
+    form = _Form(codings, z, [rows for clusters in by_class for rows in clusters], rng)
 
     components = []
-    for label, size, clusters in zip(classes.tolist(), class_sizes.tolist(), by_class, strict=True):
+    for label, clusters in zip(classes, by_class, strict=True):
+        repeats = class_sizes[label] / sum(map(len, clusters))
         for rows, moments in zip(clusters, form.noisy.of_class(clusters), strict=True):
-            components.append(form.component(label, size * len(rows) / sum(map(len, clusters)), moments))
+            components.append(form.component(label, repeats * len(rows), moments))
     return Mixture(form.columns, tuple(components), known={}, shared=form.shared)
 
 
@@ -81,12 +79,11 @@ class _Form:
 
     Arguments:
         z: the coordinates of the rows, `[n, d]`.
-        shares: the share of the rows that have each coordinate, `[d]`.
         clusters: the positions of the rows of each cluster.
     """
 
     def __init__(
-        self, codings: Sequence[Coding], z: Array, shares: Array, clusters: Sequence[Indices], rng: np.random.Generator
+        self, codings: Sequence[Coding], z: Array, clusters: Sequence[Indices], rng: np.random.Generator
     ) -> None:
         self._codings = codings
         self._is_pixel = np.concatenate([np.full(one.variable.size, bool(one.axes)) for one in codings])
@@ -94,13 +91,14 @@ class _Form:
         residuals = residuals_in(z, clusters)
         rough = [one.rough_variances(part) for one, part in zip(codings, self._split(residuals), strict=True)]
         z = z - outlying_parts(residuals, np.concatenate(rough))
-        residuals = residuals_in(z, clusters) * np.sqrt(shares * len(z) / max(len(z) - len(clusters), 1))
+        residuals = residuals_in(z, clusters) * np.sqrt(len(z) / max(len(z) - len(clusters), 1))
         is_correlated, independent = zip(*map(_correlated, codings, rough), strict=True)
         correlated = np.flatnonzero(np.concatenate(is_correlated))
-        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough) * shares, correlated, rng)
+        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, rng)
 
-        self._centre = self._scaled(self.noisy.restored(self.noisy.site.mean[None]))[0]
-        self._bounds = np.hstack([coding.bounds for coding in codings]) - self._centre
+        bounds = np.hstack([coding.bounds for coding in codings])
+        self._centre = self._scaled(self.noisy.restored(self.noisy.site.mean[None]))[0].clip(*bounds)
+        self._bounds = bounds - self._centre
         centres = zip(codings, self._split(self._centre), strict=True)
         scales = tuple(replace(one.scale, centre=centre * one.scale.spread) for one, centre in centres)
         self.columns = Columns(tuple(coding.variable for coding in codings), scales)
@@ -127,9 +125,8 @@ class _Form:
         for _ in range(6):
             gain = np.clip(gain * total / np.minimum(gain * variances, room).sum(), 0.5, 3.0)
         kept = np.minimum(gain * variances, room) / variances
-        return Component.of_censored(
-            label, rows, mean, factors * np.sqrt(kept), residual * kept, self._bounds, self.columns
-        )
+        factors *= np.sqrt(kept)
+        return Component.of_censored(label, rows, mean, factors, residual * kept, self._bounds, self.columns)
 
     def _scaled(self, z: Array) -> Array:
         return np.hstack([one.scaled_values(part) for one, part in zip(self._codings, self._split(z), strict=True)])
@@ -138,34 +135,20 @@ class _Form:
         return np.split(z, self._ends, axis=-1)
 
 
-def _values(variable: Variable, batch: Batch) -> Array:
-    """Returns the values of a variable, `[n, size]`, which are NaN if the rows lack it."""
-    if variable.name not in batch.space:
-        return np.full((len(batch), variable.size), np.nan)
-    return batch[variable.name].reshape(len(batch), variable.size).astype(np.float64).clip(-1e100, 1e100)
-
-
-def _coded(variable: Variable, x: Array, labels: Indices, rng: np.random.Generator) -> tuple[Coding, Array, Array]:
-    """Returns the coding of a variable, the coordinates of all rows, and the share of the rows that have each.
-
-    A row that lacks the variable gets the mean of its class. The other rows weigh more in that mean, so they are moved
-    away from it, which calibrates the noise to their influence.
-    """
-    has = np.isfinite(x[:, 0])
-    coding, known = Coding.fit(variable, x[has], rng)
-    z = known
-    if not has.all():
-        z = np.tile(known.mean(axis=0), (len(x), 1))
-        for label in np.unique(labels[has]):
-            rows = known[labels[has] == label]
-            z[labels == label] = mean = rows.mean(axis=0)
-            z[has & (labels == label)] += (rows - mean) / has.mean()
-    return coding, z, np.full(variable.size, has.mean())
+def _usable_rows(variables: Sequence[Variable], batch: Batch, labels: Indices) -> Indices:
+    """Returns the positions of the rows that can hide. A rare class cannot, and a repeated long row would stand out."""
+    rows = np.arange(len(labels))
+    if large := identifying(variables):
+        keys = labels.astype(np.uint64) + sum(fingerprints(batch[v.name]) for v in large)
+        rows = np.sort(np.unique(keys, return_index=True)[1])
+    classes, sizes = np.unique(labels[rows], return_counts=True)
+    return np.asarray(rows[np.isin(labels[rows], classes[sizes >= FEWEST_ROWS])])
 
 
 def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Generator) -> list[Indices]:
-    """Divides the rows of a class into clusters of about this size, and returns the positions of each."""
+    """Divides the rows of a class into clusters of at most about this size, and returns the positions of each."""
     centred = (z[rows] - z[rows].mean(axis=0)).astype(np.float32)
+    size = min(size, max(_SMALLEST_CLUSTER, _ROWS_PER_COORDINATE * z.shape[1]))
     count = min(len(rows) // size, most)
     return [rows[inside] for inside in partition(centred, np.ones(len(rows)), count, size / 2, rng)]
 

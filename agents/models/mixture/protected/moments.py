@@ -9,7 +9,7 @@ from ...protocol import Array
 from ..columns import Indices
 from .noise import noisy_covariance, noisy_mean
 
-_SITE_MEAN, _CLASS_MEAN, _CLUSTER_MEAN, _COVARIANCE = 0.15, 0.45, 0.3, 2.0
+_SITE_MEAN, _CLASS_MEAN, _CLUSTER_MEAN, _COVARIANCE = 0.12, 0.4, 0.25, 2.0
 """The exposures. That of a covariance can be larger, because few of its directions survive the noise in full."""
 
 _OWN_AXES = 48
@@ -66,10 +66,14 @@ class NoisyMoments:
 
     def of_class(self, clusters: Sequence[Indices]) -> list[Moments]:
         """Returns the moments of the clusters of one class, given the positions of their rows."""
-        whole = self._measured(np.concatenate(clusters), self.site, _CLASS_MEAN)
+        rows = np.concatenate(clusters)
+        if len(rows) == len(self._z):  # The covariance of the only class has been measured already.
+            whole = self.site._replace(mean=self._mean(rows, self.site.mean, _CLASS_MEAN - _SITE_MEAN))
+        else:
+            whole = self._measured(rows, self.site, _CLASS_MEAN)
         if len(clusters) == 1:
             return [whole]
-        return [self._measured(rows, whole, _CLUSTER_MEAN) for rows in clusters]
+        return [self._measured(cluster, whole, _CLUSTER_MEAN) for cluster in clusters]
 
     def shared_factors(self) -> Array:
         """Returns the factors of the covariance beyond the own axes, `[rank, d]`, in the original coordinates."""

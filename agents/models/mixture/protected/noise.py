@@ -7,7 +7,7 @@ ratio test for a typical row has the AUC Φ(μ / √2). Few statistics of many r
 
 The noise is calibrated on the rows themselves, for typical rows, so this is not differential privacy.
 
-Source: Sankararaman, Obozinski, Jordan & Halperin, *Genomic privacy and limits of individual detection in a pool*, 2009.
+Source: Sankararaman et al., *Genomic privacy and limits of individual detection in a pool*, 2009.
 """
 
 from collections.abc import Callable
@@ -28,7 +28,7 @@ _TINY = 1e-12
 def noisy_mean(mean: Array, variances: Array, rows: float, exposure: float, rng: np.random.Generator) -> Array:
     """Returns a mean `[k]` with noise, shrunk towards 0 by a Wiener filter.
 
-    The exposure goes to the columns where it lowers the squared error most (reverse water-filling). The others become 0.
+    The exposure goes to the columns where it lowers the squared error most (reverse water-filling). The others get 0.
 
     Arguments:
         variances: the variance of a row in each column, `[k]`. Neighbouring columns should have means of similar size.

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import LowRankMixtureModel, NaiveBayesModel, Source, check_model
+from nashgossip.agents.models.protocol import lift_budget
 from nashgossip.agents.models.sampling import own_sources
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError, PrivacyWarning
@@ -117,8 +118,8 @@ def test_received_rows_are_mixed_with_the_release_by_their_weights(make):
 @pytest.mark.parametrize("make", MODELS)
 def test_without_its_accountant_the_model_trains_without_noise(make):
     lifted, plain = make(SPACE, privacy=Privacy(1.0, seed=0), bounds=BOUNDS), make(SPACE)
-    lifted.accountant = None
     for model in (lifted, plain):
+        lift_budget(model)
         model.learn([Source(rows([0, 1] * 20), 1.0, own=True)], np.random.default_rng(0))
     np.testing.assert_equal(lifted.state(), plain.state())
 

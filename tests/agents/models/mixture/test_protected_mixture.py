@@ -1,0 +1,183 @@
+"""The default protection of the mixture, against attacks that know the candidates and against the private rows."""
+
+import numpy as np
+import pytest
+from scipy.ndimage import gaussian_filter
+from scipy.stats import norm
+from sklearn.datasets import make_moons
+from sklearn.metrics import roc_auc_score
+from sklearn.neighbors import KNeighborsClassifier
+
+from nashgossip.agents import LowRankMixtureModel, Source, check_model
+from nashgossip.agents.models.mixture.protected.noise import noisy_covariance, noisy_mean
+from nashgossip.agents.models.protocol import TooFewRowsError
+from nashgossip.games import Space, Variable
+
+LABEL = Variable("c", "categorical", categories=3)
+
+
+def rows_of(x, y=0):
+    return Space((LABEL, Variable("x", "real", x.shape[1:]))).batch({"c": np.resize(y, len(x)), "x": x})
+
+
+def fitted(rows, *received, seed=0, **options):
+    model = LowRankMixtureModel(rows.space, covariance="shared", **options)
+    model.learn([Source(rows, 1.0, own=True), *(Source(one, 1.0) for one in received)], np.random.default_rng(seed))
+    return model
+
+
+def generated(x, y=0, n=4000, **options):
+    return fitted(rows_of(x, y), **options).generate(n, np.random.default_rng(1))
+
+
+def images(n, channels=()):
+    noise = np.random.default_rng(0).normal(size=(n, 16, 16, *channels))
+    x = gaussian_filter(noise, (0, 1, 1, *(1 for _ in channels)), mode="wrap")
+    return np.rint(100 + 70 * x / x.std()).clip(0, 255) / 255
+
+
+def features(n):
+    rng = np.random.default_rng(0)
+    return rng.normal(size=(n, 200)) * np.arange(1, 201) ** -0.3 @ np.linalg.qr(rng.normal(size=(200, 200))).Q + 3
+
+
+def worst_auc(candidates, sent, members):
+    """Regresses the first and the second moments of the sent rows on those of the candidates."""
+    a = candidates.reshape(len(candidates), -1)
+    b = sent.reshape(len(sent), -1) - a.mean(axis=0)
+    a = a - a.mean(axis=0)
+    aucs = []
+    for power in (1, 2):
+        gram = (a @ a.T) ** power
+        target = ((a @ b.T) ** power).mean(axis=1) - gram.mean(axis=1)
+        weights = np.linalg.solve(gram + 0.1 * gram.trace() / len(a) * np.eye(len(a)), target)
+        aucs.append(roc_auc_score(np.arange(len(a)) < members, weights))
+    return max(aucs)
+
+
+@pytest.mark.parametrize(
+    "candidates", [images(240), images(240, (3,)), features(240)], ids=["grey", "colour", "vectors"]
+)
+def test_moments_of_many_messages_reveal_members_only_of_a_faithful_model(candidates):
+    assert worst_auc(candidates, generated(candidates[:120], faithful=True)["x"], 120) > 0.9
+    assert worst_auc(candidates, generated(candidates[:120])["x"], 120) < 0.7
+
+
+def test_the_noise_of_a_mean_bounds_the_best_test_of_an_attacker_who_knows_all_other_rows():
+    rng, rows, exposure, trials = np.random.default_rng(0), 20, 0.4, 1500
+    variances, others = np.ones(300), np.full(300, 10.0)
+    target = rng.normal(size=300)
+    target *= np.sqrt(300) / np.linalg.norm(target)
+    scores = [
+        noisy_mean(others + k % 2 * target / rows, variances, rows, exposure, rng) @ target for k in range(trials)
+    ]
+    auc = roc_auc_score(np.arange(trials) % 2, scores)
+    assert auc == pytest.approx(norm.cdf(np.sqrt(exposure / 2)), abs=3 / np.sqrt(3 * trials))
+
+
+def test_few_statistics_of_many_rows_get_no_noise():
+    rng = np.random.default_rng(0)
+    x = rng.normal(size=(2000, 3)) @ rng.normal(size=(3, 3))
+    np.testing.assert_allclose(noisy_mean(np.ones(3), x.var(axis=0), len(x), 0.3, rng), 1, atol=1e-3)
+    np.testing.assert_allclose(noisy_covariance(x, np.eye(3), 2.0, rng), x.T @ x / len(x), atol=1e-3)
+
+
+def test_the_same_rows_get_the_same_noise_in_every_move_and_run_and_other_rows_get_other_noise():
+    x = features(60)
+    model = fitted(rows_of(x))
+    first = model.state()
+    model.learn([Source(rows_of(x), 0.5, own=True)], np.random.default_rng(1))
+    np.testing.assert_equal(model.state(), first)
+    np.testing.assert_equal(fitted(rows_of(x), seed=2).state(), first)
+    x[0, 0] += 1e-6
+    model.learn([Source(rows_of(x), 1.0, own=True)], np.random.default_rng(0))
+    shift = model.state()["mixture"]["scales"][0]["centre"] - first["mixture"]["scales"][0]["centre"]
+    assert np.abs(shift).mean() > 0.01
+
+
+def test_received_rows_are_passed_on_unchanged():
+    x = images(2300)
+    model = fitted(rows_of(x[:100]), rows_of(x[100:], 1), resample=True)
+    sent = model._generate_message(1000, np.random.default_rng(0))
+    received = {row.tobytes() for row in x[100:]}
+    assert [row.tobytes() in received for row in sent["x"]] == (sent["c"] == 1).tolist()
+    assert not {row.tobytes() for row in x[:100]} & {row.tobytes() for row in sent["x"]}
+
+
+def test_images_stay_smooth_and_on_their_grey_levels():
+    x = images(300)
+    made = generated(x, n=500)["x"]
+    assert 0.6 < np.diff(made).var() / np.diff(x).var() < 1.6
+    assert np.isin(made, x).all()
+
+
+def test_columns_keep_their_kinds_units_and_medians_despite_outliers():
+    rng, n = np.random.default_rng(0), 1000
+    gain = (rng.random(n) < 0.1) * rng.integers(1, 40, n) * 1000
+    x = np.c_[rng.integers(20, 70, n), rng.random(n) < 0.3, gain, rng.lognormal(-7, 1, n), rng.normal(1e6, 1, n)]
+    x[:2, 3] = 1e9
+    made = generated(np.c_[x, np.full(n, 0.5)], n=n)["x"]
+    assert set(made[:, 1]) == {0, 1}
+    assert (made[:, :3] == np.rint(made[:, :3])).all()
+    assert made.min() >= 0
+    assert (made[:, 5] == 0.5).all()
+    assert (made[:, 2] == 0).mean() > 0.7
+    below = (made[:, :5] <= np.median(x, axis=0)).mean(axis=0)
+    np.testing.assert_allclose(below[[0, 1, 3, 4]], [0.5, 0.7, 0.5, 0.5], atol=4 / np.sqrt(2 * n))
+
+
+def test_a_rare_value_is_not_generated():
+    x = np.c_[np.random.default_rng(0).normal(size=(200, 2)), np.zeros(200)]
+    x[:4, 2] = 7.25
+    x[0, 0] = 1000
+    made = generated(x)["x"]
+    assert not made[:, 2].any()
+    assert made[:, 0].max() < 10
+    assert not np.isin(made[:, :2], x).any()
+
+
+def test_a_rare_class_is_not_generated():
+    assert fitted(rows_of(features(100), [0] * 91 + [1] * 5 + [2] * 4)).class_shares().tolist() == [91 / 96, 5 / 96, 0]
+
+
+def test_a_repeated_image_counts_once():
+    x = images(100)
+    repeated = np.concatenate([x, np.repeat(x[:1], 100, axis=0)])
+    direction = (x[0] - x.mean(axis=0)).ravel()
+    shift = (generated(repeated)["x"].mean(axis=0) - x.mean(axis=0)).ravel() @ direction / (direction @ direction)
+    assert abs(shift) < 0.1  # It would be a half.
+
+
+def test_curved_classes_of_short_vectors_keep_their_shape():
+    x, y = make_moons(800, noise=0.08, random_state=0)
+    made = generated(x[:300], y[:300], n=1000)
+    assert KNeighborsClassifier().fit(made["x"], made["c"]).score(x[300:], y[300:]) > 0.98
+
+
+def test_rows_that_lack_a_variable_or_the_label_still_count():
+    rng = np.random.default_rng(0)
+    a, b = Variable("a", "real", (2,)), Variable("b", "real", (2,))
+    c = rng.integers(2, size=1500)
+    rows = Space((LABEL, a, b)).batch({"c": c, **{v: rng.normal(size=(1500, 2)) + 6 * c[:, None] for v in "ab"}})
+    spaces = Space((LABEL, a)), Space((LABEL, a, b)), Space((a, b))
+    model = LowRankMixtureModel(rows.space)
+    parts = [rows.select(slice(k, None, 3)).restrict(space) for k, space in enumerate(spaces)]
+    model.learn([Source(part, 1 / 3, own=True) for part in parts], rng)
+    made = model.generate(2000, rng)
+    for name in "ab":
+        residuals = made[name] - 6 * made["c"][:, None]
+        np.testing.assert_allclose(residuals.mean(axis=0), 0, atol=0.2)
+        np.testing.assert_allclose(residuals.std(axis=0), 1, atol=0.2)
+
+
+def test_a_player_with_fewer_than_ten_rows_passes_only_received_rows_on():
+    x = features(109)
+    with pytest.raises(TooFewRowsError, match="faithful"):
+        fitted(rows_of(x[:9]))
+    assert fitted(rows_of(x[:9]), rows_of(x[9:], 1)).class_shares().tolist() == [0, 1, 0]
+
+
+@pytest.mark.slow
+def test_the_model_keeps_the_contract_when_it_passes_rows_on():
+    space = Space((LABEL, Variable("x", "real", (6, 6, 3), low=0.0, high=1.0), Variable("bits", "binary", (5,))))
+    assert check_model(lambda: LowRankMixtureModel(space, covariance="shared", resample=True), rows=200)

@@ -196,6 +196,7 @@ class ModelTraits:
         classifies: whether the model has `class_probabilities`.
         steps_per_move: the number of gradient steps in a move, if the model is a torch module that is given it.
         keeps_release: whether the model has secret noise, and its state has a place for its one release.
+        faithful: the option that turns off the default protection of private rows, or None if the model has none.
     """
 
     name: str
@@ -214,6 +215,7 @@ class ModelTraits:
     classifies: bool = False
     steps_per_move: int | None = None
     keeps_release: bool = False
+    faithful: bool | None = None
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
@@ -238,6 +240,7 @@ class ModelTraits:
             classifies=hasattr(model, "class_probabilities"),
             steps_per_move=model._steps_per_move if implements(model, CountsSteps) else None,
             keeps_release=may_release and "released" in model.state().get("privacy", {}),
+            faithful=getattr(model, "_faithful", None),
         )
 
     @staticmethod

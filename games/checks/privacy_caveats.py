@@ -13,6 +13,8 @@ REPEATABLE_NOISE = (
     "for real data leave out privacy.secret=false, or the seed of a Privacy."
 )
 
+FAITHFUL = "The generators have the option faithful, so they do not hide their rows; use it only for public data."
+
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:
     """Returns sentences that state what the players' ε does not cover. Each sentence includes a remedy.

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from ...agents.metrics.gains import Rows
 from ...agents.metrics.measures import own_metrics
+from ...games.checks.privacy_caveats import FAITHFUL
 from ...topology._support.phrases import Detail, counted
 from ...topology.graph import names_of
 from ..convergence.measurement import Measurement
@@ -74,6 +75,7 @@ def final_answer(
         "metrics": ", ".join(f"{name} {number(value, '.4g')}" for name, value in metrics.items()),
         "cost": cost_text(figures, clock),
         "privacy": privacy_sentence(summary["privacy"], summary["players"]),
+        "generators": FAITHFUL if summary["privacy"].get("faithful") else None,
         "caveat": " ".join(summary["privacy"].get("not_covered") or ()),
         "leak": figures.get("leak.sentence"),
         "theory": _take_theory(details, figures, diagnosis.get("theory")),

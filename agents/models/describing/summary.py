@@ -26,7 +26,6 @@ class GameSummary:
         given: the names of the options that the experiment gives.
         is_built_in: whether the generator is the built-in one itself, and not a user's class that derives from it.
         is_default: whether the experiment names no generator. A named one must keep what its messages reveal.
-        is_faithful: whether the option `faithful` turns the protection of the private rows off.
         has_budget: whether any player has a privacy budget.
         uses_recipe: whether `privacy.recipe` asks for the options that suit a budget.
         may_resample: whether received rows may be sent on.
@@ -38,7 +37,6 @@ class GameSummary:
     given: Collection[str]
     is_built_in: bool
     is_default: bool
-    is_faithful: bool
     has_budget: bool
     uses_recipe: bool
     may_resample: bool

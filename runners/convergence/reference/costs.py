@@ -130,7 +130,7 @@ def has_private(game: Game | FleetGame) -> bool:
 
 
 def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, changing: bool) -> dict[str, Any]:
-    """Returns the privacy budget that was spent and its effect on the equilibrium. Without budgets all values are None.
+    """Returns the privacy budget that was spent and its effect on the equilibrium. Without budgets these are None.
 
     Arguments:
         views: the views of the players at the end of the run.
@@ -141,10 +141,15 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts the
         exhausted players whose model would otherwise keep training. Privacy noise shifts the equilibrium μ*.
         `predicted_cost_rms` and `measured_cost_rms` are the predicted and the measured root mean square of that shift;
-        see `games.theory.predict_privacy`.
+        see `games.theory.predict_privacy`. The key `faithful` is present if that option turns off the protection of
+        any player without a budget, and gives their number.
     """
-    if not isinstance(game, Game) or not has_private(game):
+    if not isinstance(game, Game):
         return dict.fromkeys(_PRIVACY_FIGURES)
+    count = sum(bool(spec.traits and spec.traits.faithful) for spec in game.specs.values() if spec.private is None)
+    faithful = {"faithful": count} if count else {}
+    if not has_private(game):
+        return dict.fromkeys(_PRIVACY_FIGURES) | faithful
     specs = [game.specs[player] for player in game.players]
     private = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]
     spent = [one for one, _ in private]
@@ -160,4 +165,5 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         "exhausted_networks": sum(one.exhausted and _learns_by_steps(spec) for one, spec in private),
         "predicted_cost_rms": None if cost is None else cost.predicted_rms,
         "measured_cost_rms": None if cost is None else cost.measured_rms,
+        **faithful,
     }

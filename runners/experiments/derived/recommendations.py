@@ -28,7 +28,6 @@ def recommendation(
         given=given_options(model),
         is_built_in=model.kind in BLACK_BOXES,
         is_default="model.kind" in left_out(experiment),
-        is_faithful=bool(model.options.get("faithful")),
         has_budget=privacy.has_budget,
         uses_recipe=privacy.uses_recipe,
         may_resample=_may_pass_rows_on(experiment),

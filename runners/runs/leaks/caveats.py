@@ -1,5 +1,6 @@
 """The limits of a run's privacy, for the outputs that are made after play."""
 
+from ....games.checks.privacy_caveats import FAITHFUL
 from ....topology.graph import names_of
 from ...evaluation.outcome import Outcome
 from ..run import Run
@@ -19,6 +20,8 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
         caveats += privacy.get("not_covered_in_rows", ())
     if privacy.get("budgets") and privacy["budgets"] < summary["players"]:
         caveats.append(f"ε covers the private rows of only {privacy['budgets']} of {summary['players']} players.")
+    if privacy.get("faithful"):
+        caveats.append(FAITHFUL)
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
     if copied := (summary.get("copied_rows") or {}).get("flagged"):

@@ -13,7 +13,7 @@ FEWEST_ROWS_PER_VALUE = 2
 
 
 def leak_notes(experiment: Experiment, game: Game) -> list[str]:
-    """Returns a list with one line if senders without a privacy budget have few private rows for the size of a row."""
+    """Returns a list with one line if senders without any protection have few private rows for the size of a row."""
     data = experiment.data
     has_private_rows = data.source != "synthetic" and not (data.pool or data.distil)
     if not has_private_rows or merges_parameters(game.exchange):
@@ -35,7 +35,8 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
 
 def _is_exposed(game: Game, player: Hashable) -> bool:
     spec = game.specs[player]
-    if spec.private is not None or spec.commons:
+    hides_rows = spec.traits is not None and spec.traits.faithful is False
+    if spec.private is not None or spec.commons or hides_rows:
         return False
     has_few_rows = 0 < spec.rows < FEWEST_ROWS_PER_VALUE * _sent_values(game, player)
     return has_few_rows and game._has_receiver(player)

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Iterator, Sequence
 
-from ....games.checks.privacy_caveats import REPEATABLE_NOISE
+from ....games.checks.privacy_caveats import FAITHFUL, REPEATABLE_NOISE
 from ..columns.clock_columns import IN_SIMULATED_TIME
 from ..columns.column_checks import measure_columns
 from ..columns.curves import TRAINING_TIME
@@ -19,6 +19,9 @@ COMPARISON = "compare"
 
 SECRET_NOISE = "secret_noise"
 """The key of a trial's result that says whether its privacy noise was secret. It is absent without a budget."""
+
+HAS_FAITHFUL = "faithful_generators"
+"""The key that a trial's result has if the option `faithful` turned off the protection of private rows."""
 
 _REMEDY = (
     "set network.example_time and use torch networks, because other personal models always train for free, as does "
@@ -42,6 +45,8 @@ def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
 
 
 def _privacy_notes(results: Sequence[Result]) -> Iterator[str]:
+    if any(result.get(HAS_FAITHFUL) for result in results):
+        yield FAITHFUL
     noises = {result.get(SECRET_NOISE) for result in results}
     if False in noises:
         yield REPEATABLE_NOISE

@@ -152,6 +152,12 @@ class RequestsDevice(Protocol):
     _requested_device: str
 
 
+class HidesRows(Protocol):
+    """A generator that protects its private rows without a budget, unless it is `_faithful`."""
+
+    _faithful: bool
+
+
 class CountsSteps(Protocol):
     """A model that trains by gradient steps. `_steps_per_move` is None if their number depends on the rows."""
 

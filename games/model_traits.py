@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from ..topology._support.extras import is_instance
 from .errors import GameError
-from .model_hooks import CountsSteps, RequestsDevice, implements
+from .model_hooks import CountsSteps, HidesRows, RequestsDevice, implements
 from .privacy import Privacy
 from .space import Space
 from .step_size import StepSize
@@ -240,7 +240,7 @@ class ModelTraits:
             classifies=hasattr(model, "class_probabilities"),
             steps_per_move=model._steps_per_move if implements(model, CountsSteps) else None,
             keeps_release=may_release and "released" in model.state().get("privacy", {}),
-            faithful=getattr(model, "_faithful", None),
+            faithful=model._faithful if implements(model, HidesRows) else None,
         )
 
     @staticmethod

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from threadpoolctl import ThreadpoolController
 
 from ...games import Batch, BatchError, Privacy, Space, SpaceError
-from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, implements
+from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, HidesRows, implements
 from ...games.privacy import PrivacySpent
 from ...games.variables.variable import is_numeric_scalar
 from ...topology._support.phrases import error_text
@@ -252,7 +252,7 @@ def lift_budget(model: Any) -> None:
     """Makes a model train without its privacy budget and its default protection. The model must then send nothing."""
     if accountant_of(model) is not None:
         model.accountant = None
-    if hasattr(model, "_faithful"):
+    if implements(model, HidesRows):
         model._faithful = True
 
 

@@ -50,6 +50,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     """Returns the mapping of an experiment with the current keys.
 
     `run` is the folder that stores it, if any, and `study` is the text of the settings that a study applies to it.
+    Only a stored run keeps its unprotected generators. Its file plays a new run with protected ones.
     """
     if not is_outdated(content):
         return content
@@ -63,7 +64,6 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     model = without(content["model"], "all_variables", *_RULE_KEYS)
     if "module_training" not in rules:
         model = _without_clusters(model)
-    model = _without_protection(model)
     gossip, cluster, changes = dict(content["gossip"]), without(content["cluster"], "lease"), dict(content["changes"])
     if not rules:  # No settings were derived, so the keys that did not exist yet have their general defaults.
         model["personal"] = {"kind": None, "curve": False, **model.get("personal", {})}
@@ -73,6 +73,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     changes["graphs"] = [without(graph, *_RULE_KEYS) for graph in changes.get("graphs", ())]
     if run is not None:
         data = _with_stored_columns(data, run / "columns.json")
+        model = _without_protection(model)
         if "site_names" not in rules and _has_own_graph(content):
             model = _by_sites(model, run / "players.json")
     sections = {"data": data, "model": model, "gossip": gossip, "cluster": cluster, "changes": changes}
@@ -349,6 +350,10 @@ class StoredRules:
         # Version 3 changed only the noise of neural networks.
         if has_budget and self.stored["privacy"].get("noise_version", 1) < (2 if has_family else 3):
             return "its privacy noise was drawn in another way"
+        generators = [experiment["model"], *experiment["model"]["players"].values()]
+        is_protecting = not has_family and any(one.get("kind") in _PROTECTING for one in generators)
+        if derives and is_protecting and float(experiment["privacy"]["epsilon"]) == np.inf:
+            return "its generators did not protect their private rows"
         has_all_graph_rules = len(self.stored["topology"].get("reading_rules", ())) == _GRAPH_RULES
         if not has_all_graph_rules and _reads_network(experiment):
             return "its graph or its network was read under other rules"

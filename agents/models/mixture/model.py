@@ -235,7 +235,8 @@ class LowRankMixtureModel:
                 self._mixture = None
                 return
         stand_ins = [source for release in releases for source in release.stand_ins(self._label, rng)]
-        self._fit([*stand_ins, *received], rng)
+        # The many stand-ins know no more than the private rows, whose number only a budget keeps secret.
+        self._fit([*stand_ins, *received], rng, self._chosen_covariance(sources) if self._private is None else None)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
@@ -369,8 +370,8 @@ class LowRankMixtureModel:
                 releases.append(Release(mixture, weight, len(batch)))
         return releases
 
-    def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        covariance = self._chosen_covariance(sources)
+    def _fit(self, sources: Sequence[Source], rng: np.random.Generator, covariance: str | None = None) -> None:
+        covariance = covariance or self._chosen_covariance(sources)
         if covariance == "shared" and not self._are_images(sources):
             self._mixture = self._shared_or_pooled(sources, rng)
         else:

@@ -137,7 +137,7 @@ def test_model_is_trained_once_unless_a_curve_is_wanted():
 
     for curve, scored in ((False, [False, False, True]), (True, [False, True, True])):
         fits.clear()
-        outcome = played(game_with(Personal(Counting, curve=curve)), count=3, baseline=False)
+        outcome = played(game_with(Personal(Counting, curve=curve, own_rows="private")), count=3, baseline=False)
         assert [one.scores[0] is not None for one in outcome.measurements] == scored
         assert len(fits) == 1 + sum(scored)  # The first is the trial before play.
 

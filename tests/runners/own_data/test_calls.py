@@ -139,7 +139,7 @@ def test_a_name_in_a_frame_of_edges_is_no_comment(table):
 def test_a_whole_section_overrides_only_the_options_that_it_names():
     settings = setting_texts({"privacy": {"delta": 1e-6}})
     privacy = with_settings({}, with_options(recipe_settings(2), settings))["privacy"]
-    assert privacy == {"epsilon": 2, "recipe": True, "delta": 1e-6, "secret": False}
+    assert privacy == {"epsilon": 2, "recipe": True, "delta": 1e-6}
 
 
 class Shifted:

@@ -27,6 +27,12 @@ _MOST_COLUMNS = 2048
 _SMALLEST_CLUSTER, _ROWS_PER_COORDINATE = 25, 5
 """Short vectors get small clusters, which need little noise and must follow skewed or curved distributions."""
 
+_USEFUL, _DISTINCT = 0.92, 0.5
+"""The largest parts of the variance that the usual clusters, and then smaller ones, may leave unexplained."""
+
+_MOST_TARGETS = 2
+"""Up to this many scalar variables beside arrays are taken for numeric targets."""
+
 _GRAIN = 0.15
 """The part of the variance of an image's high frequencies that is generated, as independent noise in each pixel."""
 
@@ -94,7 +100,10 @@ class _Form:
         residuals = residuals_in(z, clusters) * np.sqrt(len(z) / max(len(z) - len(clusters), 1))
         is_correlated, independent = zip(*map(_correlated, codings, rough), strict=True)
         correlated = np.flatnonzero(np.concatenate(is_correlated))
-        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, rng)
+        sizes = np.array([coding.variable.size for coding in codings])
+        scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))
+        targets = scalars if len(scalars) <= _MOST_TARGETS and len(scalars) < len(sizes) else scalars[:0]
+        self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, targets, rng)
 
         bounds = np.hstack([coding.bounds for coding in codings])
         self._centre = self._scaled(self.noisy.restored(self.noisy.site.mean[None]))[0].clip(*bounds)
@@ -146,11 +155,22 @@ def _usable_rows(variables: Sequence[Variable], batch: Batch, labels: Indices) -
 
 
 def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Generator) -> list[Indices]:
-    """Divides the rows of a class into clusters of at most about this size, and returns the positions of each."""
+    """Divides the rows of a class into clusters, and returns the positions of each.
+
+    Clusters cost noise. Those of about the given size must explain some variance, and smaller ones must be distinct.
+    """
     centred = (z[rows] - z[rows].mean(axis=0)).astype(np.float32)
+
+    def refined(clusters: list[Indices], count: int, fewest: float, allowed: float) -> list[Indices]:
+        finer = partition(centred, np.ones(len(rows)), min(count, most), fewest, rng)
+        before, after = (np.sum(residuals_in(centred, one) ** 2) for one in (clusters, finer))
+        return finer if after < allowed * before else clusters
+
     size = min(size, max(_SMALLEST_CLUSTER, _ROWS_PER_COORDINATE * z.shape[1]))
-    count = min(len(rows) // size, most)
-    return [rows[inside] for inside in partition(centred, np.ones(len(rows)), count, size / 2, rng)]
+    clusters = refined([np.arange(len(rows))], len(rows) // size, size / 2, _USEFUL)
+    if (count := min(len(rows) // _SMALLEST_CLUSTER, 4 * len(clusters) + 4)) > 2 * len(clusters):
+        clusters = refined(clusters, count, _SMALLEST_CLUSTER / 2, _DISTINCT)
+    return [rows[inside] for inside in clusters]
 
 
 def _correlated(coding: Coding, rough: Array) -> tuple[Array, Array]:

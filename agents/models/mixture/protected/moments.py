@@ -46,17 +46,27 @@ class NoisyMoments:
         residuals: their differences from the mean of their cluster, scaled to estimate the covariance.
         rough: the rough variances of the residuals, `[d]`.
         correlated: the coordinates whose covariance is measured. The others are taken for independent.
+        targets: those of them whose covariances with all others matter most, and get an exposure of their own.
 
     Attributes:
         site: the moments of all rows.
     """
 
-    def __init__(self, z: Array, residuals: Array, rough: Array, correlated: Indices, rng: np.random.Generator) -> None:
+    def __init__(
+        self, z: Array, residuals: Array, rough: Array, correlated: Indices, targets: Indices, rng: np.random.Generator
+    ) -> None:
         self._rng = rng
-        self._correlated = correlated
         order = np.argsort(-rough, kind="stable")
+        self._correlated = order[np.isin(order, correlated)]
         self._others = order[~np.isin(order, correlated)]
-        covariance = noisy_covariance(residuals[:, correlated], np.diag(rough[correlated]), _COVARIANCE, rng)
+        leading = residuals[:, self._correlated]
+        prior = np.diag(rough[self._correlated])
+        for target in np.flatnonzero(np.isin(self._correlated, targets)):
+            others = np.arange(len(prior)) != target
+            products = leading[:, others] * leading[:, [target]]
+            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(z), _CLASS_MEAN / len(targets), rng)
+            prior[target, others] = prior[others, target] = noisy
+        covariance = noisy_covariance(leading, prior, _COVARIANCE, rng)
         variances, axes = np.linalg.eigh(covariance)
         self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
         self._z, self._residuals = self._rotated(z), self._rotated(residuals)

@@ -22,6 +22,9 @@ _UNEXPLAINED = 0.1
 _FIRST_BAND, _BAND_GROWTH = 6, 1.4
 """The number of leading columns whose means count as equally large, and the growth of each further band."""
 
+_LEAST_VARIANCE = 0.15
+"""The part of its prior variance that each direction keeps, if the noise is at least as large."""
+
 _TINY = 1e-12
 
 
@@ -35,7 +38,7 @@ def noisy_mean(mean: Array, variances: Array, rows: float, exposure: float, rng:
         rows: the number of rows.
     """
     variances = variances.clip(min=_TINY)
-    signal = _band_averages(mean**2).clip(min=_TINY)
+    signal = _band_averages(mean**2 - variances / rows).clip(min=_TINY)
 
     def precisions(level: float) -> Array:
         return np.asarray((1 / (level * np.sqrt(variances)) - 1 / signal).clip(min=0))
@@ -46,7 +49,7 @@ def noisy_mean(mean: Array, variances: Array, rows: float, exposure: float, rng:
 
     precision = precisions(_least_level(exposed, exposure))
     weighted = precision * mean + np.sqrt(precision) * rng.standard_normal(len(mean))
-    return np.asarray(weighted / (precision + 1 / signal))
+    return np.asarray(weighted / (precision + (1 + precision * variances / rows) / signal))
 
 
 def noisy_covariance(residuals: Array, prior: Array, exposure: float, rng: np.random.Generator) -> Array:
@@ -79,7 +82,9 @@ def noisy_covariance(residuals: Array, prior: Array, exposure: float, rng: np.ra
     values = np.sign(values) * np.sqrt((values**2 - 4 * level**2).clip(min=0))
     remainder = max(1 - values.sum() / max(measured.trace(), _TINY), 0.0)
     values, vectors = np.linalg.eigh(remainder * prior + (vectors * values) @ vectors.T)
-    return np.asarray((vectors * values.clip(min=0)) @ vectors.T * np.outer(stretch, stretch))
+    # A variance of 0 would claim an exact linear relation, which the noise cannot show.
+    least = np.minimum(level, _LEAST_VARIANCE * prior.diagonal() @ vectors**2)
+    return np.asarray((vectors * np.maximum(values, least)) @ vectors.T * np.outer(stretch, stretch))
 
 
 def _least_level(exposed: Callable[[float], float], exposure: float) -> float:

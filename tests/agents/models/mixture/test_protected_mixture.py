@@ -60,7 +60,8 @@ def worst_auc(candidates, sent, members):
 )
 def test_moments_of_many_messages_reveal_members_only_of_a_faithful_model(candidates):
     assert worst_auc(candidates, generated(candidates[:120], faithful=True)["x"], 120) > 0.9
-    assert worst_auc(candidates, generated(candidates[:120])["x"], 120) < 0.7
+    ideal, error = norm.cdf(np.sqrt(0.4 / 2)), 1 / np.sqrt(6 * 120)  # The mean of a class has the exposure 0.4.
+    assert worst_auc(candidates, generated(candidates[:120])["x"], 120) < ideal + 2 * error
 
 
 def test_the_noise_of_a_mean_bounds_the_best_test_of_an_attacker_who_knows_all_other_rows():
@@ -78,7 +79,7 @@ def test_the_noise_of_a_mean_bounds_the_best_test_of_an_attacker_who_knows_all_o
 def test_few_statistics_of_many_rows_get_no_noise():
     rng = np.random.default_rng(0)
     x = rng.normal(size=(2000, 3)) @ rng.normal(size=(3, 3))
-    np.testing.assert_allclose(noisy_mean(np.ones(3), x.var(axis=0), len(x), 0.3, rng), 1, atol=1e-3)
+    np.testing.assert_allclose(noisy_mean(np.ones(3), x.var(axis=0), len(x), 0.3, rng), 1, atol=x.var() / 500)
     np.testing.assert_allclose(noisy_covariance(x, np.eye(3), 2.0, rng), x.T @ x / len(x), atol=1e-3)
 
 

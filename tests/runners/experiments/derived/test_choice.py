@@ -149,7 +149,7 @@ def test_messages_grow_with_private_rows_and_shrink_with_senders():
 
 
 def test_only_the_default_mixture_of_one_array_shares_its_covariance():
-    assert prepared().experiment.model.options == {"covariance": "shared", "rows_per_cluster": 60}
+    assert prepared().experiment.model.options == {"covariance": "shared", "rows_per_cluster": 60, "resample": True}
     assert prepared("model.options.covariance=auto").experiment.model.options == {"covariance": "auto"}
     assert prepared("model.kind=low-rank-mixture").experiment.model.options == {}
     assert prepared(*BUDGET).experiment.model.options == {}
@@ -221,7 +221,7 @@ def test_stored_study_derives_for_each_trial():
     base = file.base()
     plans = [prepare(experiment_of(base, settings=trial.settings)).experiment for trial in plan_trials(file, base)]
     assert [plan.play.moves for plan in plans] == [SHORT, SHORT - 1]
-    assert plans[0].model.options == {"covariance": "shared", "rows_per_cluster": 60}
+    assert plans[0].model.options == {"covariance": "shared", "rows_per_cluster": 60, "resample": True}
     assert prepare(experiment_of(base, settings=["model.kind=low-rank-mixture"])).experiment.model.options == {}
 
 
@@ -261,7 +261,8 @@ def test_leak_notice_needs_few_rows_a_receiver_and_no_budget():
 
     assert notes() == []
     save(BYTES)
-    assert notes() == [
+    assert notes() == []
+    assert notes("model.options.faithful=true") == [
         "a large leak is likely for 4 of 4 players (player 0 has only 24 training rows of 65 values, and holds out 6 "
         "more); measure it with audit.batches=20 and `nashgossip audit`, or set epsilon to bound it"
     ]

@@ -7,9 +7,9 @@ import numpy as np
 
 from ..games import Game, PlayerSpec
 from ..games.model_hooks import DelegatesRelease, implements
-from ..games.model_traits import building_on_cpu
+from ..games.model_traits import ModelTraits, building_on_cpu
 from ..games.privacy import PrivacyError
-from .models.protocol import GenerativeModel
+from .models.protocol import GenerativeModel, accountant_of
 from .models.sampling import own_sources
 
 
@@ -72,7 +72,7 @@ def with_own_release(model: GenerativeModel, spec: PlayerSpec) -> GenerativeMode
     if spec.release is not None:
         state = model.state()
         model.load({**state, "privacy": {**state.get("privacy", {}), "released": release_of(spec)}})
-    elif spec.rows and spec.traits is not None and spec.traits.keeps_release:
+    elif spec.rows and accountant_of(model) is not None and ModelTraits.of(model).keeps_release:
         raise PrivacyError(
             f"the model {type(model).__name__} has a budget with secret noise, but its player does not; give "
             "`PlayerSpec.privacy` the same budget"

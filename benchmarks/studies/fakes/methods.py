@@ -59,7 +59,7 @@ def player_spec(method: str, player: int, rows: Batch, candidate: int | None = N
 
 def new_mixture(space: Space, rows_per_cluster: int = 75) -> LowRankMixtureModel:
     """Returns an untrained generator."""
-    return LowRankMixtureModel(space, covariance="shared", rows_per_cluster=rows_per_cluster)
+    return LowRankMixtureModel(space, covariance="shared", rows_per_cluster=rows_per_cluster, faithful=True)
 
 
 def sends_parameters(method: str) -> bool:

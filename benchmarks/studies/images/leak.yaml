@@ -1,11 +1,15 @@
 name: leak
-description: Accuracy, bytes and membership inference on Fashion-MNIST with two classes per player, by capacity and message size.
-experiment: niid-bench
-# The attacks need rows that a player has not trained on.
-set: {data.holdout: 0.035, model.personal.sample: 1, play.measure: 0}
+description: Accuracy and membership inference on Fashion-MNIST with the default settings, with and without protection.
+experiment:
+  name: leak
+  topology: {generator: ring, arguments: {n: 5}}
+  # The attacks need rows that a player has not trained on.
+  data: {source: fashion-mnist, test: {part: test}, split: {kind: label, options: {classes_per_player: 2}}, holdout: 0.5}
+  play: {runner: rounds, measure: 0, measurements: 2, baseline: false}
 vary:
-  capacity: [default, high]
-  play.samples: [1000, 6000]
+  data.train_rows: [300, 2000]
+  model.options.faithful: [false, true]
 seeds: 3
+paired: true
 curves: false
 measure: {membership: {}}

@@ -25,6 +25,11 @@ _TREE, _SUM, _FORMAT = "tree", "checksum", "format"
 _REFERENCE = "$array"
 """The key that marks the placeholder of an array in the tree."""
 
+_DEFLATED = "deflated"
+"""The key of a placeholder whose array holds the compressed bytes of a matrix. Its value is their type and shape."""
+
+_NARROWEST_DEFLATED = 50
+
 _CODES = {
     "bool": "BOOL",
     **{f"{kind}{bits}": f"{kind[0].upper()}{bits}" for kind in ("int", "uint") for bits in (8, 16, 32, 64)},
@@ -71,7 +76,7 @@ class EncodedTree:
     def __init__(self, tree: Any) -> None:
         self._tensors: _Tensors = {}
         self._references: list[int] = []  # the number of references to each stored array
-        self._positions: dict[int, int] = {}  # of read-only arrays, by id; `_tensors` keeps them alive
+        self._positions: dict[int, int] = {}  # of read-only arrays, by id; the tree keeps them alive
         text = json.dumps(self._flatten(tree), check_circular=False).encode()
         self._tensors[_TREE] = [np.frombuffer(text, np.uint8)]
         self._tensors[_SUM] = [np.array([_checksum(self._tensors)], np.uint32)]
@@ -126,14 +131,32 @@ class EncodedTree:
         if not array.flags.writeable:  # Each occurrence of a writable array must be loaded as a separate array.
             self._positions[id(array)] = len(self._references)
         self._references.append(0)
+        original = {}
+        if _holds_rows_of_bytes(array):
+            original = {_DEFLATED: [name, *array.shape]}
+            name = "uint8"
+            array = np.frombuffer(zlib.compress(array.astype(np.uint8).tobytes()), np.uint8)
         self._tensors.setdefault(name, []).append(array)
-        return {_REFERENCE: name, "shape": list(array.shape)}
+        return {_REFERENCE: name, "shape": list(array.shape), **original}
+
+
+def _holds_rows_of_bytes(array: NDArray[Any]) -> bool:
+    """Returns whether an array is like a batch of texts, which is mostly padding. Binary rows do not count."""
+    if array.ndim != 2 or array.dtype.kind not in "iu" or min(array.shape) < _NARROWEST_DEFLATED:
+        return False
+    return bool(array.min() >= 0 and 1 < array.max() < 256)
+
+
+def _inflated(data: NDArray[np.uint8], name: str, rows: int, width: int) -> NDArray[Any]:
+    """Restores a matrix from its compressed bytes. The method limits it to about a thousand times their number."""
+    return np.frombuffer(zlib.decompress(data.data), np.uint8).reshape(rows, width).astype(_dtype(name))
 
 
 def read_tree(path: RunPath) -> Any:
     """Reads a tree of arrays and plain values from a safetensors file.
 
-    The arrays are filled directly from the file, and together they are no larger than the file.
+    The arrays are filled directly from the file, and together they are no larger than the file. Only matrices of
+    bytes are decompressed afterwards.
 
     Raises:
         NewerVersionError: a newer version wrote the file.
@@ -164,12 +187,18 @@ def read_tree(path: RunPath) -> Any:
         raise ValueError("its checksum does not match its values")
     for array in (*blocks, *(arrays[k] for k in shared)):
         array.flags.writeable = False
-    unused = iter(arrays)
+    unused = iter(range(len(arrays)))
 
     def restore(value: dict[str, Any]) -> Any:
         if _REFERENCE not in value:
             return value
-        return arrays[value[_REFERENCE]] if type(value[_REFERENCE]) is int else next(unused)
+        k = value[_REFERENCE]
+        if type(k) is not int:
+            k = next(unused)
+            if _DEFLATED in value:
+                arrays[k] = _inflated(arrays[k], *value[_DEFLATED])
+                arrays[k].flags.writeable = k not in shared
+        return arrays[k]
 
     tree = json.loads(text.tobytes(), object_hook=restore)
     return tree if stored_format == FORMAT else current_state(tree)

@@ -26,14 +26,15 @@ class Recommendation:
 
     Arguments:
         options: options of the generator. Those that the experiment gives, or that a subclass lacks, are not applied.
-        message_factor: the factor on the usual number of rows in a message.
+        message_factor: the factor on the usual number of rows in a message. Below 1, it also shortens the samples of
+            an evaluation.
         wants_predictor: whether a personal model should predict the label, although the generator classifies.
         standardise: whether a personal network should standardise its inputs.
         nearby_suffices: whether distant players matter only for the classes that nearer ones lack.
     """
 
     options: Options = field(default_factory=dict)
-    message_factor: int = 1
+    message_factor: float = 1
     wants_predictor: bool = False
     standardise: bool = False
     nearby_suffices: bool = False

@@ -77,6 +77,7 @@ class NgramModel:
         self._spellings = Spellings(space)
         self._is_text = len(space.names) == 1 and is_text(space.variables[0])
         self._base = self._spellings.base()
+        self._words: _Words | None = None
         self._contexts: Contexts | None = None
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
@@ -155,10 +156,10 @@ class NgramModel:
 
         `load` recomputes the n-gram counts from them.
         """
-        if self._contexts is None:
+        if self._words is None:
             return {"rows": None, "weights": None}
         marks = {"ends": True} if self._is_text else {}
-        return {"rows": self._contexts.rows.copy(), "weights": self._contexts.weights.copy(), **marks}
+        return {"rows": self._words.rows(), "weights": self._words.weights.copy(), **marks}
 
     def load(self, state: State) -> None:
         """Restores the model by recounting the n-grams of the words in a result of `state()`.
@@ -167,7 +168,7 @@ class NgramModel:
             ValueError: the state is from a model with another length or alphabet.
         """
         if state["rows"] is None:
-            self._contexts = None
+            self._words = self._contexts = None
             return
         rows, length, size = np.array(state["rows"], np.int64), self._spellings.length, self._spellings.size
         if rows.shape[1:] != (length,) or not (rows < size).all():
@@ -180,14 +181,17 @@ class NgramModel:
         self._fit(rows, state["weights"])
 
     def _learned(self) -> "Contexts":
-        if self._contexts is None:
+        """Returns the counts, which are made on first use."""
+        if self._words is None:
             raise not_learned("n-gram model")
+        if self._contexts is None:
+            rows, weights = self._words.rows(), self._words.weights
+            self._contexts = Contexts(rows, weights, self._base, self._order, self._smoothing, self._margin)
         return self._contexts
 
     def _fit(self, rows: Ids, weights: ArrayLike) -> None:
-        self._contexts = Contexts(
-            rows, np.array(weights, np.float64), self._base, self._order, self._smoothing, self._margin
-        )
+        self._words = _Words(rows, weights, self._spellings.end)
+        self._contexts = None
 
     def _whole_symbols(self, batch: Batch, rng: np.random.Generator) -> Ids:
         """Encodes rows as symbols, `[n, length]`, and imputes any missing spellings."""
@@ -201,7 +205,8 @@ class NgramModel:
         Returns the completed rows as symbols, `[n, length]`, and the log-probability of each row's given letters,
         `[n]`.
         """
-        words, contexts = self._spellings.encode(batch), self._contexts
+        words = self._spellings.encode(batch)
+        contexts = None if self._words is None else self._learned()
         completions = self._spellings.completions(words, batch.space, contexts.symbols if contexts else [])
         total = np.zeros(len(words))
 
@@ -235,6 +240,22 @@ class NgramModel:
             going = symbols != end
             alive = alive[going]
             ids = [numbers[going] for numbers in contexts.step(ids, symbols)] if contexts else []
+        return rows
+
+
+class _Words:
+    """Weighted rows of symbols, which are kept in the smallest type and without their padding."""
+
+    def __init__(self, rows: Ids, weights: ArrayLike, end: int) -> None:
+        self.weights = np.array(weights, np.float64)
+        self._letters = rows[rows != end].astype(np.min_scalar_type(end))
+        self._lengths = (rows != end).sum(axis=1)
+        self._shape, self._end = rows.shape, end
+
+    def rows(self) -> NDArray[np.integer]:
+        """Returns the padded rows, `[m, length]`."""
+        rows = np.full(self._shape, self._end, self._letters.dtype)
+        rows[np.arange(self._shape[1]) < self._lengths[:, None]] = self._letters
         return rows
 
 
@@ -305,8 +326,10 @@ class Contexts:
     depth. Its position there is the index of the context.
     """
 
-    def __init__(self, rows: Ids, weights: Array, base: Array, order: int, smoothing: float, margin: int = 0) -> None:
-        self.rows, self.weights, self._base, self._smoothing = rows, weights, base, smoothing
+    def __init__(
+        self, rows: NDArray[np.integer], weights: Array, base: Array, order: int, smoothing: float, margin: int = 0
+    ) -> None:
+        self._base, self._smoothing = base, smoothing
         self.size, self.end = len(base), len(base) - 1
         self._has_empty = bool(weights[rows[:, 0] == self.end].sum() > 0)
         self._depths: list[_Counts] = []
@@ -314,7 +337,7 @@ class Contexts:
         alive = np.cumsum(rows == self.end, axis=1) - (rows == self.end) == 0  # the first end symbol too
         alive[:, rows.shape[1] - margin :] = False
         owners, positions = np.nonzero(alive)  # Most of a row may be padding.
-        letters = rows[alive]
+        letters = rows[alive].astype(np.int64)
         mass = weights[owners]
         numbers = np.zeros_like(letters)  # context index at each position; −1 if it would extend before the start
         for depth in range(order):

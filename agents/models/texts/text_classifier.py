@@ -34,7 +34,7 @@ class TextClassifier:
         self.inputs = Inputs(space, label)
         self._text = next(filter(is_text, space)).name
         self._class_weight = "balanced" if prior == "equal" else None
-        self._slopes = np.zeros((self.inputs.classes, _BUCKETS), np.float32)
+        self._slopes = np.zeros((self.inputs.classes, _BUCKETS), np.float16)
         self._intercepts = np.zeros(self.inputs.classes)
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
@@ -59,7 +59,8 @@ class TextClassifier:
         """Returns the probability of each class, `[n, classes]`."""
         from scipy.special import softmax
 
-        return np.asarray(softmax(self._features(batch) @ self._slopes.T + self._intercepts, axis=1))
+        scores = self._features(batch) @ self._slopes.T.astype(np.float32) + self._intercepts
+        return np.asarray(softmax(scores, axis=1))
 
     def state(self) -> State:
         """Returns the parameters."""

@@ -1,6 +1,9 @@
 """The default generator of texts, which has n-gram models for the clusters of each class."""
 
+import math
 from collections.abc import Sequence
+from copy import copy
+from functools import partial
 from typing import NamedTuple
 
 import numpy as np
@@ -10,14 +13,20 @@ from ....games import Batch, Space, SpaceError
 from ....games.metadata.texts import decode_texts, encode_texts, readable_texts
 from ....games.model_traits import ModelTags
 from ....games.variables.variable import is_text
-from ..describing.description import Cost, Description
-from ..protocol import Array, Source, State, contributing, not_learned
+from ..describing.description import Cost, Description, Recommendation
+from ..describing.summary import GameSummary
+from ..protocol import Array, Source, State, TooFewRowsError, contributing, not_learned
 from ..sampling import classes_of
 from .clusters import cluster_texts
 from .ngram import NgramModel
+from .protection import FEWEST_OWNERS, substitutes
 
 _LOWEST_ORDER = 3
 _HIGHEST_ORDER = 8
+
+_USUAL_ORDER = 6
+_USUAL_SMOOTHING = 16.0
+"""The order and the smoothing for synthetic texts. They may be copied, and their counts overstate the evidence."""
 
 _LEFT_OUT = -1
 """The group of an empty text."""
@@ -25,17 +34,33 @@ _LEFT_OUT = -1
 _MOST_COMPARED = 1000
 """The number of texts on which the order is chosen."""
 
+_MOST_RECEIVED = 1500
+_ENOUGH_OF_CLASS = 100
+"""The limit on the received texts that are counted, and the number of each class that is counted nevertheless."""
+
 
 class _Component(NamedTuple):
-    """The model of one cluster, with its class and its share of all texts."""
+    """The model of one cluster, with its class and its share of all texts.
+
+    Only copies of the model are used, because its counts would take fifty times the memory of its texts.
+    """
 
     label: int
     share: float
     model: NgramModel
 
 
+def _recommend(game: GameSummary) -> Recommendation:
+    """Makes samples up to four times smaller for more than ten players, because padded rows take much memory."""
+    return Recommendation(message_factor=float(np.clip(10 / len(game.everyone), 0.25, 1)))
+
+
 class TextNgramModel:
     """Generates texts with a mixture of `NgramModel`s of bytes. Broken characters are removed from them.
+
+    Private texts are replaced with their `substitutes`, which have only the n-grams that five of them share. All
+    else depends on these, so received texts need no protection, and give no support to a private string. They are
+    thinned to a number that depends on the player's own rows, which bounds the size of the model.
 
     Each class has one model for each cluster of its texts. Clusters separate languages, between which a single model
     would switch within a text.
@@ -47,16 +72,17 @@ class TextNgramModel:
     Arguments:
         space: one text, and the label if there is one.
         label: the name of the class variable, or None.
-        order: the n of the n-grams. By default, it is chosen from the first texts of each class: it rises from 3 to at
-            most 8 while the likelihood of a held-out fifth of them rises. Higher orders copy more private text.
-        faithful: whether private texts are counted without protection, which suits public data.
+        order: the n of the n-grams. The default is 6. With `faithful`, it is chosen from the first texts of each class:
+            it rises from 3 to at most 8 while the likelihood of a held-out fifth of them rises.
+        faithful: whether all texts are counted as they are. The model then copies private strings, so use this only
+            for public data.
 
     Raises:
         SpaceError: the space has other variables.
     """
 
     model_tags = ModelTags(label=True, refits=True, few_exchanges=True)
-    _model_description = Description(cost=Cost(start=1.0, move=0.1, value=5e-7), takes_texts=True)
+    _model_description = Description(cost=Cost(start=1.0, move=0.1, value=5e-7), recommend=_recommend, takes_texts=True)
 
     def __init__(
         self, space: Space, *, label: str | None = None, order: int | None = None, faithful: bool = False
@@ -70,13 +96,22 @@ class TextNgramModel:
         self.label = label
         self._text = text
         self._faithful = faithful
+        self._margin = text.size // 10
+        self._fit_noise = 0.0
         self._components: list[_Component] = []
         classes = space[label].categories or 1 if label else 1
-        self._orders = np.full(classes, order or 0)  # 0 stands for an order that is still to be chosen.
+        default = 0 if faithful else _USUAL_ORDER  # 0 stands for an order that is still to be chosen.
+        self._orders = np.full(classes, order or default)
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Recounts the n-grams of each class. A class without texts is not generated."""
+        """Recounts the n-grams of each class. A class without texts is not generated.
+
+        Raises:
+            TooFewRowsError: the private texts are too few to be protected, and there have been no others.
+        """
         with_texts = [source for source in contributing(sources) if self._text.name in source.batch.space]
+        if not self._faithful:
+            with_texts = self._protected(with_texts)
         labelled = [source for source in with_texts if self.label in source.batch.space]
         if 0 < len(labelled) < len(with_texts):  # These models classify the other texts.
             self._fit(labelled, rng)
@@ -107,7 +142,7 @@ class TextNgramModel:
     def byte_log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of each byte without knowing the class, like a model without a label."""
         _, shares, models = zip(*self._learned(), strict=True)
-        logs = np.stack([model.byte_log_density(batch) for model in models])
+        logs = np.stack([copy(model).byte_log_density(batch) for model in models])
         of_prefixes = np.logaddexp.reduce(np.log(shares)[:, None, None] + np.nancumsum(logs, axis=2))
         return np.where(np.isnan(logs[0]), np.nan, np.diff(of_prefixes, prepend=0.0))
 
@@ -130,11 +165,35 @@ class TextNgramModel:
             raise not_learned("n-gram model")
         return self._components
 
+    def _protected(self, sources: Sequence[Source]) -> list[Source]:
+        """Returns the sources with substitutes for the private texts."""
+        name = self._text.name
+        protected = []
+        for batch, weight, own in sources:
+            rows = batch
+            if own:
+                label = self.label if self.label in batch.space else None
+                make = partial(substitutes, name=name, label=label, margin=self._margin)
+                texts = batch.known((substitutes, name, label), make)
+                rows = Batch.concatenate([batch] * (len(texts) // len(batch))).replace({name: texts})
+            if rows[name][:, 0].any():
+                protected.append(Source(rows, weight, own))
+        if sources and not protected and not self._components:
+            raise TooFewRowsError(
+                f"the generator of texts needs {FEWEST_OWNERS} different texts, or groups of texts, with characters in "
+                "common; for public texts, set model.options.faithful=true"
+            )
+        return protected
+
     def _fit(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         name = self._text.name
         classes = [np.where(one.batch[name][:, 0] > 0, classes_of(one.batch, self.label), _LEFT_OUT) for one in sources]
         components = []
-        for k, of_class in _grouped(sources, classes).items():
+        by_class = _grouped(sources, classes)
+        if not self._faithful:
+            most = max(_MOST_RECEIVED, 3 * sum(len(source.batch) for source in sources if source.own))
+            by_class, self._fit_noise = _thinned(by_class, most, rng)
+        for k, of_class in by_class.items():
             if not self._orders[k]:
                 self._orders[k] = self._best_order(of_class[0].batch, rng)
             clusters = cluster_texts(np.concatenate([part.batch[name] for part in of_class]), rng)
@@ -156,12 +215,14 @@ class TextNgramModel:
             chosen = classes_of(batch, self.label) == k if self.label in batch.space else slice(None)
             joint = np.log(share)
             if self._text.name in batch.space:
-                joint += np.nansum(model.byte_log_density(batch.select(chosen)), axis=1)
+                joint += np.nansum(copy(model).byte_log_density(batch.select(chosen)), axis=1)
             logs[chosen, k] = np.logaddexp(logs[chosen, k], joint)
         return logs
 
     def _new_model(self, order: int) -> NgramModel:
-        return NgramModel(Space((self._text,)), order=int(order), margin=self._text.size // 10, smooth_samples=False)
+        smoothing = 1.0 if self._faithful else _USUAL_SMOOTHING
+        space = Space((self._text,))
+        return NgramModel(space, order=int(order), smoothing=smoothing, margin=self._margin, smooth_samples=False)
 
     def _batch(self, texts: NDArray[np.int32], classes: NDArray[np.int64]) -> Batch:
         arrays = {self._text.name: texts}
@@ -173,7 +234,7 @@ class TextNgramModel:
         for k, share, model in self._components:  # Each cluster takes its part of the range of its class.
             chosen = (classes == k) & (positions >= 0) & (positions < share)
             positions[classes == k] -= share
-            rows[chosen] = model.generate(int(chosen.sum()), rng)[self._text.name]
+            rows[chosen] = copy(model).generate(int(chosen.sum()), rng)[self._text.name]
         return encode_texts(readable_texts(rows), self._text.size)
 
     def _best_order(self, batch: Batch, rng: np.random.Generator) -> int:
@@ -200,3 +261,22 @@ def _grouped(sources: Sequence[Source], groups: Sequence[NDArray[np.integer]]) -
             part = Source(source.batch.select(chosen), source.weight * chosen.mean(), source.own)
             parts.setdefault(group, []).append(part)
     return parts
+
+
+def _thinned(
+    by_class: dict[int, list[Source]], most: int, rng: np.random.Generator
+) -> tuple[dict[int, list[Source]], float]:
+    """Keeps about `most` received rows, equally many of each class. Each source keeps its weight.
+
+    It also returns the variance that this adds to a mean, as a multiple of the variance of one row.
+    """
+    kept: dict[int, list[Source]] = {k: [] for k in by_class}
+    noise = 0.0
+    for k, sources in by_class.items():
+        quota = max(most / len(by_class), _ENOUGH_OF_CLASS)
+        received = sum(source.weight for source in sources if not source.own)
+        for batch, weight, own in sources:
+            n = len(batch) if own else min(len(batch), math.ceil(quota * weight / received))
+            kept[k].append(Source(batch.select(rng.permutation(len(batch))[:n]), weight, own))
+            noise += weight**2 * (1 / n - 1 / len(batch))
+    return kept, noise

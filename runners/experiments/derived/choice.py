@@ -233,7 +233,7 @@ def _with_messages(
     play = _length_and_size(experiment, reach, players, recommended.message_factor, may_be_short=may_be_short)
     if "samples" not in play:
         return replace(chosen, play=play)
-    if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players)):
+    if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players, recommended.message_factor)):
         play["measure"] = measured
 
     entries = {**model_entries(experiment, specs), **own}
@@ -274,7 +274,7 @@ def _kept_defaults(
 
 
 def _length_and_size(
-    experiment: Experiment, reach: Reach, players: list[PlayerSpec], factor: int, *, may_be_short: bool
+    experiment: Experiment, reach: Reach, players: list[PlayerSpec], factor: float, *, may_be_short: bool
 ) -> dict[str, Any]:
     """Returns `moves` and `samples`, as far as they are left out and can be derived."""
     open_keys = left_out(experiment)

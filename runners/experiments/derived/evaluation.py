@@ -14,10 +14,10 @@ FEWEST_ROWS = 250
 """The rows below which no sample is shortened. A class with a share of 2 % is then missed with a chance below 1 %."""
 
 
-def evaluation_rows(experiment: Experiment, players: Sequence[PlayerSpec]) -> int | None:
+def evaluation_rows(experiment: Experiment, players: Sequence[PlayerSpec], factor: float) -> int | None:
     """Returns a smaller number of rows for costly generators or many large rows, or None to keep the default."""
     rows = min(map(most_rows, players))
     if len(players) > ENOUGH_PLAYERS:
-        fitting = EVALUATION_BYTES // sum(spec.variables.row_bytes for spec in players)
+        fitting = int(min(factor, 1) * EVALUATION_BYTES) // sum(spec.variables.row_bytes for spec in players)
         rows = min(rows, max(FEWEST_ROWS, fitting // 50 * 50))
     return rows if rows < experiment.play.measure else None

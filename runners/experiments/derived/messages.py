@@ -49,14 +49,14 @@ _INSPECTED_ROWS = 200
 """The rows of each batch by which images of bytes are recognised."""
 
 
-def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec], factor: int) -> int | None:
+def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec], factor: float) -> int | None:
     """Returns the number of rows in a message, or None to keep the default. `factor` scales the usual number."""
     window = experiment.gossip.keeps.window
     size_sets_weights = experiment.gossip.weights == "rows" or experiment.commons
     if not reach.senders or window is None or size_sets_weights or _size_delays_learning(experiment):
         return None
     usual = USUAL_ROWS if reach.usual_senders < DENSE_SENDERS else USUAL_ROWS // 2
-    wanted = max(factor * usual, ROWS_PER_CLASS * max(map(class_count, players)))
+    wanted = max(round(factor * usual), ROWS_PER_CLASS * max(map(class_count, players)))
     if not experiment.privacy.has_budget:
         wanted = max(wanted, *(spec.rows for spec in players))
     row_bytes = max(spec.variables.row_bytes for spec in players)

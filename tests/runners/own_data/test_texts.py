@@ -156,7 +156,7 @@ def test_too_few_texts_are_refused_with_the_number_needed(data):
 
 def leak_sentence(texts, order):
     sites = {"a": texts[::2], "b": texts[1::2]}
-    run = ng.run_data(sites, settings={**SMALL, "model.options": {"order": order}}, progress=False)
+    run = ng.run_data(sites, settings={**SMALL, "model.options": {"order": order, "faithful": True}}, progress=False)
     return run.summary["leak"]["sentence"]
 
 

@@ -137,3 +137,18 @@ def test_a_header_that_does_not_match_the_file_is_refused(tmp_path: Path) -> Non
         (tmp_path / FILE).write_bytes(data)
         with pytest.raises(CheckpointError, match=message):
             store.load(0)
+
+
+def test_padded_texts_are_compressed_and_stay_shared(tmp_path):
+    texts = np.zeros((100, 400), np.int32)
+    texts[:, :40] = np.random.default_rng(0).integers(1, 256, (100, 40))
+    own = texts.astype(np.int64)
+    texts.flags.writeable = False
+    store = CheckpointStore(tmp_path, "texts")
+    store.save([texts, own, texts], 0)
+    first, second, third = store.load(0)
+    assert first is third
+    assert (first.flags.writeable, second.flags.writeable) == (False, True)
+    np.testing.assert_array_equal(first, texts, strict=True)
+    np.testing.assert_array_equal(second, own, strict=True)
+    assert sum(file.stat().st_size for file in store.folder.iterdir()) < texts.size / 2

@@ -44,7 +44,7 @@ def test_each_class_gets_its_weight_and_its_texts_without_broken_characters():
 def test_a_text_that_was_cut_before_a_character_has_not_ended():
     cut = TEXTS.batch({"text": encode_texts(["a" + "天" * 40], LENGTH)})
     assert cut["text"][0, -1] == 0
-    generated = trained(Source(cut, 1.0, own=True), space=TEXTS).generate(50, np.random.default_rng(1))
+    generated = trained(Source(cut, 1.0), space=TEXTS).generate(50, np.random.default_rng(1))
     assert set(decode_texts(generated["text"])) == set(decode_texts(cut["text"]))
 
 
@@ -52,13 +52,13 @@ def test_the_order_is_low_for_random_letters_even_if_they_are_repeated_and_highe
     rng = np.random.default_rng(0)
     letters = ["".join(rng.choice(list("abcdef"), 30)) for _ in range(100)]
     repeated = TEXTS.batch({"text": encode_texts(letters * 5, LENGTH)})
-    assert trained(Source(repeated, 1.0, own=True), space=TEXTS).state()["orders"].tolist() == [3]
-    assert trained(Source(rows([1] * 200), 1.0, own=True)).state()["orders"][1] > 3
+    assert trained(Source(repeated, 1.0, own=True), space=TEXTS, faithful=True).state()["orders"].tolist() == [3]
+    assert trained(Source(rows([1] * 200), 1.0, own=True), faithful=True).state()["orders"][1] > 3
 
 
 def test_texts_without_a_label_count_for_their_likeliest_class():
     unlabelled = Source(rows([1] * 20, seed=1).restrict(TEXTS), 0.5, own=True)
-    model = trained(unlabelled, Source(rows([0, 1] * 20), 0.5, own=False))
+    model = trained(unlabelled, Source(rows([0, 1] * 20), 0.5, own=False), faithful=True)
     np.testing.assert_allclose(model.class_shares(), [0.25, 0.75, 0])
 
 

@@ -11,7 +11,6 @@ from ...games import Batch
 from ...games.exchange.settings import merges_parameters
 from ...games.model_hooks import RecordsLosses, implements
 from ...games.specs.classes import class_histogram
-from ..exchange.rows.best_response import BestResponse
 from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
@@ -107,9 +106,6 @@ class PlayerMeasurement:
             from .scoring.copies import own_copies
 
             found["copies"] = list(own_copies(finishing.columns, spec, rows, first=self.first))
-            sent = player.exchanger.as_sent(player, rows) if isinstance(player.exchanger, BestResponse) else rows
-            if sent and sent is not rows:
-                found["copies"] += own_copies(finishing.columns, spec, sent, first=self.first)
         if finishing.returned is None or player.key[1] < finishing.shown:
             return rows
         if finishing.label is not None and finishing.label in rows.space:

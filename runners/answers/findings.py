@@ -251,6 +251,7 @@ TEMPLATES = {
         "from generated images misclassified too many of them"
     ),
     "copied rows": "{evidence}",
+    "private rows in messages": "gossip.{key} has put {rows:,} of the private rows into messages, from {owners:names}",
 }
 """The sentence for each kind of finding. It has neither an initial capital nor a full stop."""
 
@@ -274,6 +275,7 @@ REMEDIES = {
     "uneven moves": "set play.mode=synchronous, or lower play.rate until every player keeps up",
     "private images kept": "train the generators or the personal models longer, or choose other ones",
     "copied rows": "{advice}",
+    "private rows in messages": "treat the messages and all models that learned from them as private data",
 }
 """The remedy for each kind of finding that describes a failure mode."""
 

@@ -7,14 +7,18 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
+from ...agents.exchange.rows.functions import MessageFunctionWarning
+from ...agents.exchange.rows.private_rows import PRIVATE_ROWS
 from ...agents.metrics.gains import CaresAbout, Gains
 from ...games import FleetGame, Game, Prediction
 from ...games.checks.personal_scope import keeps_generator_scores
 from ...games.checks.privacy_caveats import privacy_caveats
+from ...games.game import title_of
 from ...games.phases import Change, Phases
 from ...games.specs.rows import own_variables
 from ...games.specs.task import numeric_target
 from ...games.theory.equilibrium import root_mean_square
+from ...topology._support.ignored import warn_caller
 from ..convergence.consensus_summary import consensus_figures
 from ..convergence.diagnosis.comparison import Array, is_certain
 from ..convergence.diagnosis.findings import Finding, SignatureData
@@ -89,7 +93,9 @@ def conclude(
     if first_searches is None:
         first_searches = parts.own_searches(game, first, first=True) if before else {}
     copying = parts.copying_of(game, last, first_searches)
+    leaks = list(_private_row_signatures(game, last))
     signatures = (
+        *leaks,
         *_copying_signatures(copying),
         *uneven_move_signatures(game, monitor.last, phases, last.aside),
         *diagnosis.signatures,
@@ -97,6 +103,9 @@ def conclude(
         *_kept_image_signatures(last),
     )
     diagnosis = replace(diagnosis, signatures=signatures)
+    worded = worded_on_demand(diagnosis, parts.diagnosis_texts)
+    for k in range(len(leaks)):
+        warn_caller(worded.signatures[k].sentence, MessageFunctionWarning)
     prediction, rate = _fitted_rates(prediction, diagnosis, approach)
     if isinstance(game, Game):
         examiner = examiner or parts.DefaultEvaluator(game)
@@ -123,7 +132,7 @@ def conclude(
         before=before,
         after=last.samples,
         states=last.states,
-        diagnosis=worded_on_demand(diagnosis, parts.diagnosis_texts),
+        diagnosis=worded,
         measurements=compared_measurements(monitor),
         examiner=examiner,
         aside=last.aside,
@@ -142,6 +151,20 @@ def conclude(
         pooled=monitor.pooled_distances(),
         _sources=sources,
     )
+
+
+def _private_row_signatures(game: Game | FleetGame, last: Observation) -> Iterator[SignatureData]:
+    """Yields a warning for each of `gossip.send` and `gossip.receive` that has returned private rows."""
+    if not isinstance(game, Game):
+        return
+    for key, counter in PRIVATE_ROWS.items():
+        if all(getattr(spec.gossip, key) is None for spec in game.specs.values()):
+            continue
+        views = zip(game.players, last._views, strict=True)
+        if counts := {player: view.received[counter] for player, view in views if view.received.get(counter)}:
+            owners = [f"{title_of(game.graph, player)} ({count:,})" for player, count in counts.items()]
+            finding = Finding("private rows in messages", key=key, rows=sum(counts.values()), owners=owners)
+            yield SignatureData("private rows in messages", finding, tuple(counts))
 
 
 def _copying_signatures(copying: Copying | None) -> Iterator[SignatureData]:

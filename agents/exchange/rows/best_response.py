@@ -15,13 +15,13 @@ from ...forecast import Forecast, Work
 from ...mailbox import Mailbox, Received
 from ...messages import Message
 from ...models.protocol import ModelError, Request, Source, State, contributing
-from ...plugins import Plugin
 from ...sender import Generate, Move, Speaker
 from ...streams import PURPOSES, keyed_stream
 from ..embedder import Generated
 from ..interface import Exchanger, Participant, ReceivedRows
 from .functions import MessageFunction
 from .mixture import training_mixture
+from .private_rows import PRIVATE_ROWS
 from .small_players import train_if_enough_rows
 
 _ONE_FIT = Work()
@@ -122,25 +122,22 @@ class BestResponse(Exchanger):
 
     def state(self, player: Participant) -> State:
         """Returns the state of the sender and the functions. The rest is in the model and the mailbox."""
-        functions = {key: plugin.state(player.name, player.moves) for key, plugin in self._plugins().items()}
-        return {**self.speaker.state(), **functions}
+        state = self.speaker.state()
+        for key, function in self._functions().items():
+            state[key] = function.plugin.state(player.name, player.moves)
+            state[PRIVATE_ROWS[key]] = sorted(function.private.found)
+        return state
 
     def load(self, player: Participant, state: State) -> None:
         """Restores the sender and the functions."""
         self.speaker.load(state)
-        for key, plugin in self._plugins().items():
-            plugin.load(state[key], player.name, player.moves)
+        for key, function in self._functions().items():
+            function.plugin.load(state[key], player.name, player.moves)
+            function.private.found = set(state.get(PRIVATE_ROWS[key], ()))
 
-    def as_sent(self, player: Participant, rows: Batch) -> Batch:
-        """Returns what the player would send in place of generated rows, without any effect on the play."""
-        if self._send is None:
-            return rows
-        generate = _unsent_rows(player, player.moves, 0, balanced=False)
-        return self._send.sent(player, (rows, None), generate, number=0, commit=False)[0]
-
-    def _plugins(self) -> dict[str, Plugin]:
+    def _functions(self) -> dict[str, MessageFunction]:
         functions = {"send": self._send, "receive": self._receive}
-        return {key: function.plugin for key, function in functions.items() if function is not None}
+        return {key: function for key, function in functions.items() if function is not None}
 
     def _generator(self, player: Participant, sent: list[Generated] | None = None) -> Generate | None:
         """Returns the function that generates the rows of a message, or None while the player may send nothing.

@@ -20,6 +20,7 @@ from ...sender import Generate
 from ...streams import PURPOSES, keyed_stream
 from ..embedder import Generated
 from ..interface import Participant
+from .private_rows import PRIVATE_ROWS, PrivateRows, marked
 
 _WITHOUT_PRIVATE_ROWS = ("space", "label", "generate", "complete", "log_density", "class_probabilities", "class_shares")
 """The members of a model that a function gets under a privacy budget. Its attributes might hold private rows."""
@@ -34,11 +35,14 @@ class MessageFunction:
     """A player's own copy of `Gossip.send` or `Gossip.receive`.
 
     A call with `commit=False` serves a measurement. It uses a further copy, so that the play does not depend on it.
+
+    Attributes:
+        private: the player's private rows, and which of them the function has returned.
     """
 
     def __init__(self, key: Literal["send", "receive"], reference: Any) -> None:
         self._key = key
-        self._has_warned = False
+        self.private = PrivateRows()
         self.plugin = Plugin(f"function gossip.{key}", load_plugin(f"gossip.{key}", reference))
 
     def sent(
@@ -52,10 +56,6 @@ class MessageFunction:
         result = self._result(player, context, commit)
         if player.embedder is not None and not _are_equal(rows, result[0]):
             player.embedder.rows_were_changed = True
-        if commit and not self._has_warned and _adds_private_rows(context, result[0]):
-            self._has_warned = True
-            message = f"gossip.send has sent private rows of player {context.player} unchanged"
-            warn_caller(message, MessageFunctionWarning)
         return result
 
     def kept(self, player: Participant, sender: Hashable, message: Received, *, commit: bool) -> Received:
@@ -78,7 +78,7 @@ class MessageFunction:
         model = player.model
         flush(model)
         if player.spec.private is None:
-            context.model, context._private = model, player.data
+            context.model, context._private = model, marked(player.data)
         else:
             members = {name: getattr(model, name) for name in _WITHOUT_PRIVATE_ROWS if hasattr(model, name)}
             context.model = SimpleNamespace(**members)
@@ -100,7 +100,10 @@ class MessageFunction:
                 "categories are codes 0, 1, … and that a table's numbers are standardised",
                 MessageFunctionWarning,
             )
-        rows = with_groups(rows.restrict(given.space), None)  # Private rows would pass on their groups.
+        rows = rows.restrict(given.space)
+        if commit and (added := self.private.find(player.data, given, rows)):
+            player.mailbox.count(PRIVATE_ROWS[self._key], added)
+        rows = with_groups(rows, None)  # Private rows would pass on their groups.
         return (rows, None) if weights is None else weights.of_changed(given, rows)
 
 
@@ -111,16 +114,3 @@ def _name(player: Participant, node: Hashable) -> Hashable:
 
 def _are_equal(one: Batch, other: Batch) -> bool:
     return one is other or all(np.array_equal(one[name], other[name]) for name in one.space.names)
-
-
-def _adds_private_rows(context: MessageContext, rows: Batch) -> bool:
-    """Returns whether a function has read the private rows and returned one, although none had been generated."""
-    private = vars(context).get("private")
-    if not private or not rows or not set(rows.space) <= set(private.space):
-        return False
-    known = _distinct(private.restrict(rows.space))
-    return known.isdisjoint(_distinct(context.rows)) and not known.isdisjoint(_distinct(rows))
-
-
-def _distinct(rows: Batch) -> set[bytes]:
-    return {row.tobytes() for row in rows.matrix()}

@@ -27,4 +27,7 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
     if copied := (summary.get("copied_rows") or {}).get("flagged"):
         owners = names_of([one["player"] for one in copied])
         caveats.append(f"The run generated copies of the private rows of {owners}; do not share its generated rows.")
+    if isinstance(run, Run):
+        signatures = (run.diagnosis or {}).get("signatures", ())
+        caveats += [f"{one['sentence']}." for one in signatures if one["name"] == "private rows in messages"]
     return caveats

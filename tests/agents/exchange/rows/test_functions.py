@@ -16,6 +16,7 @@ from nashgossip.games import Batch, Game, Gaussian, Gossip, Memory, PlayerSpec, 
 from nashgossip.games.messages.balanced import ClassWeights
 from nashgossip.games.metadata.texts import text_variable
 from nashgossip.runners import Cluster, Virtual, play
+from nashgossip.runners.runs.leaks.caveats import caveats_on_rows
 from nashgossip.topology import attach_alpha, influence, listening_matrix
 
 from ....runners.convergence.mmd.test_distance import game_of
@@ -320,8 +321,10 @@ def leaking_once(context):
 
 
 def test_private_rows_that_are_sent_in_any_move_cause_a_warning(tmp_path):
-    with pytest.warns(UserWarning, match="gossip.send.*north"):
-        played(tmp_path, settings={"model.players.north.send": leaking_once})
+    with pytest.warns(UserWarning, match="gossip.send.*160.*north"):
+        run = played(tmp_path, settings={"model.players.north.send": leaking_once})
+    assert "160 of the private rows" in str(run)
+    assert "160 of the private rows" in caveats_on_rows(run)[0]
 
 
 def test_under_a_budget_no_function_sees_a_private_row(tmp_path):
@@ -333,9 +336,3 @@ def test_under_a_budget_no_function_sees_a_private_row(tmp_path):
     assert SEEN
     assert not any(SEEN)
     assert not np.isclose(generate(run, "south", rows=2000).table(typed=True)["u"], PLANTED, atol=1e-6).any()
-
-
-def test_private_rows_that_one_player_sends_are_reported_as_copies(tmp_path):
-    run = played(tmp_path, settings={"model.players.north.send": leaking, "play.measure": 300})
-    assert [one["player"] for one in run.summary["copied_rows"]["flagged"]] == ["north"]
-    assert not played(tmp_path, settings={"play.measure": 300}).summary["copied_rows"]["flagged"]

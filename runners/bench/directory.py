@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology._support.json_text import load_json
+from ...topology._support.permissions import make_private
 from ..storage.atomic import write_whole
 from ..storage.directory import is_vacant
 from .method_file import Entry
@@ -35,7 +36,8 @@ def open_directory(folder: Path, entry: Entry | None) -> Results | None:
         identity["code"] = entry.digest
     marker = folder / STUDIES / _MARKER
     if _is_unused(folder) or is_vacant(folder):
-        marker.parent.mkdir(parents=True, exist_ok=True)
+        make_private(folder)
+        marker.parent.mkdir(exist_ok=True)
         write_whole(marker, json.dumps(identity).encode())
         return None
     if not (stored := _identity(folder)):
@@ -44,6 +46,7 @@ def open_directory(folder: Path, entry: Entry | None) -> Results | None:
         if stored.get(what) != identity[what]:
             edited = ", or the method's code has changed" if what == "method" and method else ""
             raise BenchmarkError(f"{folder} holds a benchmark of another {what}{edited}; choose another --out")
+    make_private(folder)
     if (begun := stored.get("nashgossip version")) != identity["nashgossip version"]:
         logging.getLogger(__name__).warning(
             "%s was begun with nashgossip %r, whose finished trials are kept; for results of this version alone, "

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, final
 
 from ...topology._support.json_text import load_record
+from ...topology._support.permissions import make_private
 from ..storage.directory import Mirror, format_of, is_vacant, only_writer, require_readable
 from ..storage.paths import RunPath, StorageError, reaching
 from ..storage.stored import holds_run, holds_study
@@ -65,7 +66,8 @@ class RunDirectory:
         try:
             with reaching(path, "made"):
                 path.mkdir(parents=True, exist_ok=True)
-                vacant = is_vacant(path)
+                if vacant := is_vacant(path):
+                    make_private(path)
         except FileExistsError:
             vacant = False
         except OSError as error:
@@ -132,8 +134,9 @@ class RunDirectory:
 
     @contextmanager
     def lock(self) -> Iterator[None]:
-        """Excludes other writers for the duration of the block, or raises `BusyError`."""
+        """Excludes other writers for the duration of the block, or raises `BusyError`. Other accounts lose access."""
         with only_writer(self.path):
+            make_private(self.path)
             self.fetch()  # another process may have written before the lock was taken
             self._locked = True
             try:

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, final
 
+from ...topology._support.permissions import make_private
 from .atomic import DRAFT, whole_file
 from .directory import NewerVersionError
 from .file_names import require_file_name
@@ -42,6 +43,9 @@ class CheckpointStore:
     over all types. Such an array is loaded as a single read-only array. All other arrays are loaded as separate,
     writable arrays. After 1,000 references, an array is stored again. If a reader copies every array, this limit bounds
     the memory that a forged file can consume.
+
+    A matrix of bytes, such as a batch of texts, is stored as its zlib stream, and its placeholder also has the entry
+    `"deflated": [TYPE, ROWS, COLUMNS]`.
 
     Arrays are streamed to and from the file, so neither saving nor loading needs memory for a second copy of them.
 
@@ -87,7 +91,7 @@ class CheckpointStore:
         if number < 0:
             raise ValueError(f"number is {number}, expected a number from 0")
         encoded = EncodedTree(tree)
-        self.folder.mkdir(parents=True, exist_ok=True)
+        make_private(self.folder)
         _write(self._file(number), encoded)
         numbers = self.numbers()
         stay = [n for n in numbers if n <= number][-self.kept :]

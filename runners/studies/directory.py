@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology._support.json_text import load_json, load_record
+from ...topology._support.permissions import make_private
 from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.continuing import stored_rules
 from ..runs.provenance import about
@@ -233,7 +234,7 @@ def lock_study(path: RunPath | str | None, name: str) -> Iterator[RunPath]:
     where = run_path(new_study_folder(name) if path is None else path)
     require_place(where)
     with _writing(where):
-        where.mkdir(parents=True, exist_ok=True)
+        make_private(where)
     with only_writer(where):
         _keep_handwritten_definition(where)
         yield where

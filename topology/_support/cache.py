@@ -11,6 +11,8 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
 
+from .permissions import make_private
+
 _TEMPORARY: ContextVar[list[Path] | None] = ContextVar("temporary folder", default=None)
 """Within `leaving_no_rows`, a list that holds the temporary folder once one is needed."""
 
@@ -67,7 +69,7 @@ def user_cache(folder: str = "", *, compress: bool = False) -> Any:
 
     place = cache_folder(folder)
     try:
-        place.mkdir(parents=True, exist_ok=True)
+        make_private(place)
         with TemporaryFile(dir=place):  # joblib would fail only after computing a result
             return joblib.Memory(place, compress=compress, verbose=0)
     except OSError as error:

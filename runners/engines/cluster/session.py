@@ -18,10 +18,12 @@ import uuid
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from importlib import import_module
+from pathlib import Path
 from typing import Any, TypeVar
 
 from ....topology._support.machine_limits import memory_limit, usable_cpus
 from ....topology._support.names import trusted, trusting
+from ....topology._support.permissions import make_private
 from ....topology._support.phrases import on_one_line
 from ....topology._support.user_code.pickling import allow_pickling_torch_code
 from . import launcher, ray_internals, reaper
@@ -158,8 +160,13 @@ def start_head(
         size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
         if (memory := limited_memory()) is not None:
             size |= {ray_internals.MEMORY_OPTION: memory[0], "object_store_memory": memory[1]}
+
+        def start() -> None:
+            context: Any = ray.init(include_dashboard=False, **size, **options)
+            make_private(Path(context.address_info["session_dir"]))  # Ray spills objects there, and keeps logs.
+
         with _environment(start_reaper(stack, driver=str(os.getpid()))):
-            start_with_retries(lambda: ray.init(include_dashboard=False, **size, **options))
+            start_with_retries(start)
 
 
 def start_reaper(stack: contextlib.ExitStack, *, driver: str = "", folder: str = "") -> dict[str, str]:

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.cache import cache_folder, private_folder
+from .....topology._support.permissions import make_private
 
 
 @final
@@ -69,7 +70,7 @@ def store_version(encoder: str, version: str) -> None:
     """Stores the version of an encoder, so that its cached features stay usable where its network is absent."""
     file = _file_of(encoder, ".version")
     with suppress(OSError):  # `FeatureCache` warns of a folder that cannot be used.
-        file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_private(file.parent)
         file.write_text(version, "utf-8")
 
 
@@ -83,7 +84,7 @@ def last_version(encoder: str) -> str:
 
 @contextmanager
 def _connection(file: Path) -> Iterator[sqlite3.Connection]:
-    file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    make_private(file.parent)
     with closing(sqlite3.connect(file, timeout=60)) as database:
         database.execute("CREATE TABLE IF NOT EXISTS features (digest BLOB PRIMARY KEY, array BLOB)")
         yield database

@@ -57,7 +57,7 @@ def substitutes(private: Batch, name: str, label: str | None, margin: int) -> li
     _, first, place = np.unique(texts, return_index=True, return_inverse=True)
     groups = groups_of([private])
     owners = first[place] if groups is None else first_rows(groups)[first[place]]
-    is_cut = rows[:, rows.shape[1] - margin :].any(axis=1)
+    is_cut = np.asarray(rows[:, rows.shape[1] - margin :].any(axis=1))
     classes = classes_of(private, label)
     has_text = texts != ""
 

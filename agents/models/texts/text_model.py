@@ -100,8 +100,7 @@ class TextNgramModel:
         self._fit_noise = 0.0
         self._components: list[_Component] = []
         classes = space[label].categories or 1 if label else 1
-        default = 0 if faithful else _USUAL_ORDER  # 0 stands for an order that is still to be chosen.
-        self._orders = np.full(classes, order or default)
+        self._orders = np.full(classes, order or 0)  # 0 stands for an order that is still to be chosen.
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Recounts the n-grams of each class. A class without texts is not generated.
@@ -195,7 +194,7 @@ class TextNgramModel:
             by_class, self._fit_noise = _thinned(by_class, most, rng)
         for k, of_class in by_class.items():
             if not self._orders[k]:
-                self._orders[k] = self._best_order(of_class[0].batch, rng)
+                self._orders[k] = self._best_order(of_class[0].batch, rng) if self._faithful else _USUAL_ORDER
             clusters = cluster_texts(np.concatenate([part.batch[name] for part in of_class]), rng)
             ends = np.cumsum([len(part.batch) for part in of_class])
             for parts in _grouped(of_class, np.split(clusters, ends[:-1])).values():

@@ -3,11 +3,12 @@ description: Accuracy and membership inference on Fashion-MNIST with the default
 experiment:
   name: leak
   topology: {generator: ring, arguments: {n: 5}}
-  # The attacks need rows that a player has not trained on.
-  data: {source: fashion-mnist, test: {part: test}, split: {kind: label, options: {classes_per_player: 2}}, holdout: 0.5}
+  # Further rows are held out, and the attacks compare them with the training rows.
+  data: {source: fashion-mnist, options: {part: train}, test: {part: test}, split: {kind: label, options: {classes_per_player: 2}}}
+  model: {personal: {kind: ensemble, sample: 2}}
   play: {runner: rounds, measure: 0, measurements: 2, baseline: false}
 vary:
-  data.train_rows: [300, 2000]
+  data.train_rows: [150, 1000]
   model.options.faithful: [false, true]
 seeds: 3
 paired: true

@@ -19,6 +19,7 @@ from .learned_weights import NOT_PRIVATE, LearnedWeights
 from .messages.encoding import is_lossy
 from .metadata.columns import Column
 from .metadata.row_groups import RowGroups
+from .model_hooks import HidesRows, implements
 from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
 from .personal import Personal
 from .privacy import Privacy, PrivacyError, released_mean
@@ -318,6 +319,15 @@ class PlayerSpec:
     def traits(self) -> ModelTraits | None:
         """The traits of the black-box model, or None if the player uses the model of its family."""
         return self.model.traits if isinstance(self.model, ModelFactory) else None
+
+    @property
+    def _faithful(self) -> bool | None:
+        """The option that turns off the default protection of the rows, or None with a budget or another model."""
+        if self.private is not None or not isinstance(self.model, ModelFactory):
+            return None
+        if self.space is not None and not implements(self.model.source, HidesRows):  # No model need be built.
+            return None
+        return self.model.traits.faithful
 
     @property
     def variables(self) -> Space:

@@ -39,7 +39,7 @@ def _recommend(game: GameSummary) -> Recommendation:
     if game.has_budget or not (_have_one_array(game) or any(game.targets)):
         return Recommendation()
     if game.is_default and "covariance" not in game.given:
-        if all(spec.traits is not None and spec.traits.faithful for spec in game.players):
+        if all(spec._faithful for spec in game.players):
             return _with_shared_covariance(game, _capacity(game))
         # The generator knows the private rows only with noise. A predictor learns from them as they are.
         options = _capacity(game) | ({"resample": True} if game.may_resample else {})

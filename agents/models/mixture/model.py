@@ -142,6 +142,7 @@ class LowRankMixtureModel:
     (2, 4)
     """
 
+    _faithful = False  # A game reads from the class that it has this option.
     model_tags = DESCRIPTION.tags
     _model_description = DESCRIPTION
 

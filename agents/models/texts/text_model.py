@@ -81,6 +81,7 @@ class TextNgramModel:
         SpaceError: the space has other variables.
     """
 
+    _faithful = False
     model_tags = ModelTags(label=True, refits=True, few_exchanges=True)
     _model_description = Description(cost=Cost(start=1.0, move=0.1, value=5e-7), recommend=_recommend, takes_texts=True)
 

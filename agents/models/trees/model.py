@@ -133,6 +133,7 @@ class TreeModel:
     [('Oslo', 'NO'), ('Rome', 'IT')]
     """
 
+    _faithful = False
     model_tags = DESCRIPTION.tags
     _model_description = DESCRIPTION
     stratifies = True

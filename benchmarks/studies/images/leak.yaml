@@ -5,7 +5,6 @@ experiment:
   topology: {generator: ring, arguments: {n: 5}}
   # Further rows are held out, and the attacks compare them with the training rows.
   data: {source: fashion-mnist, options: {part: train}, test: {part: test}, split: {kind: label, options: {classes_per_player: 2}}}
-  model: {personal: {kind: ensemble, sample: 2}}
   play: {runner: rounds, measure: 0, measurements: 2, baseline: false}
 vary:
   data.train_rows: [150, 1000]

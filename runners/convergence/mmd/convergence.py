@@ -144,7 +144,10 @@ class Approach:
         if curve.replay is None or curve.unpredicted:
             return measured, None
         error = float((slope @ (curve.replay.histories[records] / path[records, None])).std())
-        rate = judged("rate", float(slope @ np.log(path[records])), measured, error, _LIMIT, close=_CLOSE)
+        # The errors of protected rows mix like the rows themselves, so they fall to their lasting part as fast.
+        at_first, lasting = curve.protection
+        protected = path + lasting + (at_first - lasting) * np.minimum(path / path[0], 1)
+        rate = judged("rate", float(slope @ np.log(protected[records])), measured, error, _LIMIT, close=_CLOSE)
         return measured, replace(rate, finding=Finding("predicted for expressive models", comparison=rate.finding))
 
     def predicted_distance(self) -> float | None:

@@ -35,7 +35,7 @@ class DistanceCurve:
         moves: the moves of each player that its estimate reflects, `[T, N]`.
         disturbed: whether the game has attacks or is `steered`, so that the players may miss the equilibrium.
         steered: whether a rule, a defence or a verifier decides what the players learn from their messages.
-        first_error: as in `DistanceMeter`.
+        first_error, protection: as in `DistanceMeter`.
         gradual: whether a model is a network whose moves only approach a best response.
         replay: the distances of fully expressive models, or None. Its deviations include the noise of the measurement.
         unpredicted: a clause that says why the replay is missing or is no prediction for these models, or None.
@@ -54,6 +54,7 @@ class DistanceCurve:
     disturbed: bool
     steered: bool
     first_error: float | None
+    protection: tuple[float, float]
     gradual: bool
     replay: Replay | None = None
     unpredicted: str | None = None
@@ -117,6 +118,7 @@ def distance_curve(monitor: Monitor) -> DistanceCurve | None:
         disturbed=steered or monitor.honest is not None,
         steered=steered,
         first_error=meter.first_error,
+        protection=meter.protection,
         gradual=meter.gradual,
     )
     if steered:

@@ -69,6 +69,8 @@ class DistanceMeter:
         uncertainty: the variance that first messages leave in each player's equilibrium, `[N]`.
         first_error: the root mean square distance between a player's first message and its own private rows, or None
             if the driver may read no rows. No message has had an effect on it, so it is an error of the models.
+        protection: the mean squared error of the first messages that the default protection of private rows accounts
+            for, and the mean squared shift of the equilibrium that these errors cause.
         sources: the estimator of whose data the players generate, or a `Finding` that says why there is none.
     """
 
@@ -83,6 +85,7 @@ class DistanceMeter:
         self.from_messages = np.array([spec.rows > 0 and not has_readable_rows(spec) for spec in specs_of(game)])
         self.uncertainty = np.zeros(n)
         self.first_error: float | None = None
+        self.protection = 0.0, 0.0
         self.sources: SourceEstimator | Finding = Finding("no embedding")
         self._anchors = np.zeros((n, FEATURES))
         self._pooled_bias = 0.0
@@ -157,15 +160,28 @@ class DistanceMeter:
         is_models_own = all(spec.gossip.send is None for spec in self.game.specs.values())
         if is_compared.any() and is_models_own:
             self.first_error = math.sqrt(max((deviations**2).mean() - first.variance[is_compared].mean(), 0.0))
+        is_protected = is_compared & [spec._faithful is False for spec in specs_of(self.game)]
+        if is_protected.any() and is_models_own:
+            errors = (first.mean - self._anchors) * is_protected[:, None]
+            noise = _noise_of(first.variance * is_protected)
+            at_first = np.mean(errors**2) - np.mean(noise**2)
+            lasting = np.mean(blend(self.game.graph, errors) ** 2) - np.mean(blend(self.game.graph, noise) ** 2)
+            self.protection = max(float(at_first), 0.0), max(float(lasting), 0.0)
         self.sources = source_estimator(self.game, self.features, self._anchors, deviations, first.variance)
         if self.from_messages.any():
             self._pooled_bias = float(((rows / rows.sum()) ** 2 * first.variance)[self.from_messages].sum())
-            signs = np.random.default_rng(0).choice([-1.0, 1.0], (len(first.mean), _PROBES))
-            noise = signs * np.sqrt(first.variance * self.from_messages)[:, None]
+            noise = _noise_of(first.variance * self.from_messages)
             shift = blend(self.game.graph, noise)
             self.uncertainty = (shift**2).mean(axis=1)
             self._first_bias = ((noise - shift) ** 2).mean(axis=1)
         return None
+
+
+def _noise_of(variances: Array) -> Array:
+    """Returns fixed probes `[N, _PROBES]` of independent noise with these variances, `[N]`."""
+    return np.asarray(
+        np.random.default_rng(0).choice([-1.0, 1.0], (len(variances), _PROBES)) * np.sqrt(variances)[:, None]
+    )
 
 
 def distances_of(squares: Array) -> Array:

@@ -11,7 +11,7 @@ import numpy as np
 from ....agents.metrics.views import PlayerView
 from ....games import FleetGame, Game, PlayerSpec, Prediction, predict
 from ....games.adversaries import ATTACKS, Attack, Flooder, Poisoner
-from ....games.model_traits import ModelFactory, tags_of
+from ....games.model_traits import tags_of
 from ....games.theory.costs import honest_players, predict_poisoned, predict_privacy
 from ....games.theory.equilibrium import NoClosedFormError, root_mean_square
 from ....topology import mixing_matrix
@@ -118,14 +118,6 @@ def _learns_by_steps(spec: PlayerSpec) -> bool:
     return model is not None and tags_of(model.model_class).privacy != "release"
 
 
-def _is_faithful(spec: PlayerSpec) -> bool:
-    if spec.private is not None or not isinstance(spec.model, ModelFactory):
-        return False
-    if spec.space is not None:  # The game has not built this model, which may be large.
-        return bool(getattr(spec.model.make, "keywords", {}).get("faithful"))
-    return bool(spec.model.traits.faithful)
-
-
 _PRIVACY_FIGURES = (
     *("budgets", "epsilon_max", "delta_max", "exhausted", "exhausted_networks"),
     *("predicted_cost_rms", "measured_cost_rms"),
@@ -154,7 +146,7 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
     """
     if not isinstance(game, Game):
         return dict.fromkeys(_PRIVACY_FIGURES)
-    count = sum(map(_is_faithful, game.specs.values()))
+    count = sum(bool(spec._faithful) for spec in game.specs.values())
     faithful = {"faithful": count} if count else {}
     if not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES) | faithful

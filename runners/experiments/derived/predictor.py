@@ -16,7 +16,6 @@ from ..default_models import default_names
 from ..experiment import Experiment, derives_per_player, left_out
 from ..sections.data.players import model_entries
 from ..sections.data.summaries import target_of
-from ..sections.model.entries import has_own_kinds
 from ..sections.model.kinds import BLACK_BOXES
 from .mixed_kinds import default_players
 
@@ -100,8 +99,7 @@ def ensemble_options(
         prior = model.options.get("prior", "received")
     else:
         prior = {**model.options, **generator_options}.get("prior") if model.kind in BLACK_BOXES else None
-    is_beside_others = default.wants_predictor and has_own_kinds(model)
-    if prior is None and (is_beside_others or _needs_classifier(experiment, specs)):
+    if prior is None and (default.wants_predictor or _needs_classifier(experiment, specs)):
         prior = prior_under_skew(players)
     if prior and has_open_prior:
         wanted["prior"] = prior

@@ -35,8 +35,7 @@ def leak_notes(experiment: Experiment, game: Game) -> list[str]:
 
 def _is_exposed(game: Game, player: Hashable) -> bool:
     spec = game.specs[player]
-    hides_rows = spec.traits is not None and spec.traits.faithful is False
-    if spec.private is not None or spec.commons or hides_rows:
+    if spec.private is not None or spec.commons or spec._faithful is False:
         return False
     has_few_rows = 0 < spec.rows < FEWEST_ROWS_PER_VALUE * _sent_values(game, player)
     return has_few_rows and game._has_receiver(player)

@@ -19,7 +19,7 @@ from .clustered.clustering import MOSTLY
 from .coding import Codes
 from .training_rows import WeightedRows, joined
 
-_LOWEST_RATIO = 0.7
+_LOWEST_RATIO = 0.5
 """The stand-ins per private row that a class gets at least, if it has enough rows to hide them in its mean."""
 
 _ROWS_PER_COLUMN, _VERY_WIDE = 2, 50

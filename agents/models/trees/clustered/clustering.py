@@ -16,7 +16,7 @@ from ..coding import Codes
 from ..link import Link
 from ..pairs import Coded
 from .clusters import Clusters
-from .effects import category_effects
+from .effects import category_effects, group_means
 from .gaussians import Smoothing, fit_copula, latent_scores
 from .partition import partition
 
@@ -42,6 +42,9 @@ _ROWS_IF_LUMPY, _SMOOTHEST = 0.1, 0.02
 """With the usual leaf, a cluster of private rows has 0.1 × columns / `_lumpiness` rows or more, but needs at most five
 for each column. Small clusters of a smooth distribution add nothing but the positions of their rows.
 """
+
+_UNCLIPPED, _RIDGE = 0.8, 0.05
+"""The quantile at which the Mahalanobis distances of private rows are clipped, and the ridge of their covariance."""
 
 _COMPARED_ROWS = 300
 """The number of rows of a class on which `_lumpiness` is measured."""
@@ -150,6 +153,8 @@ class Clustering:
         self._numeric = numeric
         self._label = label
         self._scores = latent_scores(data, values, inputs, numeric, self._classes, rng)
+        if smooth:
+            self._scores = _clipped(self._scores, self._classes, data.weights)
         self._effects = category_effects(data, self._scores, self._classes, inputs)
         points = np.hstack([self._scores - self._effects.shifts, _indicators(data, inputs)])
         classes = data.codings[label].values if label >= 0 else 0
@@ -219,6 +224,15 @@ def _cluster_size(columns: int, classes: int) -> float:
     """
     for_two_classes = _SIZE_PER_COLUMN * (columns - _FREE_COLUMNS)
     return max(_CLUSTER_SIZE, for_two_classes * float(np.sqrt(2 / max(classes, 2))))
+
+
+def _clipped(scores: Array, classes: Codes, weights: Array) -> Array:
+    """Pulls unusual rows towards the mean of their class, because they would leave the clearest traces."""
+    means = group_means(scores, classes, weights)[classes]
+    residuals = scores - means
+    precision = np.linalg.inv(residuals.T @ residuals / len(scores) + _RIDGE * np.eye(scores.shape[1]))
+    distances = np.sqrt((residuals @ precision * residuals).sum(axis=1)) + 1e-12
+    return np.asarray(means + residuals * np.minimum(1.0, np.quantile(distances, _UNCLIPPED) / distances)[:, None])
 
 
 def _lumpiness(scores: Array, classes: Codes, rng: np.random.Generator) -> float:

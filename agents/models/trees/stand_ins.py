@@ -19,8 +19,8 @@ from .clustered.clustering import MOSTLY
 from .coding import Codes
 from .training_rows import WeightedRows, joined
 
-_LOWEST_RATIO = 0.5
-"""The stand-ins per private row that a class gets at least, if it has enough rows to hide them in its mean."""
+_LOWEST_RATIOS, _SITE_ROWS = (0.4, 0.7), 20
+"""The fewest stand-ins per row of a large enough class: the site's rows per column over 20, within these limits."""
 
 _ROWS_PER_COLUMN, _VERY_WIDE = 2, 50
 """A mean hides its rows if there are so many for each column, and proportionally more beyond so many columns."""
@@ -90,7 +90,8 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
     ratios = np.full(len(sizes), sizes.sum() / rows_needed)
     if chain.clusters is not None:
         ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2
-    ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), max(1.0, _ENOUGH / sizes.sum()))
+    lowest = np.clip(sizes.sum() / (_SITE_ROWS * columns), *_LOWEST_RATIOS)
+    ratios = ratios.clip(np.minimum(sizes / rows_needed, lowest), max(1.0, _ENOUGH / sizes.sum()))
     return np.ceil(sizes * ratios).astype(np.int64)
 
 

@@ -25,8 +25,11 @@ _SMALL_CLASS_PRIOR = 0.4
 _MEAN_NOISE = 0.75
 """The noise of the mean of a class that has no more rows than columns, in standard errors."""
 
-_WIDE, _SMALL = 14, 5
-"""For private rows, (columns / 14)⁴ or (`Smoothing.rows` / 5)² is added too. Wide or smooth clusters reveal more."""
+_WIDE, _SMALL, _FEW = 200, 5, 3
+"""Private rows add the square of the largest of columns² / 200, `Smoothing.rows` / 5 and 3 × columns² / rows.
+
+The covariance of a cluster reveals more in a wide table, in a smooth distribution, and at a small site.
+"""
 
 _KEPT = 0.35
 """The factor on √rows / columns that gives the part of insignificant correlations that private rows pass on."""
@@ -79,7 +82,8 @@ def fit_copula(
     priors = (_COVARIANCE_PRIOR + _SMALL_CLASS_PRIOR * len(columns) ** 2 / class_masses)[:, None, None]
     if smoothing is not None:
         pooled = _flattened(pooled, freedom)
-        priors += max((len(columns) / _WIDE) ** 4, (smoothing.rows / _SMALL) ** 2)
+        columns_squared = len(columns) ** 2
+        priors += max(columns_squared / _WIDE, smoothing.rows / _SMALL, _FEW * columns_squared / len(scores)) ** 2
     covariances = (scatters + priors * pooled) / (masses[:, :, None] + priors)
     if smoothing is not None and smoothing.is_diagonal:
         covariances *= np.eye(len(columns))

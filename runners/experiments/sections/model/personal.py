@@ -14,6 +14,7 @@ from .....games.personal import ENSEMBLE, NETWORKS, SAME, Personal
 from .....topology import named, require_name
 from .....topology._support.values.mappings import without
 from ....storage.model_cache import cached_model, is_cached_name
+from ...default_models import default_names
 from ...experiment import Experiment, ExperimentError
 from ..conduct import attacks_of
 from ..data.players import names_in
@@ -76,6 +77,8 @@ def personal_of(
     elif name in BLACK_BOXES or (inspect.isclass(kind) and hasattr(kind, "generate") and hasattr(kind, "learn")):
         seed = draw_seed(spawned_rng(experiment.seed, Purpose.PERSONAL, position))
         dataset = Dataset(experiment.data.source, space.empty(), label if label in space.labels else None)
+        if name in default_names():  # A personal model sends nothing, so it needs no protection.
+            options = {"faithful": True, **options}
         kind = black_box(name, options, dataset, seed, key="model.personal.options")
         options = {}
     return Personal(

@@ -30,7 +30,7 @@ _SPARSE, _LISTED, _CLOSED = 1.5, 0.7, 0.95
 From the share `_CLOSED` on, its rare values are moved to the nearest common ones, instead of being smoothed.
 """
 
-_SMOOTH_KNOTS, _BANDWIDTH = 33, 1.1
+_SMOOTH_KNOTS, _BANDWIDTH = 33, 0.7
 """The knots of a private column, and the width of their kernel in normal scores, which is divided by n^(1/5)."""
 
 _FEWEST_REAL = 10

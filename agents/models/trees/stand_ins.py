@@ -14,13 +14,13 @@ from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
 from ..protocol import Array
 from . import inference
-from .chain import Chain, encode
+from .chain import Chain
 from .clustered.clustering import MOSTLY
 from .coding import Codes
 from .training_rows import WeightedRows, joined
 
-_LOWEST_RATIOS, _SITE_ROWS = (0.4, 0.7), 20
-"""The fewest stand-ins per row of a large enough class: the site's rows per column over 20, within these limits."""
+_LOWEST_RATIO = 0.7
+"""The stand-ins per private row that a class gets at least, if it has enough rows to hide them in its mean."""
 
 _ROWS_PER_COLUMN, _VERY_WIDE = 2, 50
 """A mean hides its rows if there are so many for each column, and proportionally more beyond so many columns."""
@@ -90,8 +90,7 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
     ratios = np.full(len(sizes), sizes.sum() / rows_needed)
     if chain.clusters is not None:
         ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2
-    lowest = np.clip(sizes.sum() / (_SITE_ROWS * columns), *_LOWEST_RATIOS)
-    ratios = ratios.clip(np.minimum(sizes / rows_needed, lowest), max(1.0, _ENOUGH / sizes.sum()))
+    ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), max(1.0, _ENOUGH / sizes.sum()))
     return np.ceil(sizes * ratios).astype(np.int64)
 
 
@@ -101,11 +100,13 @@ def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares:
     These means reveal little, and their errors would keep all players away from the equilibrium.
     """
     features = []
-    for coding, codes in zip(chain.codings, encode(chain.codings, drawn).T, strict=True):
+    for coding, x, states in zip(chain.codings, drawn.values.T, drawn.states.T, strict=True):
         if coding.marginal is None:
+            codes = coding.encode(x, states)
             features += [codes == code for code in np.argsort(-np.bincount(codes))[:_BALANCED_CATEGORIES]]
         else:
-            features.append(codes / (codes.std() or 1.0))
+            _, median, _, scale = coding.summary
+            features.append((coding.reference(x, states) - median) / scale)
     points = np.array(features, np.float64).T
     error = np.zeros(len(features))
     chosen = []

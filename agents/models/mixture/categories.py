@@ -14,6 +14,8 @@ from .mixture import ANY_CLASS, Mixture
 
 _SCALINGS = 30
 
+_NONE = 1e-6
+
 _UNSET = 0.01
 """The odds of a category whose bit is not set, relative to its share."""
 
@@ -28,6 +30,7 @@ class OneHot:
 
     def __init__(self, space: Space, names: Sequence[str]) -> None:
         self._names = names
+        self._common = {name: list(space[name].common or ()) for name in names}
         self.space = self._encoded_space(space)
 
     def encode(self, batch: Batch) -> Batch:
@@ -56,6 +59,8 @@ class OneHot:
                 shares = (mixture.shares * np.isin(mixture.labels, (label, ANY_CLASS))) @ means
                 if is_conditional:
                     shares = own.sum(axis=0) + _UNSET * shares
+                if shares.sum() < _NONE:  # All categories are rare here, and an arbitrary one would name a row.
+                    shares[self._common[variable.name]] = 1.0
                 values[variable.name][classes == label] = _categories(own, shares, rng)
         return values, classes
 

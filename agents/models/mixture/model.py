@@ -174,6 +174,13 @@ class LowRankMixtureModel:
                 f"a low-rank mixture is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected real, binary "
                 "or scalar categorical variables, and one beside the class; select them with the option `variables`"
             )
+        is_protected = not faithful and (privacy is None or not privacy.finite)
+        rare = [name for name in space.labels if name != label and space[name].common == ()]
+        if rare and is_protected:
+            raise SpaceError(
+                f"no category of {rare[0]!r} occurs in five rows, so generating any would reveal a row; leave it out "
+                "with data.drop, or set model.options.faithful=true for public data"
+            )
         self.space = space
         self._rows_per_cluster = rows_per_cluster
         self._max_clusters = max_clusters

@@ -13,7 +13,7 @@ from .....topology._support.notes import Note
 from ....metadata.columns import Column
 from ....space import Batch
 from ....variables.pixels import WHITE
-from ....variables.variable import INTEGERS, BatchError, Variable, holds_integers
+from ....variables.variable import FEWEST_ROWS, INTEGERS, BatchError, Variable, holds_integers
 from ...class_count import require_few_classes
 from ...coding import Coding, ColumnOrders, Scale
 from ...dataset import Dataset, owner_names
@@ -210,6 +210,9 @@ def _encode(
         variable = Variable(name, "real", values.shape[1:], units=INTEGERS)
     else:
         variable = _variable_of(path, name, values, categorical=words is not None)
+        if words is not None:
+            common = np.flatnonzero(np.bincount(values[~missing]) >= FEWEST_ROWS)
+            variable = replace(variable, common=tuple(common.tolist()))
     values = values[rows]
     intensities = variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE
     if intensities:

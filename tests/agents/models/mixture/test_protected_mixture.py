@@ -11,7 +11,7 @@ from sklearn.neighbors import KNeighborsClassifier
 from nashgossip.agents import LowRankMixtureModel, Source, check_model
 from nashgossip.agents.models.mixture.protected.noise import noisy_covariance, noisy_mean
 from nashgossip.agents.models.protocol import TooFewRowsError
-from nashgossip.games import Space, Variable
+from nashgossip.games import Space, SpaceError, Variable
 
 LABEL = Variable("c", "categorical", categories=3)
 
@@ -182,3 +182,15 @@ def test_a_player_with_fewer_than_ten_rows_passes_only_received_rows_on():
 def test_the_model_keeps_the_contract_when_it_passes_rows_on():
     space = Space((LABEL, Variable("x", "real", (6, 6, 3), low=0.0, high=1.0), Variable("bits", "binary", (5,))))
     assert check_model(lambda: LowRankMixtureModel(space, covariance="shared", resample=True), rows=200)
+
+
+def test_rare_categories_beside_an_array_are_not_generated():
+    def rows(common):
+        space = Space(
+            (Variable("x", "real", (3,)), Variable("note", "categorical", categories=60, common=common), LABEL)
+        )
+        return space.batch({"x": features(50)[:, :3], "note": np.arange(50), "c": [0] * 50})
+
+    assert set(fitted(rows((55,)), label="c").generate(500, np.random.default_rng(0))["note"]) == {55}
+    with pytest.raises(SpaceError, match="'note'"):
+        fitted(rows(()), label="c")

@@ -106,8 +106,8 @@ def fit_chain(
         masks += [(i, mask) for (i, k), mask in ruled.items() if k == j and position[i] < position[j]]
         logistic = Logistic.fit(data, j, tree, effect_scale) if j == label and clustering is None else None
         factors = np.ones(len(codings[j]))
-        if not codings[j].known and fields[j].variable.common:  # An arbitrary category must not be a rare one.
-            factors = np.isin(np.arange(len(factors)), fields[j].variable.common).astype(np.float64)
+        if not codings[j].known and (common := fields[j].variable.common):  # An arbitrary one must not be rare.
+            factors = np.isin(np.arange(len(factors)), common).astype(np.float64)
         links.append(calibrated(Link(j, tree, logistic, masks, factors), data))
     if clustering is None:
         return Chain(codings, links, orders)

@@ -91,7 +91,7 @@ def _counts(sizes: Array, chain: Chain) -> Codes:
     if chain.clusters is not None:
         ratios = (sizes / min(len(chain.clusters.copula.columns), _WIDEST) ** 2) ** 2
     ratios = ratios.clip(np.minimum(sizes / rows_needed, _LOWEST_RATIO), max(1.0, _ENOUGH / sizes.sum()))
-    return np.ceil(sizes * ratios).astype(np.int64)
+    return np.asarray(np.ceil(sizes * ratios), np.int64)
 
 
 def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares: Array) -> Codes:

@@ -237,14 +237,14 @@ def _clipped(scores: Array, classes: Codes, weights: Array) -> Array:
 
 def _lumpiness(scores: Array, classes: Codes, rng: np.random.Generator) -> float:
     """Returns by what fraction rows are nearer to their neighbours than Gaussian rows of the same covariance."""
-    ratios = []
+    ratios: list[float] = []
     for c in np.flatnonzero(np.bincount(classes) > FEWEST_ROWS):
         rows = scores[rng.permutation(np.flatnonzero(classes == c))[:_COMPARED_ROWS]]
         spreads = np.linalg.svd(rows - rows.mean(axis=0), compute_uv=False)
         noise = rng.standard_normal((len(rows), len(spreads)))
         gaussian = np.linalg.qr(noise - noise.mean(axis=0))[0] * spreads
         real, usual = (np.median(np.sort(cdist(points, points))[:, 1]) for points in (rows, gaussian))
-        ratios += [real / max(usual, 1e-12)] * len(rows)
+        ratios += [float(real / max(usual, 1e-12))] * len(rows)
     return 1 - float(np.mean(ratios or [1.0]))
 
 

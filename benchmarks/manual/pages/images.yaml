@@ -14,12 +14,12 @@ tables:
   leak:
     record: leak
     text: |
-      | rows per cluster | rows per message | MB | accuracy | leak |
-      |---|---|---|---|---|
-      | 300 | 1,000 | {bytes("default", 1000) / 1e6:.0} | {100 * accuracy_mean("default", 1000):.1±} | {membership_auc("default", 1000):.3} |
-      | 50 | 1,000 | {bytes("high", 1000) / 1e6:.0} | {100 * accuracy_mean("high", 1000):.1±} | {membership_auc("high", 1000):.3} |
-      | 300 | 6,000 | {bytes("default", 6000) / 1e6:.0} | {100 * accuracy_mean("default", 6000):.1±} | {membership_auc("default", 6000):.3} |
-      | 50 | 6,000 | {bytes("high", 6000) / 1e6:.0} | {100 * accuracy_mean("high", 6000):.1±} | {membership_auc("high", 6000):.3} |
+      | rows per player | generator | accuracy | leak | members found, % | measured ÷ predicted rate |
+      |---|---|---|---|---|---|
+      | 150 | default | {100 * accuracy_mean(150, False):.1±} | {membership_auc(150, False):.2} | {100 * members_found(150, False):.0} | {rate_ratio(150, False):.2} |
+      | 150 | `faithful` | {100 * accuracy_mean(150, True):.1±} | {membership_auc(150, True):.2} | {100 * members_found(150, True):.0} | {rate_ratio(150, True):.2} |
+      | 1,000 | default | {100 * accuracy_mean(1000, False):.1±} | {membership_auc(1000, False):.2} | {100 * members_found(1000, False):.0} | {rate_ratio(1000, False):.2} |
+      | 1,000 | `faithful` | {100 * accuracy_mean(1000, True):.1±} | {membership_auc(1000, True):.2} | {100 * members_found(1000, True):.0} | {rate_ratio(1000, True):.2} |
   flow-matching:
     record: flow-matching
     text: |

@@ -92,5 +92,5 @@ published:
   Dockhorn et al., table 1: 95.3 79.4 98.1 86.2
   Moleri et al., abstract: 90.6
   andreamoleri/FederatedFactory at f0adfa6, analysis_results/poe_summary_report.csv: 81.5
-constants: 0.5 4.0
+constants: 1 0.5 4.0
 further_records: [hundred-players, mnist-leak, neural-images, blood-cells-logistic, modalities-from-python]

@@ -544,6 +544,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         unit="RMS",
         limits=NON_NEGATIVE,
     ),
+    _key("privacy.faithful", "players whose generators do not hide their rows", kind=Count, limits=NON_NEGATIVE),
     _key("privacy.measured_cost_rms", "shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE),
     Column(
         "privacy.not_covered",
@@ -634,6 +635,7 @@ OPTIONAL_COLUMNS = (
     "gain.rmse",
     "gain.cares_about",
     "predicted.long_run",
+    "privacy.faithful",
     "privacy.not_covered",
     "privacy.not_covered_in_rows",
     "honest_error",

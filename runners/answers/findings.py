@@ -104,6 +104,7 @@ TEMPLATES = {
     "play longer": "play longer (play.moves)",
     # The approach of black-box models to the equilibrium
     "converged up to noise": "the players converged to the {goal}, up to sampling noise",
+    "converged up to protection": "the players converged to the {goal}, up to the error of their protected rows",
     "started too close": "the players settled within the noise, but started too close to it to confirm convergence",
     "approaching as predicted": "the players are still approaching the {goal}, as predicted{more}",
     "under way": "{progress}, where fully expressive models would be at {expected:.2g}",

@@ -56,7 +56,8 @@ def draw_stand_ins(
     """
     rng = np.random.default_rng(digest_of(private))
     rules = DeclaredRules(fields)
-    chain = fit(WeightedRows(_without_rare(fields, private.cells, label), private.weights), rng)
+    safe = _without_rare(fields, _without_rare_classes(private.cells, label, rng), label)
+    chain = fit(WeightedRows(safe, private.weights), rng)
     classes = _classes(private.cells, label)
     labelled = classes >= 0
     if not labelled.any():
@@ -118,6 +119,20 @@ def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares:
                 chosen.append(candidates[(points[candidates] @ error).argmin()])
                 error += (points[chosen[-1]] - centre) * shares[c] / count
     return np.sort(np.array(chosen, np.int64))
+
+
+def _without_rare_classes(cells: Cells, label: int, rng: np.random.Generator) -> Cells:
+    """Gives each row of a rare class the other cells of a random row, because the class would point to its own."""
+    classes = _classes(cells, label)
+    is_rare = (classes >= 0) & (np.bincount(classes + 1)[classes + 1] < FEWEST_ROWS)
+    if not is_rare.any():
+        return cells
+    donors = np.arange(len(classes))
+    donors[is_rare] = rng.choice(np.flatnonzero(~is_rare | is_rare.all()), is_rare.sum())
+    replaced = cells.select(donors)
+    replaced.values[:, label] = cells.values[:, label]
+    replaced.states[:, label] = cells.states[:, label]
+    return replaced
 
 
 def _without_rare(fields: Sequence[Field], cells: Cells, label: int) -> Cells:

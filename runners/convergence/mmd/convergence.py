@@ -117,12 +117,15 @@ class Approach:
         level = float(curve.squares[last].mean())
         expected = float(self._expected[last].mean())
         noise = float(curve.deviation(expected)[last].mean() / np.sqrt(last.sum()))
-        allowed = _AT_FLOOR**2 * expected + 2 * noise + curve.uncertainty / 2
-        if level <= allowed and not self._far_players(expected).any():
+        # Protected rows have their own equilibrium, as a release has. A large shift must not count as convergence.
+        shift = min(curve.protection[1], (1 - _MOSTLY_CLOSED) ** 2 / _AT_FLOOR**2 * self._first_expected)
+        allowed = _AT_FLOOR**2 * (expected + shift) + 2 * noise + curve.uncertainty / 2
+        if level <= allowed and not self._far_players(expected + shift).any():
             excess = _root(level - expected) if level > _AT_FLOOR**2 * expected else 0.0
             if self._first_expected < 4 * allowed:  # A model that ignores its messages would pass too.
                 return Settling(Finding("started too close"), stationary=True, model_error=excess)
-            reason = Finding("converged up to noise", goal=self._goal)
+            kind = "converged up to protection" if shift and excess else "converged up to noise"
+            reason = Finding(kind, goal=self._goal)
             return Settling(reason, converged=True, stationary=True, model_error=excess)
         if late.sum() < _FEWEST:
             return self._too_short(level, missing=_FEWEST - int(late.sum()))

@@ -120,7 +120,7 @@ def _learns_by_steps(spec: PlayerSpec) -> bool:
 
 _PRIVACY_FIGURES = (
     *("budgets", "epsilon_max", "delta_max", "exhausted", "exhausted_networks"),
-    *("predicted_cost_rms", "measured_cost_rms"),
+    *("predicted_cost_rms", "measured_cost_rms", "faithful"),
 )
 
 
@@ -141,13 +141,13 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts the
         exhausted players whose model would otherwise keep training. Privacy noise shifts the equilibrium μ*.
         `predicted_cost_rms` and `measured_cost_rms` are the predicted and the measured root mean square of that shift;
-        see `games.theory.predict_privacy`. The key `faithful` is present if that option turns off the protection of
-        any player without a budget, and gives their number.
+        see `games.theory.predict_privacy`. `faithful` is the number of players without a budget whose protection that
+        option turns off, or None.
     """
     if not isinstance(game, Game):
         return dict.fromkeys(_PRIVACY_FIGURES)
     count = sum(bool(spec._faithful) for spec in game.specs.values())
-    faithful = {"faithful": count} if count else {}
+    faithful = {"faithful": count or None}
     if not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES) | faithful
     specs = [game.specs[player] for player in game.players]

@@ -46,7 +46,7 @@ from ..planning.trials import Trial
 from ..planning.within_budgets import prepare_trial
 from ..ranking.budgets import LEAST_USE
 from ..ranking.defaults import DEFAULTS, defaults_record
-from ..ranking.fairness import HAS_FAITHFUL, SECRET_NOISE
+from ..ranking.fairness import SECRET_NOISE
 from ..ranking.unlike import ROWS
 
 _LARGE = 1.0
@@ -143,8 +143,6 @@ def play_trial(
         }
         if played.experiment.privacy.has_budget:
             optional[SECRET_NOISE] = played.experiment.privacy.secret
-        if played.outcome.privacy.get("faithful"):
-            optional[HAS_FAITHFUL] = True
         optional |= _unscored(played)
         optional[DEFAULTS] = defaults_record(played.experiment, played.derived.left_out)
         if least_use is not None:

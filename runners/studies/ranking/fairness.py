@@ -20,9 +20,6 @@ COMPARISON = "compare"
 SECRET_NOISE = "secret_noise"
 """The key of a trial's result that says whether its privacy noise was secret. It is absent without a budget."""
 
-HAS_FAITHFUL = "faithful_generators"
-"""The key that a trial's result has if the option `faithful` turned off the protection of private rows."""
-
 _REMEDY = (
     "set network.example_time and use torch networks, because other personal models always train for free, as does "
     "continual training under a privacy budget"
@@ -45,7 +42,7 @@ def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
 
 
 def _privacy_notes(results: Sequence[Result]) -> Iterator[str]:
-    if any(result.get(HAS_FAITHFUL) for result in results):
+    if any(result["row"].get("privacy_faithful") for result in results):
         yield FAITHFUL
     noises = {result.get(SECRET_NOISE) for result in results}
     if False in noises:

@@ -324,6 +324,7 @@ def test_a_key_in_place_of_an_argument_is_directed_to_settings(function):
 def test_a_played_study_names_the_graph_that_converges_first():
     graphs = {"path": PATH, "complete": nx.complete_graph(SITES)}
     settings = UNSCORED | {"play.baseline": False, "play.moves": 3, "play.samples": 300, "seeds": 1}
+    settings["model.options.faithful"] = True  # Sites of 80 rows would otherwise stay above a quarter on the path.
     study = ng.study_data("rows.csv", **ROLES, graph=graphs, settings=settings, out="study", jobs=1)
     distances = study.frame("curves").query("trial == 1")["error_rms"].to_numpy()
     time = np.log(4) / np.log(distances[0] / distances[1])

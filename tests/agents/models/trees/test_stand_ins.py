@@ -144,3 +144,15 @@ def test_an_attack_finds_the_members_of_the_faithful_model_only(columns, decimal
         aucs.append(roc_auc_score(np.arange(len(x)) < ROWS, scores))
     error = np.sqrt(1 / (6 * ROWS))
     assert aucs[0] < min(0.7, aucs[1] - 2 * error)
+
+
+def test_a_class_of_one_row_is_generated_without_the_values_of_that_row():
+    rng = np.random.default_rng(0)
+    table = pd.DataFrame(rng.normal(size=(400, 8))).add_prefix("lab").assign(y=np.resize(["flu", "cold"], 400))
+    table.loc[:29, "y"] = [f"rare {k:02d}" for k in range(30)]
+    data = Dataset.of(table, label="y", model_gaps=True)
+    model = TreeModel(data.batch.space, label="y", clusters=True)
+    model.learn([Source(data.batch, 1.0, own=True)], rng)
+    means = data.table(model.generate(20_000, rng)).groupby("y", observed=True).mean().loc[table["y"][:30]]
+    correlation = np.corrcoef(means.to_numpy().ravel(), table.iloc[:30, :8].to_numpy().ravel())[0, 1]
+    assert abs(correlation) < 3 / np.sqrt(30 * 8)

@@ -50,10 +50,15 @@ def is_patched(name):
 
 
 @pytest.fixture(autouse=True)
-def starts(monkeypatch):
+def starts(monkeypatch, tmp_path):
     """Replaces `ray.init`, so that a broken guard starts nothing. Lists the patches in force at each call."""
     calls = []
-    monkeypatch.setattr(ray, "init", lambda **_: calls.append(set(filter(is_patched, {API_SERVER, *SPEED_PATCHES}))))
+
+    def init(**_):
+        calls.append(set(filter(is_patched, {API_SERVER, *SPEED_PATCHES})))
+        return SimpleNamespace(address_info={"session_dir": tmp_path})
+
+    monkeypatch.setattr(ray, "init", init)
     monkeypatch.setattr(session, "start_reaper", lambda *_, **__: {})
     monkeypatch.delattr("ray._raylet.AuthenticationTokenLoader", raising=False)  # No token reaches later tests.
     return calls

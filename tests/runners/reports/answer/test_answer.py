@@ -8,6 +8,8 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from nashgossip import generate
+from nashgossip.games.checks.privacy_caveats import FAITHFUL
 from nashgossip.runners import read_run, run_experiment, study
 from nashgossip.runners.answers.content import Answer
 from nashgossip.runners.answers.scores.comparisons import all_comparisons
@@ -29,7 +31,9 @@ def in_empty_folder(tmp_path, monkeypatch):
 
 @pytest.fixture(scope="module")
 def tested(tmp_path_factory):
-    return run_experiment(IMAGES, [TESTED], out=tmp_path_factory.mktemp("answer") / "run")
+    return run_experiment(
+        IMAGES, [TESTED, "model.options.faithful=true"], out=tmp_path_factory.mktemp("answer") / "run"
+    )
 
 
 def command(experiment, *options):
@@ -40,6 +44,12 @@ def command(experiment, *options):
 
 def first(run):
     return answer_of_run(run).comparisons[0]
+
+
+def test_faithful_generators_are_named_in_the_answer_and_with_generated_rows(tested):
+    assert tested.summary["privacy"]["faithful"] == 3
+    assert answer_of_run(tested).facts["generators"] == FAITHFUL
+    assert FAITHFUL in generate(tested, "0", rows=5).notes
 
 
 def test_default_baseline_of_a_mixture_is_its_model_before_the_exchange(tested):

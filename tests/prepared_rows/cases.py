@@ -3,7 +3,7 @@
 from .sample_files import CLASSES, SCHEMA
 
 ITEMS = f"{__package__}.sample_files:NamedItems"
-BUDGET = {"privacy": {"epsilon": 4.0, "secret": False}}
+BUDGET = {"privacy": {"epsilon": 4.0, "secret": False, "selection": 0}}
 
 
 def _table(file, **keys):

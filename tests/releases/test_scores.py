@@ -42,6 +42,8 @@ def shortfalls(found, recorded):
     # This note explains why there is no gain, and so goes once the gain is measured.
     if "gain.mean" in found["outputs"].split():
         lost.discard("gain.note")
+    # A run has either of these, depending on its verdict.
+    lost -= {"mmd.model_error", "mmd.moves_needed", "mmd_model_error", "mmd_moves_needed"}
     problems = [f"{name} is missing" for name in sorted(lost)]
     for name, score in recorded["scores"].items():
         error = math.sqrt(score * (1 - score) / TEST_ROWS)

@@ -36,7 +36,7 @@ from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_va
 from .parts import mixture_parts, read_mixture
 from .private.pool import Pool
 from .private.rows import PrivateRows, Release
-from .protected.fitting import FEWEST_PROTECTED, protected_mixture
+from .protected.fitting import protected_mixture
 
 _IMPUTATIONS = 3
 """The number of times that missing variables are drawn from the model before it is refitted (stochastic EM)."""
@@ -45,8 +45,8 @@ _BACKGROUND = 1e-6
 """The weight in `log_density` of a broad Gaussian, which keeps the density of an unknown class finite."""
 
 _TOO_FEW_TO_HIDE = (
-    f"the private rows are too few to hide among each other, expected {FEWEST_PROTECTED} different ones in classes of "
-    "at least five; give the player more rows, or set model.options.faithful=true for public data"
+    "the private rows are too few to hide among each other, expected five different ones; give the player more rows, "
+    "or set model.options.faithful=true for public data"
 )
 
 
@@ -55,7 +55,7 @@ class LowRankMixtureModel:
 
     The private rows are read once, and replaced by a mixture of their noisy moments; see `protected_mixture`. The noise
     is just strong enough to keep membership inference weak, so it is large only for few rows of many values. This is no
-    privacy guarantee. A class needs five private rows, and a player needs ten, or it learns from received rows alone.
+    privacy guarantee. Classes with fewer than five rows are left out, and a player with fewer learns from received rows.
     The following describes the fit to rows of this mixture and received rows, or with `faithful` to the private rows.
 
     Each call of `learn` refits the model. The rows of a class are clustered by weighted k-means. Each cluster gets a

@@ -26,7 +26,8 @@ def require_learner(game: Game | FleetGame, views: Sequence[PlayerView]) -> None
             waiting.append(player)
     if waiting:
         cause = (
-            f"no player has enough different rows of one class to train its model, expected at least one; {MORE_ROWS}"
+            "no player has enough different rows to train its model, and the default generators need five to hide "
+            f"them; {MORE_ROWS}"
         )
         raise ModelError(str(waiting[0]), 0, cause)
 

@@ -318,6 +318,7 @@ LISTED = {
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),
     "privacy.recipe": ("is quiet without a budget, so that studies can vary ε; test_epsilon.py tests it",),
+    **dict.fromkeys(["privacy.secret", "privacy.selection", "privacy.categories"], ("is quiet without a budget too",)),
     "alpha.anchored": ("permits a graph without anchors, and changes no other",),
     "network.compute.kind": ("a fleet has exponential compute times anyway", "fleet", "fleet on arrays"),
     "network.compute.mean": ("is the unit of virtual time, which matters only beside other times", "virtual"),

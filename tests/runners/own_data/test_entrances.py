@@ -100,6 +100,7 @@ class Case:
     as_arrays: set[str] | None = None
 
 
+PUBLIC = {"model.options.faithful": True}  # A protected mixture refuses an array of identifiers.
 UNGROUPED = {"data.group": None}
 CASES = {
     "clean table": Case(table()),
@@ -137,13 +138,13 @@ CASES = {
     "duplicates that are grouped": Case(twice(table())),
     "duplicate rows": Case(twice(table()), {"overlap"}, settings=UNGROUPED),
     "duplicate images": Case(twice(images()), {"overlap"}, settings=UNGROUPED),
-    "identifier": Case(table() | {"note": codes(1)}, noted={"left out"}, as_arrays={"identifier"}),
+    "identifier": Case(table() | {"note": codes(1)}, noted={"left out"}, settings=PUBLIC, as_arrays={"identifier"}),
     "row number": Case(table() | {"id": np.arange(ROWS) + 1}, noted={"left out"}, as_arrays={"identifier"}),
     "repeated patients": Case(
         table() | {"patient_id": codes(2)},
         {"overlap"},
         {"left out"},
-        settings=UNGROUPED,
+        settings=UNGROUPED | PUBLIC,
         as_arrays={"identifier"},
     ),
     "test rows that are training rows": Case(table(), {"overlap"}, test=table()),

@@ -74,7 +74,11 @@ SETTINGS = {
     "stream": ["data.stream={rows: 5}", "model.step.size=0.5"],
     "gaps": [*TABLE, f"model={{kind: naive-bayes, options: {{{COLUMNS}}}}}", "data.missing={default: {radius: 0.5}}"],
     "estimator": [*TABLE, "model={kind: kernel-density, options: {variables: [radius], rows: 20}}", "baseline=true"],
-    "trees": [*TABLE, f"model={{kind: trees, options: {{{COLUMNS}}}}}", "play.baseline=true", "play.moves=1"],
+    "trees": [  # The baseline has no protection, and a budget derives no clusters.
+        *TABLE,
+        f"model={{kind: trees, options: {{{COLUMNS}, faithful: true, clusters: false, resample: false}}}}",
+        *("model.personal.kind=null", "play.baseline=true", "play.moves=1"),
+    ],
 }
 
 

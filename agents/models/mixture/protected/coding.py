@@ -151,11 +151,11 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
     """Clips each column at a fence, and returns the compression of those whose tails are still heavy.
 
     The fence is twice as far from the median as the fifth farthest row. A column in which fewer than five rows differ
-    from the median therefore becomes constant.
+    from the median therefore becomes constant. With few rows the fence is wider, so that five must have that value.
     """
     median = np.median(x, axis=0)
     distances = np.sort(np.abs(x - median), axis=0)
-    fence = 2 * distances[-FEWEST_ROWS]
+    fence = 2 * distances[-min(FEWEST_ROWS, max(len(x) - FEWEST_ROWS, 0) + 1)]
     differing = np.count_nonzero(distances, axis=0)
     typical = distances[-1 - differing // 2, np.arange(x.shape[1])]
     heavy = np.flatnonzero(fence > _HEAVY * typical)

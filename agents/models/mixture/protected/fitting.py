@@ -13,19 +13,19 @@ from ..clustering import partition
 from ..columns import Columns, Indices
 from ..component import Component
 from ..copies import fingerprints, identifying
-from ..mixture import Mixture
+from ..mixture import ANY_CLASS, Mixture
 from ..residual import MOST_FACTORS, SharedResidual
 from .coding import Coding
 from .moments import Moments, NoisyMoments, outlying_parts, residuals_in
-
-FEWEST_PROTECTED = 2 * FEWEST_ROWS
-"""The fewest private rows of a mixture. With fewer, even the median of a column would be a rare value."""
 
 _MOST_COLUMNS = 2048
 """The number of columns of a vector whose correlations are measured."""
 
 _SMALLEST_CLUSTER, _ROWS_PER_COORDINATE = 25, 5
 """Short vectors get small clusters, which need little noise and must follow skewed or curved distributions."""
+
+_UNLABELLED_CLUSTER = 40
+"""Rows without a label get small clusters, which must stand in for their classes."""
 
 _USEFUL, _DISTINCT = 0.92, 0.5
 """The largest parts of the variance that the usual clusters, and then smaller ones, may leave unexplained."""
@@ -51,7 +51,7 @@ def protected_mixture(
 ) -> Mixture | None:
     """Returns a mixture of private rows that hides which rows they are, or None if they are too few.
 
-    The mixture lacks the classes that have fewer than five different rows.
+    The mixture lacks the classes that have fewer than five different rows. If all have, they get one distribution.
 
     The noise is seeded by a digest of the rows. The same rows therefore always give the same mixture, so that neither
     further moves nor further runs average the noise away, and nobody can compute it without all the rows.
@@ -61,22 +61,25 @@ def protected_mixture(
         labels: the class of each row, `[n]`.
     """
     used = _usable_rows(variables, batch, labels)
-    if len(used) < FEWEST_PROTECTED or not variables:
+    if len(used) < FEWEST_ROWS or not variables:
         return None
     rng = np.random.default_rng(np.frombuffer(batch.digest(), "<u4"))
     class_sizes = Counter(labels.tolist())
     labels = labels[used]
-    classes = np.unique(labels).tolist()
+    classes, sizes = np.unique(labels, return_counts=True)
+    are_rare = sizes.max() < FEWEST_ROWS
+    groups = [np.arange(len(labels))] if are_rare else [np.flatnonzero(labels == c) for c in classes]
     codings, parts = zip(*(Coding.fit(v, batch[v.name][used], rng) for v in variables), strict=True)
     z = np.hstack(parts)
-    by_class = [_clusters(z, np.flatnonzero(labels == c), rows_per_cluster, max_clusters, rng) for c in classes]
-    form = _Form(codings, z, [rows for clusters in by_class for rows in clusters], rng)
+    size = min(rows_per_cluster, _UNLABELLED_CLUSTER) if ANY_CLASS in classes else rows_per_cluster
+    by_group = [_clusters(z, rows, size, max_clusters, rng) for rows in groups]
+    form = _Form(codings, z, [rows for clusters in by_group for rows in clusters], rng)
 
     components = []
-    for label, clusters in zip(classes, by_class, strict=True):
-        repeats = class_sizes[label] / sum(map(len, clusters))
-        for rows, moments in zip(clusters, form.noisy.of_class(clusters), strict=True):
-            components.append(form.component(label, repeats * len(rows), moments))
+    for rows, clusters in zip(groups, by_group, strict=True):
+        for cluster, moments in zip(clusters, form.noisy.of_class(clusters), strict=True):
+            for label in np.unique(labels[rows]).tolist():
+                components.append(form.component(label, class_sizes[label] * len(cluster) / len(rows), moments))
     return Mixture(form.columns, tuple(components), known={}, shared=form.shared)
 
 
@@ -151,7 +154,8 @@ def _usable_rows(variables: Sequence[Variable], batch: Batch, labels: Indices) -
         keys = labels.astype(np.uint64) + sum(fingerprints(batch[v.name]) for v in large)
         rows = np.sort(np.unique(keys, return_index=True)[1])
     classes, sizes = np.unique(labels[rows], return_counts=True)
-    return np.asarray(rows[np.isin(labels[rows], classes[sizes >= FEWEST_ROWS])])
+    common = classes[sizes >= FEWEST_ROWS]
+    return np.asarray(rows[np.isin(labels[rows], common)] if len(common) else rows)
 
 
 def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Generator) -> list[Indices]:

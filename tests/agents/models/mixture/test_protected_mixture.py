@@ -5,6 +5,7 @@ import pytest
 from scipy.ndimage import gaussian_filter
 from scipy.stats import norm
 from sklearn.datasets import make_moons
+from sklearn.linear_model import Ridge
 from sklearn.metrics import roc_auc_score
 from sklearn.neighbors import KNeighborsClassifier
 
@@ -141,6 +142,22 @@ def test_a_rare_class_is_not_generated():
     assert fitted(rows_of(features(100), [0] * 91 + [1] * 5 + [2] * 4)).class_shares().tolist() == [91 / 96, 5 / 96, 0]
 
 
+def test_a_player_with_only_rare_classes_gives_them_one_distribution_without_their_values():
+    x = features(6)[:, :3]
+    model = fitted(rows_of(x, [0, 1, 2]))
+    np.testing.assert_allclose(model.log_density(rows_of(x, 0)), model.log_density(rows_of(x, 1)))
+    assert not np.isin(model.generate(1000, np.random.default_rng(0))["x"], x).any()
+
+
+def test_a_numeric_target_keeps_its_dependence_on_many_columns():
+    rng = np.random.default_rng(0)
+    x = rng.normal(size=(1000, 100))
+    y = x[:, :9].sum(axis=1) + rng.normal(size=1000)  # The best R² is 0.9.
+    space = Space((Variable("x", "real", (100,)), Variable("y", "real")))
+    made = fitted(space.batch({"x": x[:400], "y": y[:400]})).generate(2000, rng)
+    assert Ridge().fit(made["x"], made["y"]).score(x[400:], y[400:]) > 0.7
+
+
 def test_a_repeated_image_counts_once():
     x = images(100)
     repeated = np.concatenate([x, np.repeat(x[:1], 100, axis=0)])
@@ -171,11 +188,11 @@ def test_rows_that_lack_a_variable_or_the_label_still_count():
         np.testing.assert_allclose(residuals.std(axis=0), 1, atol=0.2)
 
 
-def test_a_player_with_fewer_than_ten_rows_passes_only_received_rows_on():
+def test_a_player_with_fewer_than_five_rows_passes_only_received_rows_on():
     x = features(109)
     with pytest.raises(TooFewRowsError, match="faithful"):
-        fitted(rows_of(x[:9]))
-    assert fitted(rows_of(x[:9]), rows_of(x[9:], 1)).class_shares().tolist() == [0, 1, 0]
+        fitted(rows_of(x[:4]))
+    assert fitted(rows_of(x[:4]), rows_of(x[4:], 1)).class_shares().tolist() == [0, 1, 0]
 
 
 @pytest.mark.slow

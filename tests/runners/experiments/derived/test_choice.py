@@ -100,7 +100,7 @@ def test_class_of_one_player_still_crosses_the_whole_graph():
         (("alpha.self_weight=1",), (1, 100, False, "plain")),
         (("play.moves=200", "play.samples=100"), GENERAL),
         (("gossip={balanced: false, encoding: plain}",), (SHORT, ROWS, False, "plain")),
-        (("model.kind=trees",), (SHORT, ROWS, False, "compact-32")),
+        (("model.kind=trees",), (SHORT, 2 * ROWS, False, "compact-32")),
         (("model={family: class-conditional-gaussian, smoothing: 1}",), GENERAL),
         (("model.players={'0': {kind: naive-bayes}}",), GENERAL),
         (("model.options.generator={kind: naive-bayes}",), GENERAL),
@@ -247,7 +247,7 @@ def test_commands_print_store_and_keep_the_choice():
     assert line in output("topology own.yaml")
     played = output("run own.yaml --out run --details")
     assert line in played
-    assert "a large leak is likely" in played
+    assert "a large leak is likely" not in played
     resumed = output(f"resume run --moves {SHORT + 1}")
     assert "derived settings" not in resumed
     assert "from the beginning" not in resumed

@@ -95,7 +95,7 @@ def test_a_new_default_gets_scores_a_gain_and_a_report(new_default, tmp_path):
         ({"model.kind": Jitter}, (), ["ensemble"] * 4),
         ({"model.kind": "naive-bayes", "model.players.0.kind": Jitter}, (), [None] * 4),
         ({"data": {"source": "digits"}, "model.kind": "default", "model.players.0.kind": "ppca"}, (), ["ensemble"] * 4),
-        ({"data": {"source": "digits"}, "model.players.0.kind": "ppca"}, (), [None] * 4),
+        ({"data": {"source": "digits"}, "model.players.0.kind": "ppca"}, (), ["ensemble"] * 4),
         ({"model.kind": Jitter, "model.players.0.kind": "gaussian-mixture"}, (), [None, *["ensemble"] * 3]),
         ({"model.kind": "naive-bayes"}, (), [None] * 4),
         ({"model.kind": "gaussian-mixture"}, (), [None] * 4),

@@ -23,7 +23,7 @@ def test_mixed_models_converge_gain_and_write_a_report(seed, tmp_path):
     result = CliRunner().invoke(app, command, catch_exceptions=False)
     summary = json.loads(result.stdout)
     assert summary["outcome"] == "converged"
-    assert summary["mmd"]["model_error"] == 0
+    assert summary["mmd"]["model_error"] < summary["mmd"]["first_error"]  # Mixing averages the protection.
     assert len(summary["gain"]["pooled"]["accuracy"]["gained"]) == 10
     report = tmp_path / "run/report.html"
     assert result.stderr.endswith(f"report: {report}\n")

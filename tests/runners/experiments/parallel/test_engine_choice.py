@@ -42,8 +42,9 @@ def drafted(file, *settings):
 def test_forty_players_get_one_local_process_per_core(file):
     draft, ready = drafted(file, *FORTY)
     chosen, keys = with_chosen_engine(ready, TWO_CORES)
+    patience = {"patience": 900.0} if file == "images.npz" else {}  # The predictors of images take long.
     assert keys == {
-        "play": {"runner": "ray", "mode": "synchronous"},
+        "play": {"runner": "ray", "mode": "synchronous", **patience},
         "cluster": {"address": "local", "players_per_actor": 20},
     }
     assert chosen.timing_notes[-1].startswith("engine: 2 Ray processes")

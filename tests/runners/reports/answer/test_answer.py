@@ -61,7 +61,7 @@ def test_default_baseline_of_a_mixture_is_its_model_before_the_exchange(tested):
 @pytest.mark.parametrize(
     "settings",
     [
-        [],
+        ["model.options.faithful=true"],  # The generator then predicts.
         pytest.param(["privacy.epsilon=8", "privacy.secret=false"], marks=pytest.mark.slow),
         pytest.param(["model.personal.kind=same"], marks=pytest.mark.exhaustive),
     ],

@@ -215,9 +215,9 @@ def test_an_earlier_output_is_replaced(way, out, home):
 
 @pytest.mark.slow
 def test_the_files_of_an_input_folder_are_kept_but_a_later_output_among_them_is_not():
-    for k in range(8):
+    for k in range(16):
         Path(f"images/{k % 2}").mkdir(parents=True, exist_ok=True)
-        Image.fromarray(np.full((2, 2), 30 * k, np.uint8)).save(f"images/{k % 2}/{k}.png")
+        Image.fromarray(np.full((2, 2), 15 * k, np.uint8)).save(f"images/{k % 2}/{k}.png")
     Path("images/0/0.png").rename("outside.png")
     Path("images/0/0.png").symlink_to(Path("outside.png").absolute())
     experiment = {"topology": nx.path_graph(2), "data": {"source": "images", "file": "images"}}

@@ -30,8 +30,8 @@ _UNLABELLED_CLUSTER = 40
 _USEFUL, _DISTINCT = 0.92, 0.5
 """The largest parts of the variance that the usual clusters, and then smaller ones, may leave unexplained."""
 
-_MOST_TARGETS = 2
-"""Up to this many scalar variables beside arrays are taken for numeric targets."""
+_MOST_TARGETS = 16
+"""Up to this many scalar variables beside arrays are taken for targets, whose relation to the arrays matters most."""
 
 _GRAIN = 0.15
 """The part of the variance of an image's high frequencies that is generated, as independent noise in each pixel."""

@@ -12,6 +12,9 @@ from .noise import noisy_covariance, noisy_mean
 _SITE_MEAN, _CLASS_MEAN, _CLUSTER_MEAN, _COVARIANCE = 0.12, 0.4, 0.25, 2.0
 """The exposures. That of a covariance can be larger, because few of its directions survive the noise in full."""
 
+_TARGETS = 2.0
+"""The exposure of the covariances of all targets together."""
+
 _OWN_AXES = 48
 """The number of leading principal axes along which each class and each cluster has its own covariance."""
 
@@ -64,7 +67,9 @@ class NoisyMoments:
         for target in np.flatnonzero(np.isin(self._correlated, targets)):
             others = np.arange(len(prior)) != target
             products = leading[:, others] * leading[:, [target]]
-            noisy = noisy_mean(products.mean(axis=0), products.var(axis=0), len(z), _CLASS_MEAN / len(targets), rng)
+            noisy = noisy_mean(
+                products.mean(axis=0), products.var(axis=0), len(z), min(_CLASS_MEAN, _TARGETS / len(targets)), rng
+            )
             prior[target, others] = prior[others, target] = noisy
         covariance = noisy_covariance(leading, prior, _COVARIANCE, rng)
         variances, axes = np.linalg.eigh(covariance)

@@ -34,7 +34,7 @@ def test_small_players_learn_from_others_and_fail_without_them(runner, options):
     assert warning_of(outcome).players == (1, 2)
     assert "never" not in warning_of(outcome).sentence
     assert len(outcome.after[2]) == 20
-    with pytest.raises(ModelError, match="no player has enough different rows of one class"):
+    with pytest.raises(ModelError, match="no player has enough different rows"):
         play(path_game(1, 1), runner, moves=2, **options)
 
 

@@ -285,7 +285,8 @@ def test_a_table_of_paths_gives_a_warning_whose_advice_works():
         with pytest.warns(DatasetWarning, match=r"names image files, .* set data\.encoders={'x': null}"):
             private_sets(tables)
     assert load_data(plan(data | {"drop": ["x"]})).batch.space.names == ("label",)
-    run = run_experiment(plan(data | {"encoders": {"x": None}, "test_share": 0.2}, model={}), out="run")
+    public = {"options": {"faithful": True}}  # A class has too few rows to be protected.
+    run = run_experiment(plan(data | {"encoders": {"x": None}, "test_share": 0.2}, model=public), out="run")
     assert run.summary["accuracy"]["mean"] == 1
 
 

@@ -124,8 +124,9 @@ class Approach:
             excess = _root(level - expected) if level > _AT_FLOOR**2 * expected else 0.0
             if self._first_expected < 4 * allowed:  # A model that ignores its messages would pass too.
                 return Settling(Finding("started too close"), stationary=True, model_error=excess)
-            kind = "converged up to protection" if shift and excess else "converged up to noise"
-            reason = Finding(kind, goal=self._goal)
+            reason = Finding("converged up to noise", goal=self._goal)
+            if shift and excess:
+                reason = Finding("converged up to protection", goal=self._goal)
             return Settling(reason, converged=True, stationary=True, model_error=excess)
         if late.sum() < _FEWEST:
             return self._too_short(level, missing=_FEWEST - int(late.sum()))

@@ -44,7 +44,7 @@ SUMMARY = {
     "privacy": dict.fromkeys(
         [
             *("budgets", "epsilon_max", "delta_max", "exhausted", "exhausted_networks"),
-            *("predicted_cost_rms", "faithful", "measured_cost_rms"),
+            *("predicted_cost_rms", "measured_cost_rms"),
         ],
     ),
     "changes": None,

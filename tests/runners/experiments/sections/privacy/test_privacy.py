@@ -163,7 +163,6 @@ def test_the_summary_tells_what_was_spent_and_what_it_cost() -> None:
         "delta_max": 0.001,
         "exhausted": 3,
         "exhausted_networks": 0,
-        "faithful": None,
         "predicted_cost_rms": cost.predicted_rms,
         "measured_cost_rms": cost.measured_rms,
     }

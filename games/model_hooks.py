@@ -1,4 +1,4 @@
-"""The private protocols by which built-in models tell the game more than the public interface of a model does.
+"""The private protocols by which built-in models give the game more information than their public interface does.
 
 They are no promise to users. Their members begin with an underscore, so that they cannot collide with the public
 members of a user's subclass. Code asks for them with `implements`, and never by name.

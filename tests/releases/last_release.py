@@ -33,6 +33,9 @@ BREAKS = {
 }
 """The reason for each deliberate break, and what it breaks."""
 
+SHIFTED_BY_PROTECTION = ("images",)
+"""The files of `defaults/` whose distance to the equilibrium is that of the last release only with `faithful`."""
+
 OLD_NAMES = {
     "*": "sample_rows",
     "*PlayerSpec": "anchor",

@@ -14,7 +14,7 @@ from nashgossip.runners.cli.main import app
 
 from ..runners.cli.pictures import no_layout as no_layout
 from ..runners.cli.pictures import no_pictures as no_pictures
-from .last_release import LAST
+from .last_release import LAST, SHIFTED_BY_PROTECTION
 from .promises import is_worse, replays
 from .record_scores import FILES, command_for, results_of, write_data
 from .recorded import HERE
@@ -59,14 +59,22 @@ def shortfalls(found, recorded):
 def test_a_file_scores_as_well_as_on_the_last_release(file, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_data(tmp_path)
-    played = CliRunner().invoke(app, command_for(file, tmp_path / "out"))
-    assert played.exit_code == 0, played.stderr
-    found = results_of(json.loads(played.stdout), tmp_path / "out")
+    out = tmp_path / "out"
+    found = play(file, out)
     recorded = SCORES[file.stem]
     assert recorded["scores"]
     assert shortfalls(found, recorded) == []
+    if file.stem in SHIFTED_BY_PROTECTION:
+        out = tmp_path / "faithful"
+        found = play(file, out, "--set=model.options.faithful=true")
     if recorded["distance"] is not None:
-        assert not is_worse(tmp_path / "out", found["distance"], recorded["distance"], distance_of)
+        assert not is_worse(out, found["distance"], recorded["distance"], distance_of)
+
+
+def play(file, out, *options):
+    played = CliRunner().invoke(app, [*command_for(file, out), *options])
+    assert played.exit_code == 0, played.stderr
+    return results_of(json.loads(played.stdout), out)
 
 
 def distance_of(outcome):

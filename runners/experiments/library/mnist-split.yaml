@@ -43,8 +43,8 @@ variants:
       play.moves: 50
   method:
     hvae: {}
-    mixture:  # Unlike the HVAE, it uses the labels.
-      model: {kind: low-rank-mixture}
+    mixture:  # Unlike the HVAE, it uses the labels. Like it, it does not protect its rows.
+      model: {kind: low-rank-mixture, options: {faithful: true}}
       play: &few-moves {runner: rounds, moves: 5, samples: 3000, measure: 2000, measurements: 2}
     flow-matching:  # It uses the labels too.
       model: {kind: flow-matching, personal: {kind: null}}

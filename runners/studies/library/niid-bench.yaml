@@ -17,7 +17,11 @@ claim:
     - {of: accuracy_mean, where: {graph: ring, dataset: mnist, split: two-classes}, above: 0.969}
     - {of: accuracy_mean, where: {graph: ring, dataset: mnist, split: dirichlet}, above: 0.991}
 experiment: niid-bench
-set: {capacity: high, model.personal.sample: 1, play.measure: 0}  # One random player is scored in each trial.
+set:
+  capacity: high
+  model.options.faithful: true  # The published methods do not protect their rows either.
+  model.personal.sample: 1  # One random player is scored in each trial.
+  play.measure: 0
 vary:
   graph: [complete, ring]
   dataset: [fashion, mnist]

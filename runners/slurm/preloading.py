@@ -81,7 +81,7 @@ def _hub_models(experiment: Experiment) -> list[tuple[str, bool]]:
     ]
     named = [(kind, key, given.get(key)) for kind, given in models for key in ("model", "tokenizer")]
     on_hub = [(kind, key, name) for kind, key, name in named if name in absent]
-    on_hub += [(kind, "model", kind) for kind, _ in models if HUB_NAME.fullmatch(kind)]
+    on_hub += [(kind, "model", kind) for kind, _ in models if kind in absent and HUB_NAME.fullmatch(kind)]
     return sorted({(name, key == "model") for kind, key, name in on_hub if kind_tags(kind).large})
 
 

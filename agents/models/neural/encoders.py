@@ -34,7 +34,7 @@ class SentenceNetwork:
             import transformers
 
             library: Any = transformers
-            self._tokenizer = library.AutoTokenizer.from_pretrained(name, revision=revision)
+            self._tokenizer = library.AutoTokenizer.from_pretrained(name, revision=revision, trust_remote_code=False)
             self._network = load_backbone(name, revision).float().eval()
         self._tokens = min(tokens, self._tokenizer.model_max_length)
         try:
@@ -74,7 +74,9 @@ class ImageNetwork:
             from transformers.models.auto import image_processing_auto
 
             processors: Any = image_processing_auto.AutoImageProcessor
-            self._processor = processors.from_pretrained(name, revision=revision, backend="pil")
+            self._processor = processors.from_pretrained(
+                name, revision=revision, backend="pil", trust_remote_code=False
+            )
             network = load_backbone(name, revision)
         self._network = getattr(network, "vision_model", network).float().eval()
         self._pooling = pooling

@@ -79,7 +79,9 @@ def load_backbone(name: str, revision: str | None = None) -> Any:
     from transformers import AutoModel
 
     with _without_load_report():
-        network, report = AutoModel.from_pretrained(name, revision=revision, output_loading_info=True)
+        network, report = AutoModel.from_pretrained(
+            name, revision=revision, output_loading_info=True, trust_remote_code=False
+        )
     # Classifiers such as ViT are saved without this layer, which the features of a class token do not pass through.
     missing = sorted(key for key in report["missing_keys"] if not key.startswith("pooler.dense."))
     if missing:

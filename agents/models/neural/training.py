@@ -302,22 +302,18 @@ class TorchModel(ABC, Generic[Net]):
             raise
 
     def get_parameters(self) -> dict[str, NDArray[Any]]:
-        """Returns the trainable parameters and floating-point buffers by name, without the optimiser's state."""
-        frozen = {name for name, p in self.network.named_parameters() if not p.requires_grad}
-        return {
-            name: as_array(values)
-            for name, values in self.network.state_dict().items()
-            if name not in frozen and values.is_floating_point()
-        }
+        """Returns each trainable parameter once, and the floating-point buffers, by name."""
+        learned = learned_tensors(self.network)
+        return {name: as_array(values) for name, values in learned.items() if values.is_floating_point()}
 
     def buffer_names(self) -> set[str]:
         """Returns the names under which `get_parameters` may return buffers, such as batch statistics."""
-        return {name for name, _ in self.network.named_buffers(remove_duplicate=False)}
+        return {name for name, _ in self.network.named_buffers()}
 
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
         self._row_encoding.disable("if players exchange parameters")  # Each player would have other units.
-        own = self.network.state_dict()  # its tensors share memory with the network
+        own = learned_tensors(self.network)  # its tensors share memory with the network
         with torch.no_grad():
             for name, values in parameters.items():
                 own[name].copy_(torch.as_tensor(np.asarray(values)))

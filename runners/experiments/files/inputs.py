@@ -10,6 +10,7 @@ from typing import Any, Literal, TypeAlias
 
 from ....topology._support.notes import Note, reports
 from ...network.public_networks import GENERATED, PUBLIC_NETWORKS
+from ..sections.model.kinds import names_pretrained_model
 from .key_patterns import with_changed
 
 SEARCH = "_search"
@@ -43,6 +44,7 @@ _KEYS: dict[Role, tuple[str, ...]] = {
     ),
     "model": (
         *(f"{section}.{name}" for section in _MODEL_OPTIONS for name in ("model", "tokenizer")),
+        *("model.kind", "model.players.*.kind"),
         *("data.encoders.*.options.name", "data.players.*.encoders.*.options.name"),
     ),
     "unchecked": (
@@ -173,6 +175,8 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
 
     def located(key: str, name: str, role: Role) -> str:
         if key.startswith("network.sites") and name.removeprefix(GENERATED) in PUBLIC_NETWORKS:
+            return name
+        if key.endswith(".kind") and not names_pretrained_model(name, search.places(name)):
             return name
         folder = next((place for place in search.places(name) if exists(place, name, role)), None)
         path = os.path.join(folder or "", name)

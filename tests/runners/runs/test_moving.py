@@ -143,6 +143,8 @@ def test_working_directory_comes_first_and_errors_name_all_places(project):
         "changes={kind: membership, events_file: it.csv}",
         "network.latency={kind: trace, file: it.csv}",
         "network.edges=[{sender: a, listener: b, latency: {kind: trace, file: it.csv}}]",
+        "model={kind: it}",
+        "model={kind: ngram, players: {a: {kind: it}}}",
         "model={kind: causal-lm, options: {model: it}}",
         "model={kind: ngram, players: {a: {kind: causal-lm, options: {model: owner/name, tokenizer: it}}}}",
     ],

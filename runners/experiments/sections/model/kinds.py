@@ -1,5 +1,6 @@
 """Finds the class that an experiment names as a model kind, and reads how it is called."""
 
+import os
 import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
@@ -24,7 +25,7 @@ _RESERVED = ("privacy", "plan", "parts")
 """The arguments that come from the section `privacy` or from the model itself, and not from options."""
 
 HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*")
-"""The name of a model on Hugging Face's hub, `owner/name`. No other kind has a slash, and code has a colon."""
+"""The name of a model on Hugging Face's hub, `owner/name`."""
 
 
 @dataclass(frozen=True)
@@ -128,15 +129,15 @@ KindFinder: TypeAlias = Callable[[str, Collection[str]], ModelKind]
 
 
 def find_kind(name: str, options: Collection[str] = ()) -> ModelKind:
-    """Returns the kind for a built-in name, an entry point, `my_module:Name`, `owner/name` or an object.
+    """Returns the kind for a built-in name, an entry point, `my_module:Name`, `owner/name`, a folder or an object.
 
     Raises:
         ValueError: the name is unknown, its module is not trusted, or the model needs a package that is not installed.
     """
-    given = cached_model(name) if is_cached_name(name) else name
+    given = cached_model(name) if is_cached_name(name) else os.path.expanduser(name)
+    generates = is_instance(given, "transformers", "GenerationMixin") or is_instance(given, "peft", "PeftModel")
     # A model of transformers with its own method `sample` is a plain module.
-    is_language_model = is_instance(given, "transformers", "GenerationMixin") and not hasattr(given, "sample")
-    if is_language_model or HUB_NAME.fullmatch(name):
+    if (generates and not hasattr(given, "sample")) or names_pretrained_model(name):
         model = neural("ShortRunLanguageModel")
         return ModelKind(name, model, model.model_tags, declared=True, defaults={"model": given})
     model = _load(name, options)
@@ -146,6 +147,14 @@ def find_kind(name: str, options: Collection[str] = ()) -> ModelKind:
         return ModelKind(name, model, tags, declared=False)
     declared = "__init__" not in members_below(model, "model_tags")
     return ModelKind(name, model, tags, declared, lacks_inherited_label=declaration.label and not tags.label)
+
+
+def names_pretrained_model(kind: str, folders: Collection[str] = ("",)) -> bool:
+    """Returns whether a kind is a path or a name on the hub. A bare name must be a saved model in one of `folders`."""
+    if kind in (*_KINDS, "family", "default"):
+        return False
+    is_saved = any(os.path.isfile(os.path.join(folder, kind, "config.json")) for folder in folders)
+    return is_saved or ("/" in kind and ":" not in kind)
 
 
 def built_in_description(name: str) -> Description:

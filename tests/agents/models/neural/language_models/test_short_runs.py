@@ -47,9 +47,14 @@ def experiment(tmp_path):
     return {"topology": {"generator": "complete", "arguments": {"n": 2}}, "data": data, "model": {"kind": new_gpt()}}
 
 
-def test_only_a_name_with_one_slash_and_no_colon_is_on_the_hub():
-    assert find_kind("EleutherAI/pythia-14m").defaults == {"model": "EleutherAI/pythia-14m"}
-    for name in ("gpt2", "causal_lm", "my/module:Model", "./model", "a/b/c"):
+def test_a_path_or_a_saved_model_is_a_language_model(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for folder in ("base", "trees"):
+        new_gpt().save_pretrained(folder)
+    for name in ("EleutherAI/pythia-14m", "base", "./trees", "a/b/c", str(tmp_path / "base")):
+        assert find_kind(name).defaults == {"model": name}
+    assert not find_kind("trees").defaults
+    for name in ("gpt2", "causal_lm", "my/module:Model"):
         with pytest.raises(UnknownNameError):
             find_kind(name)
 

@@ -19,6 +19,7 @@ from ...games import Batch, Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.specs.rows import exchangeable_rows
 from ...topology._support.phrases import error_text
+from ...topology._support.user_code.identity import accepting_side_effects
 from ...topology._support.values.mappings import by_position
 from ..engines.published import NoBatchesError, PublishedBatch, read_published
 from ..experiments.experiment import Experiment
@@ -92,6 +93,7 @@ _STRATIFIED = (
 )
 
 
+@accepting_side_effects()
 def audit_run(
     run: Stored,
     *,

@@ -22,7 +22,10 @@ LEFT_OUT = "left_out"
 ROWS_HASH = "rows_hash"
 """A key in the `about.json` of a run. It holds a hash of the private and the held-out rows of its players."""
 
-_PACKAGES = ("nashgossip", "numpy", "scipy", "networkx", "ray", "torch", "scikit-learn", "pyarrow")
+_PACKAGES = (
+    *("nashgossip", "numpy", "scipy", "networkx", "ray", "torch", "scikit-learn", "pyarrow", "pandas", "pillow"),
+    *("transformers", "tokenizers", "peft", "diffusers", "zuko", "opacus", "dp-accounting", "soundfile", "datasets"),
+)
 
 
 def about(seed: int) -> dict[str, Any]:

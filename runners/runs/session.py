@@ -12,6 +12,7 @@ from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
+from ...topology._support.user_code.identity import accepting_side_effects
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
@@ -24,8 +25,9 @@ from ..engines.observation import Observation, PlayerArrays, mean_column, total_
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
-from ..experiments.files.code_record import recording_code
+from ..experiments.files.code_record import record_code
 from ..experiments.files.encoder_record import record_encoders
+from ..experiments.files.hub_record import record_revisions
 from ..experiments.files.input_record import record_inputs, record_unchecked
 from ..experiments.files.loading import (
     dump_experiment,
@@ -105,7 +107,9 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
         try:
             record_encoders(run.folder, ready.experiment)
             _record_inputs(run, ready.experiment)
-            with recording_code(run.folder, ready.experiment):
+            record_revisions(run.folder, ready.experiment)
+            with accepting_side_effects():
+                record_code(run.folder, ready.experiment)
                 yield run
         except BaseException:
             writer.discard()
@@ -186,6 +190,7 @@ class Session:
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
         write_consent(folder)
         _record_inputs(self.run, self._experiment)
+        record_code(folder, self._experiment)
 
     def play(self) -> Outcome:
         """Plays the run to its end, and writes its results.

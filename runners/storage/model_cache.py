@@ -135,6 +135,15 @@ def imported_names(name: str) -> list[str]:
         raise CachedModelError(name, f"cannot be read ({error})") from None
 
 
+def script_definitions(name: str) -> list[Any]:
+    """Returns the classes and functions of a script or a notebook that a cached model uses in this process.
+
+    Their global values may have changed since the model was saved. Other processes load saved copies, and have none.
+    """
+    definitions = _OWN_DEFINITIONS.get(_path(name), ())
+    return [one for one in definitions if isinstance(one, type | FunctionType) and not _is_imported(one)]
+
+
 def _path(name: str) -> Path:
     return cache_folder("models") / f"{name.rpartition('@')[2]}.pickle"
 

@@ -79,7 +79,8 @@ def resume(
             return
         with term.request():
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
-            ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
+            experiment = load_stored(stored.folder, changes, to_play=True, may_be_repaired=not stored.ended)
+            ready = prepare_run(stack, experiment)
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)
 
 

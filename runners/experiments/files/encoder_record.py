@@ -1,8 +1,7 @@
 """The file `encoders.json`, by which later commands compute the features that a run's models were trained on."""
 
-import logging
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any
 
 from ....games.data.preprocessing.encoders.encoder import BUNDLED_ENCODERS, load_encoder
@@ -16,6 +15,7 @@ from ...storage.formats import encoder_options
 from ...storage.paths import RunPath
 from ..experiment import Experiment, ExperimentError
 from ..sections.data.encoders import encoder_references, pretrained_encoder, with_encoder_references
+from .code_record import changed_code, code_entry, has_changed
 
 _FILE = "encoders.json"
 
@@ -50,7 +50,9 @@ def with_recorded_encoders(experiment: Experiment, directory: RunPath, is_needed
         kind, options = split_reference("encoder", given)
         entry = _read(file).get(key, {}) if file.is_file() else encoder_options(directory, kind)
         if "digest" in entry:
-            _check_code(key, given, entry, file)
+            name = f"the encoder {kind} of {key}"
+            if (code := _users_code(given)) is not None and has_changed(name, code, entry, directory):
+                raise changed_code(name, file)
         elif entry:
             return {"kind": kind, "options": options | entry}
         return given
@@ -65,11 +67,11 @@ def without_recorded_options(identity: str) -> str:
     return re.sub(r", (pooling|revision)=[^,)]*", "", identity)
 
 
-def _entry(given: Reference) -> dict[str, str]:
+def _entry(given: Reference) -> dict[str, Any]:
     if (network := pretrained_encoder(given)) is not None:
         return network.resolved_options
     if (code := _users_code(given)) is not None:
-        return {"digest": code.digest, "source": code.source}
+        return code_entry(code)
     return {}
 
 
@@ -80,24 +82,6 @@ def _users_code(given: Reference) -> CodeIdentity | None:
         return load_encoder(given).code
     except (EncoderError, UnknownNameError):  # The error is reported if the encoder is used.
         return None
-
-
-def _check_code(key: str, given: Reference, entry: Mapping[str, str], file: RunPath) -> None:
-    """Refuses an edited encoder. If its source files are the same, a difference may be harmless, and only warns."""
-    code = _users_code(given)
-    if code is None or code.digest == entry["digest"]:
-        return
-    encoder = f"the encoder {split_reference('encoder', given)[0]} of {key}"
-    if code.doubt is not None:
-        problem = f"is not checked for having changed since {file.parent} was played ({code.doubt})"
-    elif code.source == entry.get("source"):
-        problem = f"differs in its bytecode or its values from what {file.parent} was played with"
-    else:
-        raise ExperimentError(
-            f"{encoder} has changed since {file.parent} was played; restore the original, or delete its entry in "
-            f"{file} to accept the change"
-        )
-    logging.getLogger(__name__).warning("%s %s; if it gives other features, the results are wrong", encoder, problem)
 
 
 def _read(file: RunPath) -> dict[str, dict[str, Any]]:

@@ -67,11 +67,13 @@ class Search:
         pinned: maps a `normalised` input path to a folder that is searched first for this path, even before the working
             directory.
         definitions: the absolute paths of the experiment and study files that name the inputs.
+        snapshots: the local folder that stands for each name of a model on the hub.
     """
 
     folders: Sequence[str] = ()
     pinned: Mapping[str, str] = field(default_factory=dict)
     definitions: Sequence[str] = ()
+    snapshots: Mapping[str, str] = field(default_factory=dict)
 
     def places(self, name: str) -> list[str]:
         """Returns the folders in which a path is looked up. The empty string is the working directory."""
@@ -179,6 +181,9 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
         if key.endswith(".kind") and not names_pretrained_model(name, search.places(name)):
             return name
         folder = next((place for place in search.places(name) if exists(place, name, role)), None)
+        if key.startswith("model.") and name in search.snapshots:
+            entries.append(Input(key, name, role, None, search.snapshots[name]))
+            return search.snapshots[name]
         path = os.path.join(folder or "", name)
         entries.append(Input(key, name, role, None if folder is None else os.path.abspath(folder), path))
         return path

@@ -34,8 +34,9 @@ from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from ..sections.topology.graph import with_chosen_self_weight
 from .built_in import built_in_list, built_in_names, built_in_text
-from .code_record import warn_of_changed_code
+from .code_record import require_same_code
 from .encoder_record import with_recorded_encoders
+from .hub_record import recorded_snapshots
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
@@ -112,20 +113,24 @@ def load_experiment(
 
 
 def load_stored(
-    directory: RunPath, settings: Sequence[str] = (), *, to_play: bool = False, needs: tuple[str, ...] = ("",)
+    directory: RunPath,
+    settings: Sequence[str] = (),
+    *,
+    to_play: bool = False,
+    needs: tuple[str, ...] = ("",),
+    may_be_repaired: bool = False,
 ) -> Experiment:
-    """Loads the experiment of a run, with the input files, encoders and secret releases that it was played with.
-
-    A warning reports the user's classes and functions that have changed since then.
+    """Loads the experiment of a run, with the input files, networks and secret releases that it was played with.
 
     Arguments:
         directory: the run.
         settings, to_play: see `load_experiment`.
         needs: the prefixes of the keys whose inputs must be present and unchanged; by default all. A star stands
             for any name.
+        may_be_repaired: whether the user's code may have changed, apart from encoders.
 
     Raises:
-        ExperimentError: a needed input is missing or has changed; see also `load_experiment`.
+        ExperimentError: a needed input is missing, or it or the user's code has changed; see also `load_experiment`.
     """
 
     def is_needed(key: str) -> bool:
@@ -138,9 +143,11 @@ def load_stored(
     search, problem = verified_search(directory, search, names)
     if problem is not None:
         raise ExperimentError(problem)
-    if search.pinned:
+    search = replace(search, snapshots=recorded_snapshots(directory, names, to_play=to_play))
+    if search.pinned or search.snapshots:
         experiment = _load_file(where, list(settings), search, to_play=to_play, source=str(where))
-    warn_of_changed_code(experiment, directory, is_needed)
+    if not may_be_repaired:
+        require_same_code(experiment, directory, is_needed)
     experiment = with_recorded_encoders(experiment, directory, is_needed)
     return bound_to_run(experiment, directory)
 

@@ -35,6 +35,7 @@ from ....games.metadata.columns import Column, column_of
 from ....games.metadata.same_encoders import EncoderError
 from ....games.model_hooks import HasLimits, implements
 from ....games.variables.variable import Units
+from ....topology._support.user_code.identity import accepting_side_effects
 from ....topology.graph import first_names
 from ...experiments.files.encoder_record import without_recorded_options
 from ...experiments.files.object_files import lists_files
@@ -55,6 +56,7 @@ _COMPARED_ROWS = 16
 """The number of generated rows from which the scale of a player's data is estimated."""
 
 
+@accepting_side_effects()
 def classify(
     run: Stored,
     files: Any,

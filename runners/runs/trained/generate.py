@@ -11,6 +11,7 @@ import numpy as np
 from ....games import Batch, Space
 from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column
+from ....topology._support.user_code.identity import accepting_side_effects
 from ....topology.graph import first_names
 from ...evaluation.copied_rows import table_columns
 from ...evaluation.outcome import Outcome
@@ -38,6 +39,7 @@ If the output is streamed, this sample is used to estimate how many generated va
 """
 
 
+@accepting_side_effects()
 def generate(
     run: Stored | Outcome,
     player: Hashable | None = None,

@@ -14,6 +14,7 @@ from ....games import FleetGame, Game, Space, Variable
 from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import building_on_cpu
 from ....games.personal import ENSEMBLE
+from ....topology._support.user_code.identity import accepting_side_effects
 from ....topology.graph import first_names
 from ...engines.observation import Observation
 from ...evaluation.outcome import Outcome
@@ -30,6 +31,7 @@ from ..run import Run
 from .stored_models import stored_label, stored_players
 
 
+@accepting_side_effects()
 def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
     """Returns a player's personal model as it was trained at the end of a run, on the CPU.
 

@@ -10,6 +10,7 @@ from typing import Any, final
 from ....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.code_record import plug_ins
+from ...experiments.files.hub_record import hub_revisions
 from ...experiments.files.input_record import verified_search
 from ...experiments.files.inputs import Input, Search, normalised
 from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
@@ -38,7 +39,7 @@ class Sources:
 
         Metrics have their own digests. What cannot be loaded is left out, and fails in the trial.
         """
-        digests = _network_commits(experiment)
+        digests = _network_commits(experiment) | hub_revisions(experiment)
         for name, code in plug_ins(experiment, lambda key: not key.startswith("play.metrics")).items():
             digests[name] = self._digest(SOURCES, name, code)
         for one in inputs_of(experiment).entries:

@@ -4,6 +4,8 @@ import inspect
 import os
 import sys
 import sysconfig
+from collections.abc import Iterable
+from importlib.metadata import PackageNotFoundError, version
 from importlib.util import find_spec
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -72,6 +74,19 @@ def installed_sources(module: str) -> list[Path]:
         else:
             files.append(place)
     return files
+
+
+def library_versions(modules: Iterable[str]) -> dict[str, str]:
+    """Returns the minor version of Python, and the versions of the installed packages that modules belong to."""
+    versions = {"python": sysconfig.get_python_version()}
+    for package in sorted({module.partition(".")[0] for module in modules} & sys.modules.keys()):
+        if package in sys.stdlib_module_names or is_users(package):
+            continue
+        try:
+            versions[package] = version(package)
+        except PackageNotFoundError:  # It is distributed under another name.
+            versions[package] = str(getattr(sys.modules[package], "__version__", None))
+    return versions
 
 
 def _places(package: str) -> list[str]:

@@ -4,6 +4,9 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
+_CONFIGS = ("config.json", "adapter_config.json", "model_index.json", "tokenizer_config.json")
+"""The files of which a network, an adapter, a pipeline of diffusers and a tokenizer each have one."""
+
 
 def network_file(name: str, revision: str | None, file: str) -> Path | None:
     """Returns the local path of a network's file, or None if it does not exist or cannot be downloaded."""
@@ -27,8 +30,10 @@ def hub_commit(name: str, revision: str | None) -> str | None:
     """
     if Path(name).is_dir():
         return None
-    config = network_file(name, revision, "config.json")
-    return None if config is None else config.parent.name
+    for file in _CONFIGS:
+        if config := network_file(name, revision, file):
+            return config.parent.name
+    return None
 
 
 def folder_state(folder: Path) -> list[tuple[str, int, int, int]]:

@@ -1,6 +1,9 @@
 """Stored runs after the user's classes and functions have changed."""
 
+import json
+import linecache
 import sys
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 
@@ -9,10 +12,12 @@ import pandas as pd
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.runners import ExperimentError, audit_run, classify, generate, read_run, run_experiment
+from nashgossip.agents import ModelError
+from nashgossip.runners import ExperimentError, audit_run, classify, generate, load_personal, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.topology._support import names
+from nashgossip.topology._support.user_code.identity import identify
 
 from ...cli.pictures import no_pictures as no_pictures
 
@@ -21,7 +26,9 @@ import numpy as np
 from sklearn.naive_bayes import GaussianNB
 
 SCALE = 1
+POWER = 1
 FITS = []
+RNG = np.random.default_rng()
 
 class Normal:
     def fit(self, frame):
@@ -32,11 +39,16 @@ class Normal:
 class Counting(Normal):
     def fit(self, frame):
         FITS.append(len(frame))
+        RNG.random()
         super().fit(frame)
+
+class Loading(Normal):
+    def __init__(self, weights):
+        self.scale = np.load(weights)
 
 class Bayes(GaussianNB):
     def predict_proba(self, X):
-        return super().predict_proba(X) ** 1
+        return super().predict_proba(X) ** POWER
 
 def moves(player):
     return 1
@@ -70,74 +82,168 @@ def played(kind, **settings):
     return run_experiment(experiment, settings, out="run", progress=False)
 
 
-def changes(caplog):
-    """Returns the names of which a warning was logged since the last call."""
-    found = {record.args[0] for record in caplog.records if record.name.endswith("code_record")}
-    caplog.clear()
-    return found
-
-
-def call(command):
+def call(command, status=0):
     result = CliRunner().invoke(app, command.split())
-    assert result.exit_code == 0, result.output
+    assert result.exit_code == status, result.output
     return result.stderr
+
+
+def rows(run):
+    return generate(run, 0, rows=50).table()
+
+
+def changed(name):
+    return pytest.raises(ExperimentError, match=f"{name}.* has changed since run was played")
+
+
+def edit_json(file, change):
+    Path(file).write_text(json.dumps(change(json.loads(Path(file).read_text()))))
+
+
+def as_of_python_2():
+    """Gives the run the record that another version of Python, with other bytecode, would have written."""
+    other = {"digest": "0" * 32, "versions": {"python": "2.7"}}
+    edit_json("run/code.json", lambda record: {name: entry | other for name, entry in record.items()})
 
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("edit", [EDITED, "SCALE = 0.1", "Normal.sample = lambda self, n: np.zeros((n, 2))"])
-def test_generate_warns_of_an_edit_until_it_is_undone(edit, notebook, caplog):
+def test_generate_refuses_an_edit_until_it_is_undone(edit, notebook):
     run = played(notebook.Normal)
-    before = generate(run, 0, rows=50).table()
+    before = rows(run)
     execute(edit)
-    assert not generate(run, 0, rows=50).table().equals(before)
-    assert changes(caplog) == {"cells:Normal"}
+    with changed("cells:Normal"):
+        rows(run)
     execute(f"# A comment.\n{CELL}\nunrelated = 1")
-    assert generate(run, 0, rows=50).table().equals(before)
-    assert changes(caplog) == set()
+    assert rows(run).equals(before)
 
 
 @pytest.mark.slow
-def test_every_use_of_the_code_warns(notebook, caplog):
+def test_every_use_of_the_code_is_refused(notebook):
     run = played(notebook.Normal, **{"model.personal.kind": notebook.Bayes, "audit.batches": 1})
-    execute(EDITED.replace("** 1", "** 2"))
-    both = {"cells:Normal", "cells:Bayes"}
-    classify(run, "t.csv", player=0)
-    assert changes(caplog) == both
-    audit_run(run, shadows=0)
-    assert changes(caplog) == both
-    call("resume run --moves 2")
-    assert changes(caplog) == both
+    execute("POWER = 2")
+    for use in (partial(classify, files="t.csv", player=0), partial(load_personal, player=0), audit_run):
+        with changed("cells:Bayes"):
+            use(run)
+    assert "cells:Bayes has changed" in call("resume run --moves 2", status=2)
     call("report run")  # A report runs none of the user's code.
-    assert changes(caplog) == set()
-    assert read_run("run").times[-1] == 2
 
 
-def test_only_the_needed_code_is_checked(notebook, caplog):
+@pytest.mark.slow
+def test_a_repaired_run_belongs_to_the_new_code(notebook, caplog):
+    execute(CELL.replace("FITS.append(len(frame))", "FITS.append(1 / (len(FITS) < 4))"))
+    with pytest.raises(ModelError):
+        played(notebook.Counting, **{"play.moves": 5})
+    execute(CELL)
+    call("resume run")
+    assert "cells:Counting has changed" in caplog.text
+    execute(CELL)
+    assert len(rows("run")) == 50
+
+
+def test_only_the_needed_code_is_checked(notebook):
     run = played("naive-bayes", **{"play.metrics": {"own": notebook.moves}})
     execute("def moves(player): return 2")
-    generate(run, 0, rows=5)
-    assert changes(caplog) == set()
-    load_stored(run.folder)
-    assert changes(caplog) == {"cells:moves"}
+    rows(run)
+    with changed("cells:moves"):
+        load_stored(run.folder)
 
 
-def test_what_play_changes_is_no_edit(notebook, caplog):
+def test_what_the_code_changes_itself_and_the_state_of_a_generator_are_no_edits(notebook):
     run = played(notebook.Counting)
-    assert notebook.FITS
-    load_stored(run.folder)
-    assert changes(caplog) == set()
+    for _ in range(2):
+        calls = len(notebook.FITS)
+        rows(run)
+        assert len(notebook.FITS) > calls
+        notebook.RNG.random()
+    execute(CELL)
+    rows(run)
+    execute(EDITED)
+    with changed("cells:Counting"):
+        rows(run)
 
 
-def test_code_that_cannot_be_hashed_is_reported(notebook, caplog):
-    notebook.Normal.stream = (k for k in [])
-    load_stored(played(notebook.Normal).folder)
+def test_a_changed_file_of_weights_is_refused(notebook):
+    np.save("scale.npy", 1.0)
+    run = played(notebook.Loading, **{"model.options.weights": "scale.npy"})
+    rows(run)
+    np.save("scale.npy", 2.0)
+    with changed("scale.npy"):
+        rows(run)
+
+
+def test_a_model_object_is_refused_after_a_change_of_a_global_value(notebook):
+    run = played("naive-bayes", **{"model.personal.kind": notebook.Bayes()})
+    classify(run, "t.csv", player=0)
+    execute("POWER = 2")
+    with changed("Bayes"):
+        classify(run, "t.csv", player=0)
+
+
+def test_under_another_python_the_source_decides(notebook, monkeypatch):
+    def run_cell(source):
+        monkeypatch.setitem(linecache.cache, "<cell>", (len(source), None, source.splitlines(True), "<cell>"))
+        execute(compile(source, "<cell>", "exec"))
+
+    run_cell(CELL)
+    run = played(notebook.Normal)
+    before = rows(run)
+    as_of_python_2()
+    assert rows(run).equals(before)
+    run_cell(EDITED)
+    with changed("cells:Normal"):
+        rows(run)
+
+
+@pytest.mark.slow
+def test_a_moved_module_with_an_unseeded_network_is_unchanged(monkeypatch):
+    pytest.importorskip("torch")
+    source = "from torch import nn\nclass Net(nn.Sequential): home = __file__\nnet = Net(nn.Linear(1, 2))\n"
+    monkeypatch.setattr(names, "_TRUSTED", ["own_net"])
+
+    def install(folder, text):
+        Path(folder).mkdir()
+        Path(folder, "own_net.py").write_text(text)
+        monkeypatch.syspath_prepend(Path(folder).absolute())
+        sys.modules.pop("own_net", None)
+
+    install("first", source)
+    run = played("naive-bayes", **{"model.personal": {"kind": "own_net:net", "options": {"steps": 2}}})
+    before = classify(run, "t.csv", player=0)
+    install("moved", source)
+    assert classify(run, "t.csv", player=0).equals(before)
+    install("edited", source + "net.append(nn.Tanh())")
+    with changed("own_net:net"):
+        classify(run, "t.csv", player=0)
+    del sys.modules["own_net"]
+
+
+def test_a_record_of_format_10_decides_only_under_its_versions(notebook, caplog):
+    run = played(notebook.Normal)
+    Path("run/code.json").write_text(json.dumps({"cells:Normal": identify(notebook.Normal).digest}))
+    rows(run)
+    execute(EDITED)
+    with changed("cells:Normal"):
+        rows(run)
+    edit_json("run/about.json", lambda about: about | {"python": "2.7.18"})
+    rows(run)
     assert "cells:Normal cannot be checked" in caplog.text
+
+
+def test_code_that_cannot_be_hashed_is_reported_and_its_other_parts_are_compared(notebook, caplog):
+    notebook.Normal.stream = (k for k in [])
+    run = played(notebook.Normal)
+    load_stored(run.folder)
+    assert "cells:Normal cannot be checked" in caplog.text
+    execute("SCALE = 2")
+    with changed("cells:Normal"):
+        load_stored(run.folder)
 
 
 def test_a_damaged_record_is_refused_and_a_missing_one_is_not(notebook):
     run = played(notebook.Normal)
     Path("run/code.json").write_text("[")
     with pytest.raises(ExperimentError, match="code.json"):
-        generate(run, 0, rows=5)
+        rows(run)
     Path("run/code.json").unlink()
-    assert len(generate(run, 0, rows=5).table()) == 5
+    assert len(rows(run)) == 50

@@ -107,8 +107,8 @@ def test_a_run_notices_its_edited_encoder(of_players, caplog):
     classify("run", "t.csv", player=0)
     assert "own_encoder" not in caplog.text
     sys.modules["own_encoder"].K = 2
-    classify("run", "t.csv", player=0)
-    assert "differs in its bytecode or its values from what run was played with" in caplog.text
+    with pytest.raises(ExperimentError, match="own_encoder:encode .* has changed"):
+        classify("run", "t.csv", player=0)
     define(OWN.replace("K = 1", "K = 2"))
     with pytest.raises(ExperimentError, match=r"own_encoder:encode of data\..*text has changed since run was played"):
         classify("run", "t.csv", player=0)
@@ -125,7 +125,7 @@ def test_an_encoder_that_cannot_be_checked_is_not_cached(caplog):
     run_experiment(content(), out="run")
     classify("run", "t.csv", player=0)
     assert "so its features are not cached" in caplog.text
-    assert "is not checked for having changed since run was played" in caplog.text
+    assert "cannot be checked for edits since run was played" in caplog.text
     assert not list(Path("cache").rglob("*.sqlite"))
 
 

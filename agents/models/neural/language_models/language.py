@@ -6,10 +6,10 @@ import logging
 import re
 import shutil
 import tempfile
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import lru_cache
-from inspect import signature
 from itertools import takewhile
 from pathlib import Path
 from typing import Any, Self, cast
@@ -32,11 +32,11 @@ from ...protocol import Source
 from ..pretrained import PretrainedError, loading, without_progress
 from ..steps import RowLosses, SourceRows, use_threads
 from ..subclassing import refuse_privacy
-from ..tensors import Rows, chunk_sizes, cut, to_float64
+from ..tensors import Rows, cut, to_float64
 from ..training import TorchModel
-from .decoding import Decoder, padded_prompts
+from .decoding import Decoder
 from .language_memory import MemoryEstimate, estimate_memory, of_parameters, require_room
-from .language_tokens import EXTRA, ByteTokenizer, PretrainedTokenizer, Tokenizer
+from .language_tokens import EXTRA, PretrainedTokenizer, Tokenizer, load_tokenizer
 
 _IGNORED = -100
 """The token id that pads a text after its end. Torch's cross-entropy ignores this id."""
@@ -60,7 +60,11 @@ def fine_tuning_options(spec: PlayerSpec, options: Mapping[str, Any], rows: int)
     below = takewhile(lambda base: base is not LanguageModel, spec.model.source.__mro__)
     may_set_rate = any(vars(base).keys() & {"__init__", "from_options"} for base in below)
     model = options.get("model")
-    is_pretrained = _tiny_name(model) is None if isinstance(model, str) else getattr(model, "name_or_path", None)
+    if isinstance(model, str):
+        is_pretrained = _tiny_name(model) is None
+    else:
+        # Only `from_pretrained` sets this attribute. A new model also has a name if its configuration was loaded.
+        is_pretrained = hasattr(model, "_weight_conversions") and not _adapters(model)
     if "rate" in options or may_set_rate or not is_pretrained or options.get("lora") is not None:
         return {}
     return {"rate": FINE_TUNING_RATE}
@@ -88,25 +92,26 @@ class LanguageModel(TorchModel[nn.Module]):
 
     Arguments:
         space: one text variable (`games.data.readers.texts.text_variable`).
-        model: a folder written by `save_pretrained`, a name on the Hugging Face Hub, a model of transformers, which is
-            copied, or a mapping with `model_type` and the settings of a new model. The weights of a new model are
-            initialised from `seed`. Without access to the Hub, name a folder, or set `HF_HOME` to a copied cache. An
-            experiment may also name `tiny`, a model of 400,000 parameters that is trained on first use.
+        model: a folder written by `save_pretrained`, a name on the Hugging Face Hub, a model of transformers or peft,
+            which is copied, or a mapping with `model_type` and the settings of a new model. The weights of a new model
+            are initialised from `seed`. Without access to the Hub, name a folder, or set `HF_HOME` to a copied cache.
+            An experiment may also name `tiny`, a model of 400,000 parameters that is trained on first use.
         tokenizer: a folder, or a name on the Hugging Face Hub. If None, the model's own tokenizer is used. A new model
             has no tokenizer of its own, and then uses bytes as tokens.
         lora: the rank of LoRA adapters that are trained instead of the weights, or the arguments of `peft.LoraConfig`;
-            None to train all weights.
+            None to train all weights. The adapters go to peft's default layers for the architecture, or to all linear
+            layers if it has none.
         cut: whether to truncate, instead of reject, private texts that exceed the model's context. Received texts are
             always truncated to fit.
         temperature: the sampling temperature. Values below 1 favour likely tokens.
         top_p: the probability mass of nucleus sampling. Both `top_p` and `temperature` change what other players learn
             from this player. The equilibrium then differs from the equilibrium of the unmodified models.
-        sampler: the method of sampling a token, `gumbel` or `cumulative`. Both methods are exact. `gumbel` uses one
-            random number per vocabulary entry, so that rounding errors rarely change a text. `cumulative` uses one
-            random number per sampled token, and is much faster on a CPU.
-        generation: arguments of `transformers.GenerationConfig`, such as `top_k`, `min_p` or `num_beams`. If this or
-            `prompts` is given, transformers generates the texts, and `sampler` has no effect. Tokens are sampled unless
-            there are several beams, `top_k` is off unless it is given, and the model's own settings are ignored.
+        sampler: the method of sampling a token, `gumbel` or `cumulative`. Both methods are exact. `gumbel`, the method
+            of transformers, uses one random number per vocabulary entry, so that rounding errors rarely change a text.
+            `cumulative` uses one random number per sampled token, and is much faster on a CPU.
+        generation: arguments of `transformers.GenerationConfig`, such as `top_k`, `min_p` or `num_beams`. If it is
+            given, the sampler is `gumbel`. Tokens are sampled unless there are several beams, `top_k` is off unless it
+            is given, and of the model's own settings only its end tokens are used.
         prompts: a list of texts that the model continues. Each is used once, in random order, before any is repeated.
         public_prompts: whether a generated row begins with its prompt. By default the prompts count as private text,
             and a row holds only the continuation.
@@ -123,7 +128,8 @@ class LanguageModel(TorchModel[nn.Module]):
         ValueError: an option is out of range, or unknown to transformers.
 
     Dropout is disabled. `log_density` is the log-probability of the tokenizer's own tokenisation of a text. A
-    text that fills its row may have been cut, so it has no end token, in training and in scores.
+    text that fills its row may have been cut, so it has no end token, in training and in scores. Each byte that the
+    tokenizer loses, as in an unknown token, is scored like a uniform guess.
 
     Sources: Hu et al., *LoRA: Low-Rank Adaptation of Large Language Models*, 2022; for `top_p` Holtzman et al., *The
     curious case of neural text degeneration*, 2020; Micikevicius et al., *Mixed Precision Training*, 2018.
@@ -141,7 +147,6 @@ class LanguageModel(TorchModel[nn.Module]):
     model_tags = ModelTags(large=True)
     _model_description = Description(implied_options=fine_tuning_options, announce=_announce_tiny)
     _changes_only_by_gradients = True
-    _decoder: Decoder | None = None
 
     def __init__(
         self,
@@ -171,15 +176,14 @@ class LanguageModel(TorchModel[nn.Module]):
         refuse_privacy("a language model", training.get("privacy"))
         if precision not in ("float32", "bfloat16"):
             raise ValueError(f"precision is {precision!r}, expected float32 or bfloat16")
-        require_name("sampler", sampler, _SAMPLERS)
+        require_name("sampler", sampler, ("gumbel", "cumulative"))
         if not isinstance(generation, Mapping | None):
             raise ValueError(f"generation is {generation!r}, expected a mapping such as {{top_k: 50}}")
         if not isinstance(public_prompts, bool):
             raise ValueError(f"public_prompts is {public_prompts!r}, expected true or false")
-        self._text, self._cut, self._sampler = texts[0], cut, sampler
-        self._temperature, self._top_p = float(temperature), float(top_p)
+        self._text, self._cut = texts[0], cut
         source = tokenizer or (model if isinstance(model, str | Path) else getattr(model, "name_or_path", None))
-        self._tokens: Tokenizer = PretrainedTokenizer(source) if source else ByteTokenizer()
+        self._tokens = load_tokenizer(source)
         self._mixed = precision == "bfloat16" and not _adapters_only(lora)
         stored = "float32" if self._mixed else precision
         super().__init__(
@@ -190,12 +194,11 @@ class LanguageModel(TorchModel[nn.Module]):
         self._context = getattr(self.network.config, "max_position_embeddings", None) or 1 << 30
         self._checked = self._fits = False
         name = type(model).__name__ if isinstance(model, nn.Module) else model
+        self._decoder = Decoder(self.network, self._tokens, [""] if prompts is None else prompts, public=public_prompts)
+        options = {"temperature": float(temperature), "top_p": top_p, **(generation or {})}
+        cumulative = sampler == "cumulative" and not generation
+        self._decoder.configure(options, self._text.size, self._context, cumulative=cumulative)
         _require_causal(self.network, self._tokens, name, self.device)
-        if generation or prompts is not None:
-            padded = padded_prompts([""] if prompts is None else prompts, self._tokens)
-            self._decoder = Decoder(self.network, self._tokens, padded, public_prompts)
-            options = {"temperature": self._temperature, "top_p": top_p, **(generation or {})}
-            self._decoder.configure(options, self._text.size, self._context)
 
     @classmethod
     def from_options(cls, space: Space, *, model: str | Mapping[str, Any], **options: Any) -> Self:
@@ -219,16 +222,12 @@ class LanguageModel(TorchModel[nn.Module]):
     def draw(self, n: int, stream: Any) -> Rows:
         """Samples n texts, as rows of bytes."""
         with self._autocast():
-            if self._decoder is None:
-                texts = np.concatenate([self._draw_texts(size, stream) for size in chunk_sizes(n, self.chunk)])
-            else:
-                tokens = self._decoder.draw(n, self.chunk, self._text.size, stream.initial_seed())
-                texts = self._tokens.write(tokens, self._text.size)
-        return {self._text.name: torch.from_numpy(texts)}
+            tokens = self._decoder.draw(n, self.chunk, self._text.size, stream.initial_seed())
+        return {self._text.name: torch.from_numpy(self._tokens.write(tokens, self._text.size))}
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
         """Returns the log-probability of each text, in nats, `[n]`."""
-        return np.asarray(-self._score(batch[self._text.name]).sum(axis=1))
+        return np.asarray(np.nansum(self.byte_log_density(batch), axis=1))
 
     def byte_log_density(self, batch: Batch) -> NDArray[np.float64]:
         """Returns the log-probability of each token, stored at the position of its last byte; see `HasByteDensity`.
@@ -238,19 +237,30 @@ class LanguageModel(TorchModel[nn.Module]):
         texts = batch[self._text.name]
         length = texts.shape[1]
         density = np.full((len(texts), length + 1), np.nan)
-        for logs, text, losses, ends in zip(density, texts, self._score(texts), self._tokens.ends(texts), strict=True):
-            read = ends[: self._context - 1]
-            logs[: max((place for place in read if place < length), default=-1) + 1] = 0.0
-            if read[-1] == length and text[-1] == 0:
+        scored = self._context - 1
+        # Decoding may add bytes, which must not displace the others.
+        returned = self._tokens.write([some[:scored] for some in self._tokens.read(texts)], 2 * length)
+        rows = zip(density, texts, returned, self._score(texts), self._tokens.ends(texts), strict=True)
+        for logs, text, kept, losses, ends in rows:
+            read = ends[:scored]
+            count = read[-1] + 1 if len(ends) > scored else np.count_nonzero(text)
+            logs[:count] = 0.0
+            if length in read:
                 logs[-1] = 0.0
             np.subtract.at(logs, read, losses[: len(read)])
+            lost = Counter(text[:count].tolist()) - Counter(kept.tolist())
+            logs[count - 1] -= lost.total() * np.log(256)
         return density
 
     def save(self, folder: str | Path) -> None:
-        """Saves the network to a folder with `save_pretrained`."""
+        """Saves the network and its tokenizer with `save_pretrained`. Adapters are merged into the saved weights."""
         network: Any = self.network
+        if hasattr(network, "merge_and_unload"):
+            network = copy.deepcopy(network).float().merge_and_unload()
         with without_progress():
             network.save_pretrained(folder)
+        if isinstance(self._tokens, PretrainedTokenizer):
+            self._tokens.wrapped.save_pretrained(folder)
 
     def _autocast(self) -> AbstractContextManager[Any]:
         """Returns the context manager for forward passes, which enables mixed precision if it is used."""
@@ -295,40 +305,6 @@ class LanguageModel(TorchModel[nn.Module]):
         for row, sequence in zip(rows, sequences, strict=True):
             row[: len(sequence)] = sequence
         return torch.from_numpy(rows).to(self.device)
-
-    def _draw_texts(self, n: int, stream: torch.Generator) -> NDArray[np.int32]:
-        """Samples n texts token by token. Unlike in transformers' `generate`, finished texts leave the batch."""
-        from transformers import Cache, DynamicCache, TopPLogitsWarper
-
-        length, sizes = self._text.size, self._tokens.sizes.to(self.device)
-        tokens = torch.full((n, min(length + 2, self._context)), self._tokens.end, device=self.device)
-        tokens[:, 0] = self._tokens.start
-        rows, cache = torch.arange(n, device=self.device), dict[str, Any]()
-        # Some models do not track positions in their cache, and adapters wrap the module that takes the argument.
-        takes_positions = any("position_ids" in signature(part.forward).parameters for part in self.network.modules())
-        for place in range(1, tokens.shape[1]):
-            unread = tokens[rows, place - 1 if cache else 0 : place]
-            mask = None if cache else torch.ones_like(unread)  # marks the start token as not being padding
-            places = torch.arange(place - unread.shape[1], place, device=self.device).expand_as(unread)
-            more = {**cache, "position_ids": places} if takes_positions else cache
-            output = self.network(input_ids=unread, attention_mask=mask, use_cache=True, **more)
-            # The cache's name differs between models and versions. A model without one reprocesses the whole text.
-            cache = {name: value for name, value in output.items() if isinstance(value, Cache)}
-            logits = output.logits[:, -1].float() / self._temperature
-            if self._top_p != 1:
-                logits = TopPLogitsWarper(self._top_p)(unread, logits)
-            logits[:, self._tokens.size :] = -torch.inf  # a model may have more outputs than the vocabulary
-            tokens[rows, place] = drawn = _SAMPLERS[self._sampler](logits, rows, n, stream)
-            going = (drawn != self._tokens.end) & (sizes[tokens[rows, 1 : place + 1]].sum(1) < length)
-            if not going.any():
-                break
-            rows = rows[going]
-            if not going.all():
-                # A model-specific cache may hold state that `reorder_cache` does not handle, so it is rebuilt.
-                cache = {name: kept for name, kept in cache.items() if type(kept) is DynamicCache}
-                for kept in cache.values():
-                    kept.reorder_cache(going.nonzero()[:, 0])
-        return self._tokens.write(tokens[:, 1:].tolist(), length)
 
     def _memory(self, batches: Sequence[Batch]) -> MemoryEstimate:
         """Estimates the memory for training on these texts, and for generating texts of the same length."""
@@ -380,27 +356,6 @@ class LanguageModel(TorchModel[nn.Module]):
         self._checked = True
 
 
-# --- sampling ---------------------------------------------------------------------------------------------------------
-
-
-def _gumbel(logits: Tensor, rows: Tensor, n: int, stream: torch.Generator) -> Tensor:
-    """Samples the next token of each unfinished text with the Gumbel-max trick.
-
-    The batch has n texts, and `rows` has the indices of the unfinished ones.
-    """
-    waits = torch.empty((n, logits.shape[1]), device=logits.device).exponential_(generator=stream)
-    return (logits - waits[rows].log()).argmax(1)
-
-
-def _cumulative(logits: Tensor, rows: Tensor, n: int, stream: torch.Generator) -> Tensor:
-    """Samples a token for each row by inverting the CDF, in float64 so that rare tokens are not rounded away."""
-    ends = logits.softmax(1).cumsum(1, dtype=torch.float64)
-    levels = torch.rand((n, 1), dtype=torch.float64, device=logits.device, generator=stream)
-    return torch.searchsorted(ends, levels[rows] * ends[:, -1:], right=True)[:, 0]
-
-
-_SAMPLERS = {"gumbel": _gumbel, "cumulative": _cumulative}
-
 # --- the network ------------------------------------------------------------------------------------------------------
 
 
@@ -430,27 +385,49 @@ def _network(
         network: Any
         if isinstance(model, nn.Module):
             network = copy.deepcopy(model).to(kind)
+            if not any(p.requires_grad for p in network.parameters()):  # peft freezes what it loads or merges.
+                for parameter in _adapters(network) or network.parameters():
+                    parameter.requires_grad = True
         elif isinstance(model, Mapping):
             ends = {"bos_token_id": tokens.start, "eos_token_id": tokens.end, "vocab_size": tokens.size}
             config = AutoConfig.for_model(**{**ends, **model})
             _require_room(config, kind, device, adapted=lora is not None)
-            network = AutoModelForCausalLM.from_config(config, dtype=kind)
+            network = AutoModelForCausalLM.from_config(config, dtype=kind, trust_remote_code=False)
         else:
-            _require_room(AutoConfig.from_pretrained(str(model)), kind, device, adapted=lora is not None)
+            config = AutoConfig.from_pretrained(str(model), trust_remote_code=False)
+            _require_room(config, kind, device, adapted=lora is not None)
             with without_progress():
-                network = AutoModelForCausalLM.from_pretrained(str(model), dtype=kind, use_safetensors=True)
-    if isinstance(model, nn.Module) and (size := network.get_input_embeddings().num_embeddings) < tokens.size:
+                network = AutoModelForCausalLM.from_pretrained(
+                    str(model), dtype=kind, use_safetensors=True, trust_remote_code=False
+                )
+    if (size := len(network.get_input_embeddings().weight)) < tokens.needed:
         raise PretrainedError(
-            f"the model has {size} tokens, expected at least the {tokens.size} of its tokenizer; name the right one in "
-            "the option `tokenizer`, or give a new model vocab_size=256 for bytes"
+            f"the model has {size} tokens, expected at least the {tokens.needed} of its tokenizer; name the right one "
+            "in the option `tokenizer`, or give a new model vocab_size=256 for bytes"
         )
     if lora is not None:
         with loading("adapters", lora, EXTRA):
-            from peft import LoraConfig, get_peft_model
-
-            chosen = {"r": lora, "lora_alpha": 2 * lora} if isinstance(lora, int) else dict(lora)
-            network = get_peft_model(network, LoraConfig(task_type="CAUSAL_LM", **chosen))
+            network = _with_adapters(network, lora)
     return cast("nn.Module", network.eval())
+
+
+def _with_adapters(network: Any, lora: int | Mapping[str, Any]) -> Any:
+    from peft import LoraConfig, get_peft_model
+    from peft.utils import TRANSFORMERS_MODELS_TO_LORA_TARGET_MODULES_MAPPING as DEFAULT_LAYERS
+
+    if _adapters(network):
+        raise PretrainedError("the model has adapters already; leave out the option `lora`, or merge them first")
+    chosen: dict[str, Any] = {"r": lora, "lora_alpha": 2 * lora} if isinstance(lora, int) else dict(lora)
+    if not chosen.get("target_modules") and not chosen.get("target_parameters"):
+        chosen["target_modules"] = DEFAULT_LAYERS.get(network.config.model_type, "all-linear")
+    if chosen.get("target_modules") == "all-linear" and any(".conv1d" in name for name, _ in network.named_modules()):
+        chosen.setdefault("exclude_modules", ["out_proj"])  # peft refuses this layer of Mamba.
+    return get_peft_model(network, LoraConfig(**{"task_type": "CAUSAL_LM", **chosen}))
+
+
+def _adapters(network: Any) -> list[nn.Parameter]:
+    """Returns the parameters of a network's LoRA adapters."""
+    return [parameter for name, parameter in network.named_parameters() if ".lora_" in name]
 
 
 def _require_room(config: Any, kind: torch.dtype, device: torch.device, *, adapted: bool) -> None:
@@ -463,7 +440,7 @@ def _require_room(config: Any, kind: torch.dtype, device: torch.device, *, adapt
     if device.type != "cpu":
         return
     with torch.device("meta"):
-        count = sum(p.numel() for p in AutoModelForCausalLM.from_config(config).parameters())
+        count = sum(p.numel() for p in AutoModelForCausalLM.from_config(config, trust_remote_code=False).parameters())
     frozen = adapted or BUILDING_ON_CPU.get()  # The driver only inspects a model that is trained elsewhere.
     estimate = of_parameters(0, kind.itemsize * count) if frozen else of_parameters(count, 0)
     # Temporary copies are checked when training starts, because a model that only generates never needs them.
@@ -474,16 +451,25 @@ def _require_room(config: Any, kind: torch.dtype, device: torch.device, *, adapt
     )
 
 
-def _require_causal(network: nn.Module, tokens: Tokenizer, model: Any, device: torch.device) -> None:
-    """Raises `PretrainedError` if a later token changes the model's predictions for earlier positions."""
-    texts = torch.arange(8, device=device).repeat(2, 1) % tokens.size
-    texts[1, -1] = tokens.size - 1
+def _require_causal(network: Any, tokens: Tokenizer, model: Any, device: torch.device) -> None:
+    """Raises `PretrainedError` if a prediction depends on later tokens, or differs between scoring and generation."""
+    texts = torch.arange(8, device=device).repeat(2, 1) % tokens.needed
+    texts[1, -1] = tokens.needed - 1
+    inputs = {"input_ids": texts, "attention_mask": torch.ones_like(texts)}
     with torch.no_grad():
-        first, second = network(input_ids=texts, use_cache=False).logits[:, :-1].float()
+        logits = network(**inputs, use_cache=False).logits.float()
+    first, second = logits[:, :-1]
     if (first - second).abs().max() > 1e-4 * first.std():
         raise PretrainedError(
             f"{model} is not a causal language model: its prediction of a token depends on later tokens; use one such "
             "as GPT-2, Llama or Qwen"
+        )
+    output = network.generate(**inputs, max_new_tokens=1, output_logits=True, return_dict_in_generate=True)
+    rounding = max(1e-3, 8 * torch.finfo(network.dtype).eps) * logits.abs().max()
+    if (output.logits[0] - logits[:, -1]).abs().max() > rounding:
+        raise PretrainedError(
+            f"transformers generates from {model} with other probabilities than it trains, as happens if positions do "
+            "not begin at 0; use a model such as GPT-2, Llama or Qwen"
         )
 
 

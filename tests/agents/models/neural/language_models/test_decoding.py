@@ -27,6 +27,79 @@ def first_byte_probabilities(model):
         return model.network(input_ids=torch.zeros((1, 1), dtype=torch.int64)).logits[0, 0].double().softmax(0).numpy()
 
 
+def with_fixed_logits(logits):
+    """Returns a network that gives these logits after any text."""
+    settings = {**GPT, "vocab_size": len(logits), "tie_word_embeddings": False}
+    network = LanguageModel(over(1), model=settings).network
+    with torch.no_grad():
+        network.transformer.ln_f.weight.zero_()
+        network.transformer.ln_f.bias.fill_(1 / 16)
+        network.lm_head.weight.copy_(logits[:, None].expand(-1, 16))
+    return network
+
+
+def uniform_over(tokens):
+    return with_fixed_logits(torch.full((256,), -1e4).index_fill(0, torch.tensor(list(tokens)), -20.0))
+
+
+@pytest.mark.parametrize("prompts", [None, ["z", "yyy"]])
+@pytest.mark.parametrize("generation", [{"repetition_penalty": 3.0}, {"no_repeat_ngram_size": 1}])
+def test_the_start_token_is_no_repetition_of_the_end(generation, prompts):
+    model = LanguageModel(over(8), model=uniform_over(b"\0abc"), generation=generation, prompts=prompts)
+    texts = drawn(model, 100).texts()
+    assert all(len(set(text)) == len(text) for text in texts)
+    assert chisquare(np.bincount([len(text) for text in texts], minlength=4)).pvalue > 0.001
+
+
+def test_a_text_ends_at_any_end_token_of_the_model():
+    network = uniform_over(b"a\n")
+    network.generation_config.eos_token_id = [0, ord("\n")]
+    texts = drawn(LanguageModel(over(8), model=network), 20).texts()
+    assert set("".join(texts)) == {"a"}
+    assert "" in texts
+
+
+def test_the_end_token_of_another_tokenizer_ends_no_text():
+    network = uniform_over([2])
+    network.generation_config.eos_token_id = 2
+    assert drawn(LanguageModel(over(3), model=network), 1).texts() == ["\2\2\2"]
+
+
+@pytest.mark.parametrize("stops", ["..", ["..", "x"]])
+def test_a_text_ends_after_its_first_stop_string(stops):
+    model = LanguageModel(over(60), model=uniform_over(b"a."), generation={"stop_strings": stops})
+    assert all(text.index("..") == len(text) - 2 for text in drawn(model, 20).texts())
+
+
+def test_an_option_of_none_has_its_default():
+    plain, unset = model_of(), model_of(generation={"top_k": None, "max_new_tokens": None})
+    assert drawn(plain) == drawn(unset)
+
+
+@pytest.mark.parametrize("sampler", ["gumbel", "cumulative"])
+def test_temperature_and_top_p_apply_to_both_samplers(sampler):
+    logits = torch.full((256,), -1e4)
+    logits[1:4] = torch.tensor([3.0, 2.0, 1.0]).log()
+    options = {"temperature": 0.5, "top_p": 0.9, "sampler": sampler, "chunk": 1300}
+    rows = drawn(LanguageModel(over(1), model=with_fixed_logits(logits), **options), 1300)
+    counts = np.bincount(rows["text"][:, 0])
+    assert chisquare(counts[1:], [900, 400]).pvalue > 0.001
+
+
+def test_texts_that_leave_the_batch_do_not_change_the_others():
+    model = model_of(12, LLAMA, sampler="cumulative", prompts=["a", "long"], public_prompts=True)
+    model.network.lm_head.register_forward_hook(lambda _, __, logits: logits + 5.0 * (torch.arange(256) == 0))
+    rows = model.draw(30, torch.Generator().manual_seed(1))["text"].tolist()
+    assert len({row.count(0) for row in rows}) > 5
+    stream = torch.Generator().manual_seed(1)
+    levels = torch.cat([torch.rand((30, 1), dtype=torch.float64, generator=stream) for _ in range(12)], 1)
+    for row, own in zip(rows, levels, strict=True):
+        start = 1 if row[0] == ord("a") else 4
+        ends = model.network(input_ids=torch.tensor([[0, *row[:-1]]])).logits[0, start:].double().softmax(1).cumsum(1)
+        expected = torch.searchsorted(ends, own[: len(ends), None])[:, 0]
+        assert row[start:] == (expected * (expected != 0).cumprod(0)).tolist()
+
+
 def test_top_k_samples_the_likeliest_tokens_in_proportion():
     model = model_of(1, generation={"top_k": 3}, temperature=0.5, chunk=1000)
     p = first_byte_probabilities(model) ** 2

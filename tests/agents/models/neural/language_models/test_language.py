@@ -75,40 +75,6 @@ def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them(sampler
     assert chisquare(seen, np.array(told) * sum(seen) / sum(told)).pvalue > 1e-3
 
 
-MAMBA = {"model_type": "mamba", "hidden_size": 16, "num_hidden_layers": 1, "state_size": 4}
-MIXED = {**LLAMA, "num_hidden_layers": 2, "num_key_value_heads": 2, "pad_token_id": None, "initializer_range": 0.3}
-BAMBA = {
-    **MIXED,
-    "model_type": "bamba",
-    "attn_layer_indices": [1],
-    "mamba_n_heads": 2,
-    "mamba_d_state": 4,
-    "mamba_chunk_size": 4,
-}
-MINIMAX = {**MIXED, "model_type": "minimax", "num_local_experts": 2, "block_size": 4}
-
-
-@pytest.mark.slow
-@pytest.mark.exhaustive_after(1)
-@pytest.mark.parametrize("kind", [GPT, LLAMA, MAMBA, BAMBA, MINIMAX], ids=lambda kind: kind["model_type"])
-def test_texts_are_those_that_transformers_writes_with_the_same_noise(kind: dict[str, Any]) -> None:
-    model = LanguageModel(over(12), model=kind, steps=15, rate=0.03)
-    model.learn([Source(batch_of(["a", "abc", "abcdef", "ba"], 12), 1.0)], np.random.default_rng(0))
-    stream = torch.Generator().manual_seed(1)
-
-    def noisy(tokens: Any, logits: Any) -> Any:
-        return logits - torch.empty(logits.shape).exponential_(generator=stream).log()
-
-    start = torch.zeros((20, 1), dtype=torch.int64)
-    theirs = model.network.generate(
-        start, attention_mask=start + 1, max_new_tokens=12, pad_token_id=0, logits_processor=[noisy]
-    )[:, 1:]
-    with torch.no_grad():
-        ours = model.draw(20, stream.manual_seed(1))["text"]
-    assert len(set((ours != 0).sum(1).tolist())) > 2  # texts left the batch at several times
-    assert ours[:, : theirs.shape[1]].tolist() == theirs.tolist()
-
-
 @pytest.mark.slow
 def test_it_plays_by_the_protocol() -> None:
     def make() -> LanguageModel:
@@ -280,6 +246,16 @@ def test_parameters_in_half_precision_can_be_exchanged() -> None:
     first, second = (of_two_bytes(precision="bfloat16", seed=seed) for seed in (0, 1))
     second.set_parameters(first.get_parameters())
     assert all(map(torch.equal, first.network.parameters(), second.network.parameters()))
+
+
+@pytest.mark.filterwarnings("ignore:fan_in_fan_out")
+@pytest.mark.parametrize("lora", [None, 2])
+def test_each_trained_parameter_is_exchanged_once(lora: int | None) -> None:
+    model = LanguageModel(over(4), model=GPT, lora=lora)
+    assert model.network.get_input_embeddings().weight is model.network.get_output_embeddings().weight
+    trained = sum(p.numel() for p in model.network.parameters() if p.requires_grad)
+    assert sum(values.size for values in model.get_parameters().values()) == trained
+    assert lora is None or trained == 2 * (16 + 48)
 
 
 def test_only_a_finite_budget_of_privacy_is_refused() -> None:

@@ -76,6 +76,20 @@ def test_a_pretrained_model_gets_the_rate_for_fine_tuning(experiment, tmp_path):
         assert prepare(load_experiment(experiment, {"model.kind": kind})).derived.options["rate"] == 5e-5
 
 
+@pytest.mark.filterwarnings("ignore:fan_in_fan_out")
+def test_new_weights_and_adapters_keep_the_general_rate(experiment, tmp_path):
+    peft = pytest.importorskip("peft")
+    new_gpt().save_pretrained(tmp_path)
+    new = transformers.GPT2LMHeadModel(transformers.AutoConfig.from_pretrained(tmp_path))
+    adapted = peft.get_peft_model(transformers.AutoModelForCausalLM.from_pretrained(tmp_path), peft.LoraConfig(r=2))
+    for kind in (new, adapted):
+        assert prepare(load_experiment(experiment, {"model.kind": kind})).derived.options.keys() == {
+            "steps",
+            "batch",
+            "sampler",
+        }
+
+
 def test_causal_lm_keeps_its_released_defaults(experiment):
     model = {"kind": "causal-lm", "options": {"model": {"model_type": "gpt2"}}}
     assert not prepare(load_experiment({**experiment, "model": model})).derived.assignments()

@@ -405,6 +405,10 @@ class StoredRules:
         has_one_graph = self.stored["changes"]["kind"] == "none"
         if before_5 or (before_8 and (has_black_boxes or not exchanges_rows or not has_one_graph)):
             return "its checkpoints have another layout"
+        model = self.stored["model"]
+        has_language_model = re.search("^causal-lm$|[/@]", model["kind"]) and not model["personal"]["kind"]
+        if has_language_model and not exchanges_rows:
+            return "its messages may hold tied weights twice"
         return None
 
 

@@ -49,7 +49,7 @@ def loading(what: str, name: Any, extra: str) -> Iterator[None]:
         if not isinstance(name, str | Path):
             raise PretrainedError(f"{what} cannot be made with the settings {name}: {cause:.300}") from error
         remedy = (
-            f"it needs the files that save_pretrained writes, with weights as safetensors; the folder has "
+            f"it needs the files that save_pretrained writes of a whole model, with safetensors; the folder has "
             f"{', '.join(sorted(f.name for f in Path(name).iterdir())[:8]) or 'none'}"
             if Path(name).is_dir()
             else "there is no such folder, and it could not be downloaded from the hub. Either name a folder that "

@@ -83,11 +83,8 @@ def test_new_weights_and_adapters_keep_the_general_rate(experiment, tmp_path):
     new = transformers.GPT2LMHeadModel(transformers.AutoConfig.from_pretrained(tmp_path))
     adapted = peft.get_peft_model(transformers.AutoModelForCausalLM.from_pretrained(tmp_path), peft.LoraConfig(r=2))
     for kind in (new, adapted):
-        assert prepare(load_experiment(experiment, {"model.kind": kind})).derived.options.keys() == {
-            "steps",
-            "batch",
-            "sampler",
-        }
+        derived = prepare(load_experiment(experiment, {"model.kind": kind})).derived.options
+        assert derived.keys() == {"steps", "batch", "sampler"}
 
 
 def test_causal_lm_keeps_its_released_defaults(experiment):

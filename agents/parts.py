@@ -14,9 +14,11 @@ asks for it, so a process loads only what its players use.
 
 from typing import Any, Protocol, cast
 
-from ..games import Game, PlayerSpec
+from ..games import Game, GameError, PlayerSpec
+from ..games.adversaries import Flooder
 from ..games.checks.personal_scope import has_personal
 from ..games.personal import is_continual
+from ..games.player_spec import MAX_ROWS
 from .exchange.interface import Exchanger, Participant
 from .exchange.plan import ExchangePlan
 from .exchange.rows.best_response import BestResponse
@@ -124,11 +126,19 @@ def trainers_of(player: Participant) -> dict[str, Trainer]:
 
 
 def require_parts(game: Game) -> None:
-    """Checks before play that the personal models and the exchange of a game can work.
+    """Checks before play that the messages, the personal models and the exchange of a game can work.
 
     Raises:
+        GameError: the messages of a player have more rows than receivers accept.
         GameError, ExchangeError, PrivacyError: see `require_personal` and `require_exchange`.
     """
+    for player, spec in game.specs.items():
+        rows = spec.samples * (spec.conduct.rows if isinstance(spec.conduct, Flooder) else 1)
+        if rows > MAX_ROWS:
+            raise GameError(
+                f"the messages of player {player} have {rows:,} rows, expected at most {MAX_ROWS:,}; lower its "
+                "`samples`, or the `rows` of its attack"
+            )
     if has_personal(game):
         from .personal.building import require_personal
 

@@ -89,14 +89,14 @@ class Plugin:
         """Calls the plug-in on behalf of a player. If the plug-in returns an iterator, it becomes a list.
 
         Raises:
-            PluginError: the plug-in raised an exception.
+            PluginError: the plug-in raised an exception, or called `sys.exit`.
         """
         try:
             result = self.function(*arguments, **options)
             return list(result) if hasattr(result, "__next__") else result
-        except ModelError:  # a deferred call of a model failed when the plug-in read its rows
+        except (ModelError, KeyboardInterrupt):  # A deferred call of a model may fail when the plug-in reads its rows.
             raise
-        except Exception as error:
+        except BaseException as error:
             raise self.error(player, move, f"it raised {describe_exception(error)}") from error
 
     def notify(self, method: str, player: Hashable, move: int, *arguments: Any) -> None:
@@ -196,7 +196,7 @@ def is_number(value: Any) -> bool:
     return isinstance(value, Real) and value == value
 
 
-def describe_exception(error: Exception) -> str:
+def describe_exception(error: BaseException) -> str:
     """Returns the type and the text of an exception, and the line of the plug-in at which it was raised."""
     frames = [(frame.f_globals.get("__name__", ""), frame, n) for frame, n in traceback.walk_tb(error.__traceback__)]
     package = __name__.partition(".")[0]

@@ -79,6 +79,7 @@ class Speaker:
         self._space = space
         self._mailbox = mailbox
         self._streams = streams
+        self._spec = spec
         self._samples = spec.samples
         self._gossip = spec.gossip
         self._attack = spec.conduct
@@ -214,7 +215,9 @@ class Speaker:
             lambda n: generate(n)[0], self._samples, self._space, number, self.sequence, heard, self._first, rng
         )
         try:
-            if (output := self._attack(context)) is None:
+            with self._spec.codebook.applied():
+                output = self._attack(context)
+            if output is None:
                 return None
             if output.batch.space != self._space and not isinstance(self._space, OpenSpace):
                 raise ValueError(f"rows over {output.batch.space.names}, expected over {self._space.names}")
@@ -222,7 +225,7 @@ class Speaker:
                 output = replace(output, batch=self.rounding(output.batch))
         except ModelError:
             raise
-        except Exception as error:
+        except (Exception, SystemExit) as error:
             raise ModelError.of(self._name, number, "conduct", error) from error
         if self._first is None:
             self._first = output.batch.made()  # the sender keeps it in its state from now on

@@ -29,7 +29,7 @@ import networkx as nx
 import numpy as np
 import pandas as pd
 
-from nashgossip.games import Batch, Game, Gossip, MessageContext, PlayerSpec, load_dataset
+from nashgossip.games import Batch, Game, Gossip, MessageContext, PlayerSpec, Rows, load_dataset
 from nashgossip.games.families import GaussianDiagonal
 from nashgossip.runners import play
 from nashgossip.topology import attach_alpha, listening_matrix
@@ -47,7 +47,7 @@ GAUSSIAN_CASES = {
 }
 DIGIT_CASES = {"none": None, "same": [1.5] * 4, "opposite": [1.5, 1.5, -1.5, -1.5]}
 
-Feature = Callable[[Batch], np.ndarray]
+Feature = Callable[[Batch | Rows], np.ndarray]
 
 
 def main() -> None:
@@ -93,7 +93,7 @@ def digits() -> Iterator[dict[str, Any]]:
     components = PCA(1, whiten=True, random_state=0).fit(real.matrix(["x"]))
     real_variance = real["x"].var(axis=0).sum()
 
-    def feature(rows: Batch) -> np.ndarray:
+    def feature(rows: Batch | Rows) -> np.ndarray:
         return components.transform(rows.matrix(["x"]))[:, 0]
 
     graph = attach_alpha(nx.cycle_graph(4), 0.1)
@@ -113,7 +113,7 @@ def digits() -> Iterator[dict[str, Any]]:
 def selecting(feature: Feature, target: float) -> Gossip:
     """Returns the policy of a player that prefers to send rows whose feature is near the target."""
 
-    def send(context: MessageContext) -> Batch:
+    def send(context: MessageContext) -> Rows:
         probabilities = np.exp(-((feature(context.rows) - target) ** 2) / 2)
         return context.rows.select(context.rng.random(len(context.rows)) < probabilities)
 

@@ -21,7 +21,7 @@ SITES = 8
 CURVES = ["error_rms", "pooled_mean", "bytes"]
 
 
-def unchanged(context: ng.games.MessageContext) -> ng.games.Batch:
+def unchanged(context: ng.games.MessageContext) -> ng.games.Rows:
     """Returns the rows of the message."""
     return context.rows
 

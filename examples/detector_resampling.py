@@ -52,12 +52,12 @@ detector = LogisticRegression(C=100).fit(likelihood(both), np.repeat([0, 1], 100
 
 
 def pooled(context):
-    return games.Batch.concatenate([context.private, context.rows])
+    return games.Rows.concatenate([context.private, context.rows])
 
 
 def resampled(context):
     pool = pooled(context)
-    weights = np.repeat(detector.predict_proba(likelihood(pool))[:, 0] ** 10, 3)
+    weights = np.repeat(detector.predict_proba(likelihood(pool.batch))[:, 0] ** 10, 3)
     draws = context.rng.choice(len(weights), round(1.5 * len(pool)), replace=False, p=weights / weights.sum())
     return pool.select(draws // 3)
 

@@ -25,6 +25,7 @@ from .learned_weights import LearnedWeights as LearnedWeights
 from .messages.message_context import MessageContext as MessageContext
 from .messages.stratified import stratify_by as stratify_by
 from .model_traits import ModelTags as ModelTags
+from .named.rows import Rows as Rows
 from .peer_sampling import PeerContext as PeerContext
 from .personal import Personal as Personal
 from .player_spec import PlayerSpec as PlayerSpec

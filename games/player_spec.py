@@ -21,6 +21,7 @@ from .metadata.columns import Column
 from .metadata.row_groups import RowGroups
 from .model_hooks import HidesRows, implements
 from .model_traits import ModelFactory, ModelTraits, Tabulated, require_adapted
+from .named.rows import Codebook
 from .personal import Personal
 from .privacy import Privacy, PrivacyError, released_mean
 from .releases.kept import Query, Release
@@ -88,8 +89,8 @@ class PlayerSpec:
         commons: whether the player is a shared pool of rows rather than a learner. A commons stores the rows that it
             receives and redistributes them together with its own rows. The commons' own rows are public. `family` or
             `model` then only defines its variables.
-        columns: the columns of the source table. The columns map category codes to their values. The player never sees
-            them.
+        columns: the columns of the source table. The columns map category codes to their values. Only the user's
+            functions see them.
         owner: the player's name in the player column of the source table; None if there is no such column.
         stream: the settings for sampling new private rows at each move; None to train on all private rows in every
             move.
@@ -114,6 +115,7 @@ class PlayerSpec:
             automatically. A copy by `dataclasses.replace` shares it, unless the copy has other rows, another model or
             another budget.
         groups: the groups of the rows, for privacy audits. An experiment with `data.group` sets it.
+        pixels: the names of the images that were scaled from bytes. `Rows` have them on the scale from 0 to 255.
     """
 
     family: ExponentialFamily | None = None
@@ -146,6 +148,7 @@ class PlayerSpec:
     awaits: tuple[str, ...] = ()
     release: Release | None = field(default=None, kw_only=True)
     groups: RowGroups | None = field(default=None, kw_only=True)
+    pixels: tuple[str, ...] = field(default=(), kw_only=True)
 
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.
@@ -290,6 +293,11 @@ class PlayerSpec:
                 "the gossip settings fan_out, order, style: push-pull and every: null"
             )
         self._set("gossip", replace(gossip, style="pull"))
+
+    @property
+    def codebook(self) -> Codebook:
+        """A new converter of the player's batches to the names and units of the user's data."""
+        return Codebook(self.columns, self.pixels)
 
     @property
     def neighbour_limit(self) -> int | None:

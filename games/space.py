@@ -1,9 +1,11 @@
 """Spaces of variables, and the validated batches of rows over them."""
 
 import math
+import sys
 import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
@@ -22,6 +24,11 @@ Result = TypeVar("Result")
 
 Groups: TypeAlias = NDArray[np.int64]
 """A number for the patient or other group of each row, `[n]`. A row with 0 is a group of its own."""
+
+CODEBOOK: ContextVar[Any] = ContextVar("codebook", default=None)
+"""The `Codebook` of the player that is calling a user's function on batches, if any."""
+
+_PACKAGE = __name__.partition(".")[0] + "."
 
 
 @dataclass(frozen=True)
@@ -202,7 +209,11 @@ class Batch:
     def __getitem__(self, name: str) -> NDArray[Any]:
         if name in self._pixels:
             self._scale_pixels()
-        return self._stored[name]
+        codebook = CODEBOOK.get()
+        # Models compare codes with numbers on purpose, also when a user's function calls them.
+        if codebook is None or sys._getframe(1).f_globals.get("__name__", "").startswith(_PACKAGE):
+            return self._stored[name]
+        return cast("NDArray[Any]", codebook.guarded(self.space[name], self._stored[name]))
 
     def __len__(self) -> int:
         return self._rows
@@ -296,16 +307,15 @@ class Batch:
             arrays[name] = encode_texts(list(new), self.space[name].size) if is_strings else new
         return self.space.batch(arrays)
 
-    def unscaled(self, name: str) -> NDArray[Any]:
-        """Returns the values of a numeric variable in the units of the table from which it was standardised.
+    def named(self) -> Any:
+        """Returns the `Rows` in the user's names and units, inside a metric, weighting rule, attack or verifier.
 
         Raises:
-            SpaceError: the variable holds the codes of categories.
+            SpaceError: no player is calling such a function.
         """
-        if self.space[name].kind == "categorical":
-            raise SpaceError(f"{name!r} holds codes 0, 1, … of categories, expected numbers; use rows[{name!r}]")
-        units = self.space[name].units
-        return self[name] if units is None else self[name] * units.deviation + units.mean
+        if (codebook := CODEBOOK.get()) is None:
+            raise SpaceError("only a function that a player calls knows the names; elsewhere, use Dataset.table(batch)")
+        return codebook.rows(self)
 
     def texts(self, name: str | None = None) -> list[str]:
         """Returns a variable of texts as strings. The name may be left out if there is only one.
@@ -356,13 +366,16 @@ class Batch:
 
     @staticmethod
     def concatenate(batches: Sequence["Batch"]) -> "Batch":
-        """Concatenates batches over the same space, in order.
+        """Concatenates batches over the same space, in order. `Rows` give `Rows`.
 
         Raises:
             SpaceError: there is no batch, or the spaces differ.
         """
         if not batches:
             raise SpaceError("concatenate needs at least one batch")
+        for rows in batches:
+            if not isinstance(rows, Batch) and hasattr(rows, "concatenate"):
+                return cast("Batch", rows.concatenate(batches))
         space = batches[0].space
         if any(b.space != space for b in batches):
             raise SpaceError("concatenate needs batches over one space")

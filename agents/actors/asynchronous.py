@@ -14,7 +14,7 @@ from ..player import Player
 from .checkpointing import Checkpointer, ModelFailures
 from .host import Host
 from .plan import HostPlan
-from .side_thread import SideThread
+from .side_thread import SideThread, without_exit
 from .transport import Envelope, Outbox
 
 _IN_LOOP_S, _IN_THREAD_S = 0.0005, 0.002
@@ -73,7 +73,7 @@ class AsynchronousPlay:
                     await asyncio.wait_for(self._stopping.wait(), 1.0 if wait is None else min(wait, 1.0))
             else:
                 if self._quick and not self._thread.busy:
-                    self._outbox.post(self._moves(_IN_LOOP_S))
+                    self._outbox.post(without_exit(lambda: self._moves(_IN_LOOP_S)))
                 else:
                     self._outbox.post(await self._thread.run(lambda: self._moves(_IN_THREAD_S)))
                 await asyncio.sleep(0)  # lets messages be sent and received even if the players are always busy

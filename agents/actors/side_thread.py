@@ -26,6 +26,16 @@ class SideThread:
         """Runs a call in the thread and returns its result. Its exceptions propagate to the caller."""
         self._under_way += 1
         try:
-            return await self._loop.run_in_executor(self._executor, call)
+            return await self._loop.run_in_executor(self._executor, without_exit, call)
         finally:
             self._under_way -= 1
+
+
+def without_exit(call: Callable[[], T]) -> T:
+    """Turns `SystemExit` and the like into an error. They would end the event loop, and leave the driver waiting."""
+    try:
+        return call()
+    except Exception:
+        raise
+    except BaseException as error:
+        raise RuntimeError(f"the code of a player raised {error!r}") from error

@@ -71,7 +71,8 @@ def figures(player: Player) -> dict[str, float | None]:
         return dict.fromkeys([*(one.name for one in MEASURES), *player.metrics])
     values = {one.name: one.read(_context(player)) for one in MEASURES}
     for name, metric in player.metrics.items():
-        value = metric.call(player.name, player.moves, _context(player))
+        with player.spec.codebook.applied():
+            value = metric.call(player.name, player.moves, _context(player))
         if value is not None and not is_number(value):
             shown = value if isinstance(value, float) else f"a {type(value).__name__}"  # it may hold private rows
             cause = f"it returned {shown}, expected a number other than NaN, or None"

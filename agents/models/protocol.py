@@ -274,7 +274,7 @@ class ModelError(RuntimeError):
         return ModelError, (self.player, self.move, self.cause)
 
     @staticmethod
-    def of(player: Hashable, move: int, method: str, error: Exception) -> "ModelError":
+    def of(player: Hashable, move: int, method: str, error: BaseException) -> "ModelError":
         """Returns the `ModelError` for an exception that a method of a player's model raised."""
         return ModelError(str(player), move, f"{method} raised {error_text(error)}")
 

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch
+from ..named.rows import Rows
 from .balanced import ClassWeights
 
 
@@ -16,36 +16,33 @@ from .balanced import ClassWeights
 class MessageContext:
     """The information that is passed to a function that makes the rows of a message, or those that are kept of it.
 
-    The function returns a `Batch` over the variables of `rows`. It may select, repeat or edit rows. If it returns no
-    rows, nothing is sent or kept.
+    The function returns `Rows` or a pandas frame with the columns of `rows`. It may select, repeat or edit rows. If it
+    returns no rows, nothing is sent or kept.
 
     Arguments:
         rows: the rows that the model has generated for a message, or those that were received.
         player: the name of the player's site, as a string, or its node if the data names no other site.
         move: the move whose result is sent, or that will train on the received rows. The first messages have 0.
         rng: a random generator that depends only on the seed, the player and the message.
-        model: the player's model, which the function must not train. Under a privacy budget, it has only the methods
-            that generate and score rows.
+        model: the player's model, which the function must not train. Its methods take and return `Rows`. Under a
+            privacy budget, it has only the methods that generate and score rows.
         sender: the same for the player that sent the rows, or None while sending.
     """
 
-    rows: Batch
+    rows: Rows
     player: Hashable
     move: int
     rng: np.random.Generator
     model: Any
     sender: Hashable | None = None
-    _private: Sequence[Batch] = field(default=(), repr=False)
+    _private: Sequence[Rows] = field(default=(), repr=False)
     _weights: ClassWeights | None = field(default=None, repr=False)
-    _generate: Callable[[int], Batch] | None = field(default=None, repr=False)
+    _generate: Callable[[int], Rows] | None = field(default=None, repr=False)
 
     @cached_property
-    def private(self) -> Batch | None:
-        """The player's private rows, or None if it has none or has a privacy budget.
-
-        If some of them lack variables, these are the rows with the most variables.
-        """
-        return max(self._private, key=lambda rows: (len(rows.space.names), len(rows)), default=None)
+    def private(self) -> Rows | None:
+        """The player's private rows, or None if it has none or has a privacy budget."""
+        return Rows.concatenate(self._private) if self._private else None
 
     @property
     def weights(self) -> NDArray[np.float64]:
@@ -55,9 +52,9 @@ class MessageContext:
         """
         if self._weights is None:
             return np.full(len(self.rows), 1 / len(self.rows))
-        return self._weights.of_rows(self.rows)
+        return self._weights.of_rows(self.rows.batch)
 
-    def generate(self, n: int) -> Batch:
+    def generate(self, n: int) -> Rows:
         """Returns n further rows like those of a message.
 
         Raises:

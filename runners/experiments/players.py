@@ -89,6 +89,8 @@ def specs_and_data(
         if prepared is not None and experiment.data.group is not None:
             groups = row_groups(parts[k], k, specs[player].variables, prepared.spec)
             specs[player] = replace(specs[player], groups=groups)
+        if k in parts and parts[k].pixels:
+            specs[player] = replace(specs[player], pixels=parts[k].pixels)
         if player in personal:
             dataset = parts[k].dataset if k in parts else None
             specs[player] = with_personal(experiment, personal[player], k, specs[player], dataset)

@@ -29,9 +29,17 @@ BREAKS = {
             for name in ("oversubscribe", "source", "settled", "persistence", "start_timeout")
         ),
     ],
+    "Functions on messages get rows in the names and units of the user's data.": ["games.Batch.unscaled"],
     "The benchmark has one suite.": ["bench --suite"],
 }
 """The reason for each deliberate break, and what it breaks."""
+
+STOPPED = {
+    "detector_resampling.py": "gossip.receive",
+    "functions_on_messages.py": "unscaled",
+    "own-finished-send": "unscaled",
+}
+"""The examples, programs and stored functions that a deliberate break stops, with a part of the error that they get."""
 
 SHIFTED_BY_PROTECTION = ("images",)
 """The files of `defaults/` whose distance to the equilibrium is that of the last release only with `faithful`."""

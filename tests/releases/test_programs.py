@@ -12,7 +12,7 @@ from nashgossip.runners import experiment_names, load_experiment, load_study
 
 from ..manual.inputs import copy_clinics, write_houses, write_patients
 from ..manual.pages import run_command, shell_lines
-from .last_release import LAST
+from .last_release import LAST, STOPPED
 from .recorded import HERE
 from .surface import code_of
 
@@ -51,7 +51,7 @@ def changed(kind):
     return [
         pytest.param(file, marks=[pytest.mark.exhaustive] if file.name in EXHAUSTIVE else [], id=file.name)
         for file in sorted((LAST / kind).iterdir())
-        if file.read_text("utf-8") not in today and "python" in dict(blocks(file))
+        if file.read_text("utf-8") not in today and "python" in dict(blocks(file)) and file.name not in STOPPED
     ]
 
 

@@ -27,6 +27,7 @@ ORDER = {
         "metadata/inferences",
         "metadata/row_groups",
         "metadata/same_encoders",
+        "named",
         "messages/stratified",
         "families",
         "messages",

@@ -14,7 +14,7 @@ subfolder `cache` stands in for the cache of its author. These files beside an a
 
 A run or study of an outdated format may be refused instead, if that leaves its files unchanged.
 Every resumed run must keep its private releases, and in one process also its records up to its newest checkpoint.
-The exit status is 1 if anything fails.
+The exit status is 1 if anything fails, unless it does so with the error that `last_release.STOPPED` announces.
 """
 
 import argparse
@@ -39,7 +39,7 @@ from nashgossip.runners.storage.formats import LAST_WITH_RULES
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from tests.releases.last_release import COMMIT
+from tests.releases.last_release import COMMIT, STOPPED
 from tests.releases.promises import history_of, is_worse, require_history
 
 COUNTS = ("records", "moves", "messages", "personal_models", "epsilon_max")
@@ -104,6 +104,9 @@ def passes(release, check, path, *arguments):
     try:
         print(release.name, path.name, check(path, *arguments), flush=True)
     except Exception as error:
+        if release.name == COMMIT and path.name in STOPPED and STOPPED[path.name] in str(error):
+            print(release.name, path.name, "is stopped by an announced break", flush=True)
+            return True
         print(release.name, path.name, f"FAILED: {error!r}", flush=True)
         return False
     return True

@@ -100,8 +100,9 @@ class BestResponse(Exchanger):
         if (verifier := player.spec.verifier) is not None:
             flush(player.model)  # The verifier may use the model.
             try:
-                message = message.select(verifier.passes(message.batch, player.model, message.weights))
-            except Exception as error:
+                with player.spec.codebook.applied():
+                    message = message.select(verifier.passes(message.batch, player.model, message.weights))
+            except (Exception, SystemExit) as error:
                 raise ModelError.of(player.name, player.moves + 1, "verifier", error) from error
         if self._receive is None or not message.batch:
             return message

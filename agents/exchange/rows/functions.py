@@ -1,14 +1,18 @@
 """Applies a user's functions to the rows that a player sends and to those that it receives."""
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
+from functools import partial
+from inspect import ismethod
 from types import SimpleNamespace
 from typing import Any, Literal, final
 from zlib import crc32
 
 import numpy as np
 
-from ....games import Batch
+from ....games import Batch, Rows
 from ....games.messages.message_context import MessageContext
+from ....games.named.rows import Codebook, is_frame
+from ....games.player_spec import MAX_ROWS
 from ....games.space import with_groups
 from ....topology._support.ignored import warn_caller
 from ....topology._support.plugins import load_plugin
@@ -51,8 +55,9 @@ class MessageFunction:
         """Returns what the function makes of generated rows. `number` distinguishes the calls of one move."""
         rows, weights = generated
         rng = self._stream(player, player.moves, number, commit)
-        context = MessageContext(rows, _name(player, player.name), player.moves, rng, None, _weights=weights)
-        context._generate = lambda count: generate(count)[0]
+        named = player.spec.codebook.rows
+        context = MessageContext(named(rows), _name(player, player.name), player.moves, rng, None, _weights=weights)
+        context._generate = lambda count: named(generate(count)[0])
         result = self._result(player, context, commit)
         if player.embedder is not None and not _are_equal(rows, result[0]):
             player.embedder.rows_were_changed = True
@@ -62,7 +67,8 @@ class MessageFunction:
         """Returns what the function keeps of a message."""
         rng = self._stream(player, crc32(str(sender).encode()), message.sequence)
         name, sender = _name(player, player.name), _name(player, sender)
-        context = MessageContext(message.batch, name, player.moves + 1, rng, None, sender, _weights=message.weights)
+        given = player.spec.codebook.rows(message.batch)
+        context = MessageContext(given, name, player.moves + 1, rng, None, sender, _weights=message.weights)
         rows, weights = self._result(player, context, commit)
         if rows is message.batch:
             return message
@@ -75,36 +81,64 @@ class MessageFunction:
 
     def _result(self, player: Participant, context: MessageContext, commit: bool) -> Generated:
         """Gives the context what the player may show of itself, calls the function, and validates its result."""
-        model = player.model
+        model: Any = player.model
         flush(model)
+        named, weights = context.rows, context._weights
+        given = named.batch
         if player.spec.private is None:
-            context.model, context._private = model, marked(player.data)
+            context._private = [named._codebook.rows(part) for part in marked(player.data)]
         else:
-            members = {name: getattr(model, name) for name in _WITHOUT_PRIVATE_ROWS if hasattr(model, name)}
-            context.model = SimpleNamespace(**members)
-        plugin = self.plugin if commit else Plugin(f"function gossip.{self._key}", self.plugin.function)
-        given, weights = context.rows, context._weights
-        with seeded_globals(draw_seed(context.rng)):
-            rows = plugin.call(context.player, context.move, context)
-        if rows is given:
-            return given, weights
-        if not isinstance(rows, Batch):
-            cause = f"it returned a {type(rows).__name__}, expected a Batch; use context.rows.select or .replace"
-            raise plugin.error(context.player, context.move, cause)
-        if set(rows.space) != set(given.space):
-            cause = f"it returned {rows!r}, expected the variables of {given!r}, with their kinds and bounds"
-            raise plugin.error(context.player, context.move, cause)
-        if commit and not player.moves and given and not rows:
-            warn_caller(
-                f"gossip.{self._key} has left no rows of a first message at player {context.player}; note that "
-                "categories are codes 0, 1, … and that a table's numbers are standardised",
-                MessageFunctionWarning,
+            model = SimpleNamespace(
+                **{key: getattr(model, key) for key in _WITHOUT_PRIVATE_ROWS if hasattr(model, key)}
             )
-        rows = rows.restrict(given.space)
+        context.model = _NamedModel(model, named._codebook)
+        plugin = self.plugin if commit else Plugin(f"function gossip.{self._key}", self.plugin.function)
+        with seeded_globals(draw_seed(context.rng)):
+            result = plugin.call(context.player, context.move, context)
+        if result is named:
+            return given, weights
+        try:
+            rows = self._validated(named.converted(result), named)
+        except (ValueError, LookupError, TypeError) as error:
+            raise plugin.error(context.player, context.move, f"its result is invalid: {error}") from error
+        if commit and not player.moves and given and not rows:
+            text = f"gossip.{self._key} has left no rows of a first message at player {context.player}"
+            warn_caller(text, MessageFunctionWarning)
         if commit and (added := self.private.find(player.data, given, rows)):
             player.mailbox.count(PRIVATE_ROWS[self._key], added)
         rows = with_groups(rows, None)  # Private rows would pass on their groups.
         return (rows, None) if weights is None else weights.of_changed(given, rows)
+
+    def _validated(self, rows: Rows, given: Rows) -> Batch:
+        """Returns the result of a call as a batch, or raises `ValueError` if it is no valid message."""
+        if set(rows.columns) != set(given.columns):
+            different = sorted(set(rows.columns) ^ set(given.columns))
+            raise ValueError(f"got {rows!r}, expected the columns of {given!r}; they differ in {different}")
+        if self._key == "send" and len(rows) > MAX_ROWS:
+            raise ValueError(f"got {len(rows):,} rows, but receivers reject a message of more than {MAX_ROWS:,}")
+        return rows.restrict(given.space).batch
+
+
+@final
+class _NamedModel:
+    """A model whose methods take `Rows` or frames in place of batches, and return `Rows`."""
+
+    def __init__(self, model: Any, codebook: Codebook) -> None:
+        self._model = model
+        self._codebook = codebook
+
+    def __getattr__(self, name: str) -> Any:
+        member = getattr(object.__getattribute__(self, "_model"), name)  # A copy has no attributes at first.
+        return partial(self._call, member) if ismethod(member) else member
+
+    def _call(self, method: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
+        result = method(*map(self._batch, arguments), **{key: self._batch(one) for key, one in options.items()})
+        return self._codebook.rows(result) if isinstance(result, Batch) else result
+
+    def _batch(self, value: Any) -> Any:
+        if is_frame(value):
+            value = self._codebook.rows(self._model.space.empty()).from_frame(value)
+        return value.batch if isinstance(value, Rows) else value
 
 
 def _name(player: Participant, node: Hashable) -> Hashable:

@@ -47,7 +47,8 @@ def mixture_weights(player: Participant, received: ReceivedRows, *, commit: bool
         weighted = {sender: (alpha[sender], messages) for sender, messages in received.items()}
     if player.weighting is None:
         return own, weighted
-    chosen = player.weighting.weigh(Weights(own, weighted), commit=commit)
+    with player.spec.codebook.applied():
+        chosen = player.weighting.weigh(Weights(own, weighted), commit=commit)
     if commit and chosen.refused:
         player.rejected["screened"] += chosen.refused
     return chosen.own, chosen.heard

@@ -18,7 +18,7 @@ from ..errors import DataSpecError
 from ..preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, Masks, Medians, cells_to_impute, imputation_notes
 from ..preprocessing.preprocessor import Preprocessor
 from ..readers.options import naming_options
-from ..spec import DataSpec, PlayerData, Source
+from ..spec import OWN_FILES, DataSpec, PlayerData, Source
 from ..streams import Purpose, spawned_rng
 from .dividing import split_dataset, unowned_notes
 from .groups import Groups
@@ -62,6 +62,14 @@ class Part:
     def held_out_rows(self) -> Rows:
         """The indices of the player's held-out rows in `dataset`."""
         return self.pool.take(np.asarray(self.shard.holdout_indices, np.int64))
+
+    @property
+    def pixels(self) -> tuple[str, ...]:
+        """The names of the user's images that were scaled to [0, 1]. Built-in images have that scale by definition."""
+        dataset = self.dataset
+        scaled = [name for name, scale in dataset.coding.scales.items() if scale.intensities]
+        own = [name for name in scaled if self.source.kind in OWN_FILES or dataset.origin(name).bounds]
+        return tuple(name for name in own if name not in dataset.encoders)
 
     def medians(self) -> Medians:
         """Returns the medians of the observed cells in the player's training rows."""

@@ -18,11 +18,12 @@ from numpy.typing import NDArray
 from ....games import Batch, Space, Variable
 from ....games.data.preprocessing.classes import is_number
 from ....games.data.preprocessing.columns.frames import table_of
-from ....games.data.preprocessing.columns.source_types import TEXT_TYPES, source_frame
+from ....games.data.preprocessing.columns.source_types import source_frame
 from ....games.data.preprocessing.columns.stored_types import typed_frame
 from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column, column_of
 from ....games.metadata.texts import readable_texts
+from ....games.named.codecs import TEXT_TYPES
 from ....games.variables.variable import is_text
 from ....topology._support.phrases import counted, first_names
 from ...storage.atomic import whole_folder

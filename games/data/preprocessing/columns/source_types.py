@@ -12,9 +12,8 @@ from typing import Any
 import numpy as np
 
 from ....metadata.columns import Column
+from ....named.codecs import holds_booleans
 from .stored_types import typed_cells
-
-TEXT_TYPES = ("object", "str", "string")
 
 
 def source_frame(frame: Any, columns: Sequence[Column]) -> Any:
@@ -37,7 +36,7 @@ def source_cells(cells: Any, column: Column) -> Any:
     """Converts the result of `Column.cells` to a pandas series."""
     import pandas as pd
 
-    if column.words and set(column.words) <= {"False", "True"} and column.source_dtype not in TEXT_TYPES:
+    if holds_booleans(column):
         column = replace(column, dtype="boolean")
     cells = typed_cells(pd.Series(cells), column, ".parquet")
     if cells.dtype == "string":  # The usual type of texts depends on the version of pandas.

@@ -5,6 +5,7 @@ from typing import Any, Literal
 from pydantic import model_validator
 
 from .....games.personal import ClassWeights, OwnRows, SourceWeights, Training
+from .....games.player_spec import MAX_ROWS
 from .....games.step_size import StepSize
 from .....topology._support.values.mappings import without
 from ....storage.model_cache import is_cached_name
@@ -189,8 +190,8 @@ class ModelSection(Section):
     def _valid_messages(self) -> "ModelSection":
         for name, entry in self.players.items():
             samples = entry.get("samples", 1)
-            if type(samples) is not int or samples < 1:
-                raise ValueError(f"players.{name}.samples is {samples!r}, expected a whole number of at least 1")
+            if type(samples) is not int or not 1 <= samples <= MAX_ROWS:
+                raise ValueError(f"players.{name}.samples is {samples!r}, expected a whole number from 1 to {MAX_ROWS}")
             if not isinstance(entry.get("balanced", False), bool):
                 raise ValueError(f"players.{name}.balanced is {entry['balanced']!r}, expected true or false")
         return self

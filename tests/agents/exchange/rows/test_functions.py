@@ -1,5 +1,6 @@
 """The functions `gossip.send` and `gossip.receive` change what players send and keep."""
 
+import sys
 from dataclasses import replace
 from functools import partial
 
@@ -12,7 +13,7 @@ from scipy.stats import norm
 from nashgossip import generate, run_data, study
 from nashgossip.agents import blueprints
 from nashgossip.agents.plugins import PluginError
-from nashgossip.games import Batch, Game, Gaussian, Gossip, Memory, PlayerSpec, Space, SpaceError, Variable, Verifier
+from nashgossip.games import Batch, Game, Gaussian, Gossip, Memory, PlayerSpec, Rows, Space, Variable, Verifier
 from nashgossip.games.messages.balanced import ClassWeights
 from nashgossip.games.metadata.texts import text_variable
 from nashgossip.runners import Cluster, Virtual, play
@@ -196,16 +197,59 @@ OTHER = Space((Variable("other", "real"),))
 @pytest.mark.parametrize(
     ("function", "message"),
     [
-        (lambda context: None, "NoneType, expected a Batch"),
-        (lambda context: context.rows["x"], "ndarray, expected a Batch"),
-        (lambda context: OTHER.batch({"other": [1.0]}), "other.*expected the variables"),
+        (lambda context: None, "NoneType, expected Rows"),
+        (lambda context: context.rows["x"], "ndarray, expected Rows"),
+        (lambda context: OTHER.batch({"other": [1.0]}), "other.*expected the columns"),
         (partial(shifted, by=np.nan), "NaN"),
         (lambda context: 1 / 0, "ZeroDivisionError"),
+        (lambda context: sys.exit(0), "SystemExit"),
     ],
 )
 def test_a_faulty_function_is_named(key, function, message):
     with pytest.raises(PluginError, match=f"gossip.{key} .*player 0.*{message}"):
         play(gaussians(10, **{key: function}), moves=1)
+
+
+def test_a_message_that_receivers_would_reject_ends_the_run():
+    with pytest.raises(PluginError, match="gossip.send .*100,001 rows"):
+        play(gaussians(10, send=lambda context: context.rows.select(np.zeros(100_001, int))), moves=1)
+
+
+def raising(context, error):
+    if context.move >= 3:  # An actor has then moved the quick players to its event loop.
+        raise error("gave up")
+    return context.rows
+
+
+ENGINES = {
+    "rounds": "rounds",
+    "virtual": "virtual",
+    "synchronous": Cluster(mode="synchronous"),
+    "asynchronous": Cluster(),
+    "simulated": Cluster(clock="simulated"),
+}
+
+
+@pytest.mark.slow_after(2)
+@pytest.mark.parametrize("engine", ENGINES)
+def test_any_exit_of_a_function_ends_the_run_with_an_error(engine):
+    for key, error in (("send", SystemExit), ("receive", GeneratorExit), ("send", KeyboardInterrupt)):
+        with pytest.raises(RuntimeError if error is not KeyboardInterrupt else (error, Exception), match="gave up"):
+            play(gaussians(10, **{key: partial(raising, error=error)}), ENGINES[engine], moves=50)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"play.samples": 100_001},
+        {"model.players.north.samples": 100_001},
+        {"conduct.players.north": {"kind": "flooder", "rows": 334}},
+    ],
+)
+def test_all_message_sizes_have_one_limit(tmp_path, settings):
+    with pytest.raises(ValueError, match="100,?000"):
+        played(tmp_path, settings=settings)
+    assert not list(tmp_path.iterdir())
 
 
 def test_only_a_sender_generates():
@@ -248,9 +292,9 @@ def played(tmp_path, data=None, **arguments):
 
 def leaking(context):
     """Returns any private rows that the context or the attributes of the model hold."""
-    found = [context.private, *vars(context).values(), *vars(context.model).values()]
+    found = [context.private, *vars(context).values(), *vars(context.model._model).values()]
     found = [one for group in found for one in (group if isinstance(group, tuple | list) else [group])]
-    batches = [one for one in found if isinstance(one, Batch) and one is not context.rows]
+    batches = [one for one in found if isinstance(one, Batch | Rows) and one is not context.rows]
     SEEN.append(len(batches))
     return batches[0] if batches else context.rows
 
@@ -266,7 +310,7 @@ def test_the_default_model_plays_as_without_functions_that_change_nothing(tmp_pa
 
 
 def noting(context):
-    SEEN.append((context.player, context.sender, context.rows.unscaled("u").mean()))
+    SEEN.append((context.player, context.sender, context.rows["u"].mean()))
     return context.rows
 
 
@@ -307,13 +351,7 @@ def test_a_study_repeats_the_warnings_of_its_trials_once(jobs, tmp_path):
     plan = {"experiment": "ring", "set": {"play.moves": 2}, "vary": vary, "seeds": 2}
     with pytest.warns(UserWarning, match="gossip.send.*no rows") as caught:
         study(plan, out=tmp_path, jobs=jobs)
-    assert sum("first message at player 0;" in str(one.message) for one in caught) == 1
-
-
-def test_categories_have_no_units():
-    rows = Space((Variable("sex", "categorical", categories=2),)).batch({"sex": [0, 1]})
-    with pytest.raises(SpaceError, match="'sex'"):
-        rows.unscaled("sex")
+    assert sum("first message at player 0" in str(one.message) for one in caught) == 1
 
 
 def leaking_once(context):

@@ -7,7 +7,7 @@ from typer.testing import CliRunner
 from nashgossip import read_run, run_data
 from nashgossip.agents.exchange.rows.functions import MessageFunctionWarning
 from nashgossip.agents.exchange.rows.private_rows import PrivateRows, marked
-from nashgossip.games import Batch, Space, Variable
+from nashgossip.games import Batch, Rows, Space, Variable
 from nashgossip.games.metadata.texts import text_variable
 from nashgossip.runners import Virtual, play
 from nashgossip.runners.cli.main import app
@@ -53,7 +53,7 @@ def test_the_outcome_counts_the_different_rows_of_all_moves(key, engine):
 
 def by_move(context):
     row = context.private.restrict(context.rows.space).select([int(context.move == 1)])
-    return Batch.concatenate([context.rows, row])
+    return Rows.concatenate([context.rows, row])
 
 
 RAY = {"play.runner": "ray", "play.workers": 1}

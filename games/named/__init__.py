@@ -1,0 +1,1 @@
+"""Rows in the names and units of the user's data."""

@@ -22,7 +22,7 @@ class CheckedValues(np.ndarray[Any, Any]):
 
     operand: Operand | None = None
 
-    def __array_ufunc__(self, ufunc: np.ufunc, method: str, /, *inputs: Any, **options: Any) -> Any:
+    def __array_ufunc__(self, ufunc: np.ufunc, method: str, *inputs: Any, **options: Any) -> Any:
         if ufunc in _EQUALITIES or ufunc in _ORDERINGS:
             inputs = tuple(self._compared(one, ufunc in _ORDERINGS) for one in inputs)
         if "out" in options:

@@ -16,8 +16,15 @@ PROBE = re.compile(
     re.VERBOSE,
 )
 
-OF_OTHER_LIBRARIES = {"_actor_id", "_get_pos_label", "_make", "_parameter_constraints", "_set_random_state"}
-"""These belong to Ray, scikit-learn, named tuples and SDV."""
+OF_OTHER_LIBRARIES = {
+    "_actor_id",
+    "_get_pos_label",
+    "_make",
+    "_parameter_constraints",
+    "_set_random_state",
+    "_weight_conversions",
+}
+"""These belong to Ray, scikit-learn, named tuples, SDV and transformers."""
 
 
 def probed(code):

@@ -120,17 +120,20 @@ class Decoder:
 
         def is_complete(ids: Tensor) -> Tensor:
             new = ids[:, width:].cpu()
-            complete = torch.isin(new, torch.tensor(self._ends)).any(1) | (self._tokens.sizes[new].sum(1) >= length)
+            complete: Tensor = torch.isin(new, torch.tensor(self._ends)).any(1) | (
+                self._tokens.sizes[new].sum(1) >= length
+            )
             if self._stops:
                 texts = decode_texts(self._tokens.write(new.tolist(), length))
                 complete |= torch.tensor([any(stop in text for stop in self._stops) for text in texts])
-            return complete.to(ids.device) | (new.shape[1] >= self._config.max_new_tokens)
+            complete |= new.shape[1] >= self._config.max_new_tokens
+            return complete.to(ids.device)
 
         def should_stop(ids: Tensor, _: Tensor) -> Tensor:
             complete = is_complete(ids)
             return complete | (2 * complete.sum() >= len(ids)) if self._cumulative else complete
 
-        texts = {}
+        texts: dict[int, list[int]] = {}
         rows = torch.arange(n, device=given.device)
         while len(rows):
             choice = [partial(_choose_token, rows, n, **self._cumulative)] if self._cumulative else []

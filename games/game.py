@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from .. import topology
-from ..topology._support.phrases import first_names
 from .adversaries import FreeRider, Poisoner, SignFlipper
 from .checks.balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError, naming_player
@@ -17,7 +16,7 @@ from .exchange.settings import Exchange
 from .families.base import Array, BoundaryError
 from .gossip import gossip_degrees
 from .metadata.same_encoders import require_same_encoders
-from .model_traits import ModelFactory, Tabulated
+from .model_traits import Tabulated
 from .player_spec import PlayerSpec
 from .releases.requirements import require_private
 from .space import Space
@@ -374,25 +373,14 @@ def with_exchange(game: Game, exchange: Any) -> Game:
     return Game(game.graph, specs, anchored=game.anchored)
 
 
-def sampling_warning(game: Game) -> str | None:
-    """Returns a warning about players that are set to send stratified rows although their model cannot generate any.
-
-    Returns None if there is no such player.
-    """
-    players: dict[str, list[str]] = {}
-    for player, spec in game.specs.items():
-        if spec.gossip.sampling == "stratified" and not spec.stratified:
-            model = spec.model.sampling[0] if isinstance(spec.model, ModelFactory) else type(spec.family).__name__
-            players.setdefault("a commons" if spec.commons else model, []).append(str(player))
-    if not players:
+def unused_sampling(game: Game) -> str | None:
+    """Returns why `gossip.sampling` has no effect, if players are set to send stratified rows and none of them can."""
+    specs = [spec for spec in game.specs.values() if spec.gossip.sampling == "stratified"]
+    if not specs or any(spec.stratified for spec in specs):
         return None
-    parts = [
-        f"{model} (player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMED)})"
-        for model, names in players.items()
-    ]
     return (
-        f"gossip.sampling has no effect on {' and '.join(parts)}, whose rows stay independent; a model or family of "
-        "your own opts in with the line `stratifies = True` in its class (docs/reference/methods.md#extensions)"
+        "gossip.sampling has no effect: no player's model can stratify its rows; leave it out, or add the line "
+        "`stratifies = True` to your own class (docs/reference/methods.md#extensions)"
     )
 
 

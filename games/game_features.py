@@ -104,9 +104,8 @@ class Support:
     Arguments:
         part: the name of the part in messages, such as `the runner 'fleet'`.
         features: the names of the supported features.
-        ignored: the features that have no effect and cause a warning. Each maps to the reason, which may be empty.
-        tolerated: the features that have no effect, but that a release accepted in Python. They cause a warning there,
-            and are refused in experiment files.
+        ignored: the features that have no effect, each with the reason, which may be empty. A run refuses them like
+            any other, but a study accepts them if another of its trials uses them.
         error: the exception that a refusal raises.
 
     >>> support = Support("the formula", {"gossip.fresh"}, ignored={"gossip.encoding": ""})
@@ -117,14 +116,13 @@ class Support:
     part: str
     features: Collection[str]
     ignored: Mapping[str, str] = field(default_factory=dict)
-    tolerated: Collection[str] = ()
     error: type[ValueError] = ValueError
 
-    def status(self, feature: str, *, strict: bool = False) -> Literal["supported", "ignored", "refused"]:
-        """Returns how the part treats a feature. With `strict`, tolerated features are refused."""
+    def status(self, feature: str) -> Literal["supported", "ignored", "refused"]:
+        """Returns how the part treats a feature."""
         if feature in self.features:
             return "supported"
-        return "ignored" if feature in self.ignored or (feature in self.tolerated and not strict) else "refused"
+        return "ignored" if feature in self.ignored else "refused"
 
     def lacks(self, game: Game) -> dict[str, Hashable]:
         """Returns the features of a game that the part does not support, each with the first player that uses it."""

@@ -10,11 +10,10 @@ from ..agents.metrics.finishing import CopySearch
 from ..agents.metrics.gains import CaresAbout
 from ..games import Batch, FleetGame, Game, Prediction
 from ..games.checks.rounding_warning import warn_of_rounding
-from ..games.game import sampling_warning
+from ..games.game import unused_sampling
 from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
 from ..games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ..topology._support.ignored import warn_ignored
 from .convergence.diagnosis.small_players import require_learner
 from .convergence.measurement import Measurement
 from .convergence.reference.prediction import monitor_of
@@ -157,8 +156,8 @@ class Playthrough:
         engine, game = engine_and_game(runner, options, game)
         engine.require(game, measurements)
         parts.require_metric_names(game)
-        if isinstance(game, Game) and (warning := sampling_warning(game)):
-            warn_ignored(warning)
+        if isinstance(game, Game) and (problem := unused_sampling(game)):
+            raise ValueError(problem)
         self._set_up(
             game,
             engine,

@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from ..games.data.readers.parsed_files import parsing_once
 from .after_play.fulfilling import Fulfilled, fulfil
 from .after_play.price_of_privacy import WithoutBudget
+from .experiments.conditions import require_effect, require_game, require_play, review_settings
 from .experiments.derived.notice import tell_caller
 from .experiments.drafting.draft import Draft
 from .experiments.experiment import Experiment
@@ -95,7 +96,11 @@ def start_run(
         draft, experiment = source, source.experiment()
     else:
         draft, experiment = None, source
+    require_game(experiment)
+    require_play(experiment)
+    require_effect(review_settings(experiment))  # These need no data, which may take long to read.
     ready = prepare_run(stack, experiment, out)
+    require_effect(ready.review)
     # A run at a URL is not moved to Ray, because the actors may have no access to its storage.
     if draft and draft.leaves_engine_open and isinstance(run_path(out or "runs"), Path):
         ready, keys = with_chosen_engine(ready, Machine.here())

@@ -6,8 +6,7 @@ from typing import Any, Literal, TypeAlias
 
 import networkx as nx
 
-from ._support.ignored import warn_unknown
-from ._support.names import named
+from ._support.names import named, require_name
 from ._support.values.scalars import plain_number
 from .graph import (
     NEGLIGIBLE,
@@ -100,7 +99,7 @@ def attach_alpha(
     >>> [round(G.edges[j, 1]["alpha"], 2) for j in range(3)]
     [0.3, 0.4, 0.3]
     """
-    warn_unknown("isolated", isolated, ("refuse", "alone"), treated_as="alone")
+    require_name("choice for isolated players", isolated, ("refuse", "alone"))
     require_simple(G)
     H: DiGraph = nx.DiGraph(G)
     require_directed(H)  # refuses an empty graph

@@ -12,9 +12,9 @@ _AS_IN_AN_EXCHANGE = {"source_weights": "unchanged", "class_weights": "unchanged
 
 
 def review_personal_settings(game: Game) -> dict[str, str | None]:
-    """Returns a warning for each key of `model.personal` that is set, but that an exchange of parameters ignores.
+    """Returns a reason for each key of `model.personal` that is set, but that an exchange of parameters ignores.
 
-    If the players exchange rows, these keys are mapped to None, so that a study of both kinds of method does not warn.
+    If the players exchange rows, these keys are mapped to None, so that a study may play both kinds of method.
     """
     remedies: dict[str, str] = {}
     for spec in game.specs.values():

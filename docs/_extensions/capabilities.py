@@ -35,11 +35,8 @@ rows and supports every feature. Entries for `d-psgd` also apply to `gossip-lear
 - **The graph** matters only if it is an [array graph](../explanation/engines.md#the-vectorised-engine-fleet), a \
 compact form for very large games. The table calls these "arrays".
 
-If one of the three is under *refused by*, the run does not start. If one is under *ignored by*, the run plays \
-without the setting, and gives an `IgnoredSettingWarning`. Otherwise the setting is supported.
-
-An entry with † is refused in an experiment, but only ignored if you pass your own `Game` to `play`. The engine \
-`Fleet` refuses it there too, unless you give it a `schedule`.
+If one of the three is under *refused by* or *unused by*, the run does not start. A study accepts an unused setting if \
+another of its trials uses it.
 
 These requirements are not in the table:
 
@@ -51,8 +48,7 @@ These requirements are not in the table:
 ## Features
 """
 
-_BEST_FIRST = ["yes", "warns", "no*", "no"]
-_REFUSAL_MARKS = {"no": "", "no*": "†"}
+_BEST_FIRST = ["supported", "ignored", "refused"]
 
 
 def page() -> str:
@@ -61,7 +57,7 @@ def page() -> str:
     others = {f"`{name}`": {"exchange": name} for name in ("d-psgd", "parameters", "fedavg", "relay")}
     others["arrays"] = {"graph": "arrays"}
     setups = [setup for modes in engines.values() for setup in modes]
-    rows = [["feature", "refused by", "ignored by"]]
+    rows = [["feature", "refused by", "unused by"]]
     for feature in RUN_FEATURES.values():
         if feature.name not in ("arrays", "model.start=common", "no parameters", *PAIRS):
             entries: dict[str, str] = {}
@@ -69,8 +65,8 @@ def page() -> str:
                 entries |= _by_mode(feature, engine, modes)
             for name, part in others.items():
                 entries[name] = _best(feature, [replace(one, **part) for one in setups])
-            refusing = [name + _REFUSAL_MARKS[entry] for name, entry in entries.items() if entry in _REFUSAL_MARKS]
-            ignoring = [name for name, entry in entries.items() if entry == "warns"]
+            refusing = [name for name, entry in entries.items() if entry == "refused"]
+            ignoring = [name for name, entry in entries.items() if entry == "ignored"]
             if refusing or ignoring:
                 rows.append([_title(feature), ", ".join(refusing), ", ".join(ignoring)])
     lines = [f"| {' | '.join(row)} |" for row in rows]
@@ -104,10 +100,8 @@ def _title(feature: Feature) -> str:
 
 def _entry(feature: Feature, setup: Setup) -> str:
     if setup.having("refused", [feature.name]):
-        return "no"
-    if replace(setup, strict=True).having("refused", [feature.name]):
-        return "no*"
-    return "warns" if setup.having("ignored", [feature.name]) else "yes"
+        return "refused"
+    return "ignored" if setup.having("ignored", [feature.name]) else "supported"
 
 
 def _best(feature: Feature, setups: list[Setup]) -> str:

@@ -33,7 +33,7 @@ _MOST_ROWS = 500
 class RoundingWarning(UserWarning):
     """A warning that the rounding of messages does not only add noise, but also biases what receivers learn.
 
-    It differs from `IgnoredSettingWarning`, which concerns a setting that has no effect.
+    It differs from `IgnoredSettingWarning`, which concerns a setting that another one replaces.
     """
 
 

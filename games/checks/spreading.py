@@ -1,12 +1,12 @@
-"""The warning that exchanged parameters cannot spread beyond the direct neighbours."""
+"""The check whether exchanged parameters can spread beyond the direct neighbours."""
 
 from ..game import Game
 from ..player_spec import PlayerSpec
 from ..step_size import StepSize
 
 
-def spreading_warning(game: Game) -> str | None:
-    """Returns a warning if each local step discards all that a player has received, and some paths have two hops.
+def one_hop_problem(game: Game) -> str | None:
+    """Returns an error if each local step discards all that a player has received, and some paths have two hops.
 
     That is the case for an exponential family with a constant step of 1, whose step ends at its private statistics.
     """

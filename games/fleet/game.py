@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
-from ...topology._support.ignored import warn_ignored
 from ...topology.graph import names_of
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
@@ -168,9 +167,7 @@ class FleetGame:
         """
         for name, player in AS_ARRAYS.lacks(game).items():
             subject = f"{FEATURES[name].title} (player {player})"
-            if AS_ARRAYS.status(name) == "refused":
-                raise NoShortcutError(f"a fleet does not support {subject}; play the game itself on another engine")
-            warn_ignored(f"{subject} has no effect on a fleet; play the game itself on another engine, or leave it out")
+            raise NoShortcutError(f"a fleet does not support {subject}; play the game itself on another engine")
         return as_arrays(game)
 
     def _require_anchored(self) -> None:

@@ -13,7 +13,6 @@ class NoShortcutError(ValueError):
 AS_ARRAYS = Support(
     "a fleet",
     {"gossip.fan_out", "gossip.fresh", "gossip.sampling", "gossip.encoding"},
-    tolerated={"gossip.style", "gossip.order", "gossip.every", "gossip.memory"},
     error=NoShortcutError,
 )
 """The features of players that a `FleetGame` and its `FleetSchedule` can represent."""

@@ -2,17 +2,15 @@
 
 import os
 import shlex
-import warnings
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
-from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
 from ...topology._support.names import trusted
 from ..engines.cluster.session import named_while
-from ..experiments.conditions import require_game, require_play, review_settings, warnings_of
+from ..experiments.conditions import require_effect, require_game, require_play, review_settings
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, ExperimentError
@@ -81,9 +79,7 @@ def write_job(
             "--set play.clock=simulated for the results of virtual"
         )
     if load:
-        with named_while("loading the data and models; --no-load skips this", term.say), warnings.catch_warnings():
-            if is_study:  # A setting may have an effect at other points; `_check_study` has considered all of them.
-                warnings.simplefilter("ignore", IgnoredSettingWarning)
+        with named_while("loading the data and models; --no-load skips this", term.say):
             preload(checked.plans, lambda warning: term.say(f"warning: {warning}", "yellow"))
     if command[0] == "run" and checked.directory is not None:
         Run(checked.directory)  # This raises an error if the directory is already in use.
@@ -117,6 +113,8 @@ def _check_run(options: Mapping[str, Any], settings: Sequence[str]) -> _Checked:
     load_experiment(source, list(settings))  # This raises an error for remote trackers that the user has not allowed.
     require_game(experiment)
     require_play(experiment)
+    if resumed is None:
+        require_effect(review_settings(experiment))
     plans = [experiment] if resumed is None else []  # The inputs of a resumed run were loaded when it began.
     uses_ray, saves = engine_uses(experiment, "cluster"), engine_uses(experiment, "play.checkpoint_seconds")
     return _Checked(experiment.name, resumed or options.get("out"), plans, uses_ray, saves)
@@ -150,8 +148,8 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     if out == source and (settings or options["measure"] or options["objective"] or options["seed"] is not None):
         raise ValueError(f"a job resumes the study in {out} as it was begun; leave out the options that change it")
     experiments = [experiment_of(dict(base), settings=trial.settings) for trial in trials]
-    for message in warnings_of(*map(review_settings, experiments)).values():
-        warn_ignored(message)
+    if out != source:
+        require_effect(*map(review_settings, experiments))
     return _Checked(file.name, out, experiments)
 
 

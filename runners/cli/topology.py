@@ -23,7 +23,7 @@ from ..convergence.forecast.simulating import NoForecastError
 from ..convergence.graph_summary import array_figures, graph_figures
 from ..convergence.reference.long_run import LONG_RUN_NOTES
 from ..convergence.reference.prediction import predict_as_played, reference_of
-from ..experiments.conditions import require_game
+from ..experiments.conditions import require_effect, require_game, review_settings
 from ..experiments.data_view import data_lines
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.drafting.file_kinds import names_data
@@ -41,6 +41,7 @@ from ..experiments.sections.topology.graph import (
 )
 from ..forecasts.forecasting import forecast_run, setting_forecast
 from ..forecasts.result import Forecast
+from ..storage.paths import run_path
 from .message_advice import advice_parts, advise_message_size, require_players
 from .output.forecast import forecast_parts
 from .output.prediction import prediction_parts
@@ -89,6 +90,8 @@ def describe_topology(
             if experiment.topology.file is not None:
                 with inputs_of(experiment).naming_places():
                     _say_notes(term, topology_graph(experiment), experiment)
+            if not run_path(source).is_dir():  # A stored run may have settings without effect.
+                require_effect(review_settings(experiment))
             with reading(experiment) as reader:
                 ready = prepare(experiment, reader, examined=False)
                 on_data = data_lines(ready.game, ready.notes, f"nashgossip data {shlex.quote(source)}")

@@ -7,11 +7,9 @@ from collections.abc import Mapping
 from typing import Any, get_args
 
 from ...games import FleetGame, Game
-from ...games.exchange.methods import METHODS
 from ...games.fleet.prediction import FleetSchedule
 from ...games.game import with_exchange
 from ...topology import require_name
-from ...topology._support.ignored import warn_unknown
 from ..network.settings import Network
 from .capabilities import ClockChoice
 from .cluster.deployment import Deployment
@@ -21,11 +19,9 @@ from .usage import Usage
 
 
 def rounds_usage(game: Game | FleetGame, exchange: Any = "data", **_: object) -> Usage:
-    """Returns what a run on `rounds` uses. It warns about an unknown exchange at once: that may explain a refusal."""
-    if _is_unknown(exchange):
-        warn_unknown("exchange", exchange, ("data", *METHODS), treated_as="parameters")
+    """Returns what a run on `rounds` uses."""
     if isinstance(game, Game):
-        game = rounds_game(game, exchange)
+        game = with_exchange(game, exchange)
     return Usage.of(Setup("rounds", "synchronous"), game)
 
 
@@ -51,9 +47,9 @@ def cluster_usage(
     clock: str = "auto",
     **_: object,
 ) -> Usage:
-    """Returns what a run on `ray` uses. In real time, an unknown mode is asynchronous."""
+    """Returns what a run on `ray` uses."""
     if not is_simulated(clock, mode, network, deadline, time_limit):
-        return Usage.of(Setup("ray", "synchronous" if mode == "synchronous" else "asynchronous", clock="real"), game)
+        return Usage.of(Setup("ray", mode, clock="real"), game)
     deployment = deployment or Deployment()
     settings = {
         "network": network is not None,
@@ -90,20 +86,10 @@ def fleet_usage(
     """Returns what a run on `fleet` uses."""
     evaluation = _evaluation(measurements or Measurements()) if isinstance(game, Game) else []
     if schedule is None:
-        # Only a schedule replaces the players' gossip policies. Without one, an unsupported policy is refused.
-        return Usage.of(Setup("fleet", "synchronous", strict=True), game, evaluation)
+        return Usage.of(Setup("fleet", "synchronous"), game, evaluation)
     mode = "asynchronous" if schedule.clock == "poisson" else "synchronous"
     network = _used({"network.latency": schedule.delay, "network.loss": schedule.loss})
     return Usage.of(Setup("fleet", mode), game, [*network, *evaluation], _overridden(game, schedule))
-
-
-def rounds_game(game: Game, exchange: Any) -> Game:
-    """Returns the game with the option `exchange` of `rounds`, which treats an unknown name as `parameters`."""
-    return with_exchange(game, "parameters" if _is_unknown(exchange) else exchange)
-
-
-def _is_unknown(exchange: Any) -> bool:
-    return isinstance(exchange, str) and ":" not in exchange and exchange not in ("data", *METHODS)
 
 
 def _of_simulation(network: Network | None, deadline: object) -> list[str]:

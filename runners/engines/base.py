@@ -120,15 +120,14 @@ class BaseEngine(ABC):
     def with_options(self, **options: Any) -> Self:
         """Returns a copy of the engine in which the given settings are replaced."""
 
-    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
-        """Checks that this engine supports the features of a game, and returns whether any has no effect.
-
-        Each feature without effect causes an `IgnoredSettingWarning`.
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> None:
+        """Checks that this engine supports the features of a game.
 
         Raises:
-            ValueError: the engine does not support a feature. The message names an engine that does.
+            ValueError: the engine does not support a feature, or would ignore it. The message names an engine that
+                uses it.
         """
-        return self._usage(game, measurements).check()
+        self._usage(game, measurements).check()
 
     @abstractmethod
     def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:

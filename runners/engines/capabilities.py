@@ -122,17 +122,10 @@ def _names(*groups: Iterable[Feature]) -> frozenset[str]:
 
 
 EXECUTION = _names(_EXECUTION)
-"""The features that control only how a run is executed. An engine that does not use one of them warns."""
+"""The features that control only how a run is executed."""
 
-ENGINE_KEYS = (
-    "network",
-    "play.mode",
-    "play.deadline",
-    "play.time_limit",
-    "play.exchange",
-    *(one.name for one in _EXECUTION if one is not _SKIPPING),
-)
-"""The sections and keys of an experiment that configure its engine."""
+EXECUTION_KEYS = EXECUTION - {_SKIPPING.name}
+"""The sections and keys of an experiment that turn these features on."""
 
 # --- engines ---------------------------------------------------------------------------------------------------------
 
@@ -170,8 +163,7 @@ _FLEET_IGNORES = _names(_EVALUATION) | {"network.compute.mean"}
 
 
 def _fleet(features: Iterable[str], ignored: Iterable[str]) -> Support:
-    tolerated = {*AS_ARRAYS.tolerated, "gossip.fan_out"}
-    return replace(_engine("fleet", features, ignored), tolerated=tolerated, error=AS_ARRAYS.error)
+    return replace(_engine("fleet", features, ignored), error=AS_ARRAYS.error)
 
 
 ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
@@ -255,7 +247,7 @@ def _of_parameters(name: str, more: Iterable[str] = (), less: Iterable[str] = ()
     features = {*_OF_RUNS, "play.exchange", "model.kind", "model.personal", "conduct", "privacy", "play.metrics", *more}
     ignored = dict.fromkeys(_OF_ROWS - features, "")
     ignored["data.stream"] = "players learn from all of their rows, which are the rows of all if it is shared"
-    return Support(f"the exchange {name!r}", features - set(less), ignored, {"defence", "verifier"}, ExchangeError)
+    return Support(f"the exchange {name!r}", features - set(less), ignored, ExchangeError)
 
 
 def _with_server(name: str) -> Support:

@@ -13,7 +13,6 @@ class Setup:
     """The parts that play a game, each by its name in `capabilities`.
 
     Arguments:
-        strict: whether the features that a part only tolerates are refused, as they are in experiment files.
         has_server: whether the exchange method has a server.
         clock: the clock that is requested of `ray`.
         needs_simulation: whether the run uses a feature in `NEED_SIMULATED_TIME`, apart from its mode.
@@ -23,7 +22,6 @@ class Setup:
     mode: str = "asynchronous"
     exchange: str = "data"
     graph: str = "networkx"
-    strict: bool = False
     has_server: bool = False
     clock: str = "auto"
     needs_simulation: bool = False
@@ -71,7 +69,7 @@ class Setup:
     def having(self, status: str, features: Collection[str]) -> list[str]:
         """Returns those of the given and the implied features that are `ignored`, or those that are `refused`."""
         parts = {name: self.obstacle(name) for name in (*self.features, *features)}
-        return [name for name, part in parts.items() if part and part.status(name, strict=self.strict) == status]
+        return [name for name, part in parts.items() if part and part.status(name) == status]
 
 
 @dataclass(frozen=True)

@@ -14,10 +14,9 @@ from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
 from ...agents.parts import unused_settings
 from ...games import Game
-from ...games.checks.spreading import spreading_warning
+from ...games.checks.spreading import one_hop_problem
 from ...games.exchange.settings import ExchangeError
 from ...games.game_features import first_users
-from ...topology._support.ignored import warn_ignored
 from .capabilities import RUN_FEATURES
 from .compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting
 
@@ -56,13 +55,11 @@ class Usage:
                 settings = [*settings, "no parameters"]
         return Usage(setup, game, settings, overridden)
 
-    def check(self) -> bool:
-        """Calls `require_support`, warns about each setting without effect, and returns whether there is any."""
+    def check(self) -> None:
+        """Calls `require_support`, and raises ValueError if a setting has no effect."""
         self.require_support()
-        messages = [*self._exchange_warnings(), *self.ignored().values()]
-        for message in messages:
-            warn_ignored(message)
-        return bool(messages)
+        if messages := [*self._of_exchange(), *self._ignored()]:
+            raise ValueError("\n".join(messages))
 
     def require_support(self) -> None:
         """Raises ValueError if a feature is refused. The message names an engine that supports the run."""
@@ -81,21 +78,21 @@ class Usage:
         advice = ", or ".join(self._advice(remedy) for remedy in remedies(setup, self._features))
         raise part.error(f"{part.part} does not support {subjects}; {advice}")
 
-    def ignored(self) -> dict[str, str]:
-        """Returns a warning for each feature that has no effect, by its name."""
+    def _ignored(self) -> list[str]:
+        """Returns a sentence for each feature that has no effect."""
         reasons = {}
         for name in self.overridden:
             if name in self._affected and not self.setup.obstacle(name):
                 reasons[name] = "the engine's schedule replaces it; set it there, or leave it out"
         for name in self._having("ignored"):
-            if name != "rounding":  # The warning about `gossip.encoding` covers it.
+            if name != "rounding":  # The sentence about `gossip.encoding` covers it.
                 reasons[name] = f"{reason_ignored(self.setup, name)}; {self._advice_if_ignored(name)}"
-        return {name: f"{self._subject(name)} has no effect: {reason}" for name, reason in reasons.items()}
+        return [f"{self._subject(name)} has no effect: {reason}" for name, reason in reasons.items()]
 
-    def _exchange_warnings(self) -> list[str]:
+    def _of_exchange(self) -> list[str]:
         if self.game is None or self.game.exchange is None:
             return []
-        messages = [spreading_warning(self.game), *unused_settings(self.game).values()]
+        messages = [one_hop_problem(self.game), *unused_settings(self.game).values()]
         return [message for message in messages if message]
 
     def _having(self, status: str) -> list[str]:

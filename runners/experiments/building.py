@@ -16,8 +16,9 @@ from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
 from ...games.specs.lean import with_release
+from ...topology._support.ignored import collecting_ignored
 from ..storage.releases import read_releases
-from .conditions import require_game
+from .conditions import require_effect, require_game, review_settings
 from .derived.choice import DerivedSettings, derive_settings
 from .derived.notice import tell_caller
 from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
@@ -39,11 +40,12 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     is a `DatasetWarning`.
 
     Raises:
-        ExperimentError: `data.where` is `players`; see `build_lean_game`.
+        ExperimentError: a setting has no effect, or `data.where` is `players`; see `build_lean_game`.
         ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
-    with reporting_ambiguities():
+    with reporting_ambiguities(), collecting_ignored() as of_models:
         game, prepared, derived = game_and_data(experiment)
+    require_effect(review_settings(experiment) | of_models)
     if prepared is not None:
         warn_of(findings_of(prepared))
         tell_caller(target_notice(prepared.preprocessors))

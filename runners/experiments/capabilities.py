@@ -69,7 +69,7 @@ def require_buildable(experiment: Experiment) -> None:
 
 
 def review_capabilities(experiment: Experiment, game: Game | FleetGame | None = None) -> dict[str, str | None]:
-    """Maps each set key that some part ignores to a warning, or to None if the key has an effect in this experiment.
+    """Maps each set key that some part ignores to the reason, or to None if the key has an effect in this experiment.
 
     If the `game` is given, only the features that depend on it are reviewed.
     """
@@ -77,7 +77,7 @@ def review_capabilities(experiment: Experiment, game: Game | FleetGame | None = 
     ignored = check.setup.having("ignored", check.features)
     names = _SOMETIMES_IGNORED if game is None else {"many measured"}
     return {
-        key: check.warning(key, name) if name in ignored else None
+        key: check.no_effect(key, name) if name in ignored else None
         for name, keys in check.keys.items()
         if name in names
         for key in keys
@@ -130,8 +130,8 @@ class _Check:
         subjects = " and ".join(self._subject(name) for name in refused if self.setup.stops(part, name))
         raise ExperimentError(f"{subjects}, which {part.part} does not support; {self._advice_if_refused()}")
 
-    def warning(self, key: str, name: str) -> str:
-        """Returns the warning that a key of an ignored feature has no effect."""
+    def no_effect(self, key: str, name: str) -> str:
+        """Returns the sentence that a key of an ignored feature has no effect."""
         other = supporting(self.setup, self.features, name, self.possible)
         advice = "" if other is None else f"{self._advice(Remedy(other))}, or "
         return f"{key} has no effect: {reason_ignored(self.setup, name)}; {advice}leave it out"
@@ -162,7 +162,7 @@ def _setup_of(experiment: Experiment, game: Game | FleetGame | None, features: I
     play = experiment.play
     graph = "arrays" if _has_array_graph(experiment) else "networkx"
     needs = NEED_SIMULATED_TIME.intersection(features) - {"play.mode=neighbours"}  # Advice may change the mode.
-    setup = Setup(play.runner, play.mode, graph=graph, strict=True, clock=play.clock, needs_simulation=bool(needs))
+    setup = Setup(play.runner, play.mode, graph=graph, clock=play.clock, needs_simulation=bool(needs))
     exchange = Exchange.of(play.exchange)
     if exchange is None:
         return setup

@@ -8,41 +8,46 @@ from typing import Any, TypeAlias
 
 from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import FleetGame, Game, Gossip
-from ...games.checks.spreading import spreading_warning
+from ...games.checks.spreading import one_hop_problem
 from ...games.data.sets.registry import DATA_SETS
 from ...games.data.spec import OWN_FILES
-from ...games.game import sampling_warning
+from ...games.game import unused_sampling
 from ...topology import require_name
-from ...topology._support.ignored import warn_ignored
 from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .capabilities import require_buildable, require_capabilities, review_capabilities
 from .experiment import Experiment, ExperimentError
 from .sections.network.coverage import review_times
-from .sections.network.keys import SitesSection
-from .sections.network.timeline import Timeline, read_timeline
+from .sections.network.timeline import Timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
 from .sections.topology.self_loops import IGNORED_LOOPS
 
 Review: TypeAlias = dict[str, str | None]
 """The result of checking which settings of an experiment have an effect.
 
-It maps the dotted key of each checked non-default setting to a warning, or to None if the setting has an effect.
+It maps the dotted key of each checked non-default setting to the reason why it has no effect, or else to None.
 """
 
 
-def require_game(experiment: Experiment, *, warn: bool = True) -> None:
-    """Raises `ExperimentError` if the settings that define the game of an experiment conflict.
+_OF_GAMES = ("gossip.sampling", "network.events", "network.partitions", "changes.files")
+"""The keys that `review_for_game` checks, although they declare no `NoEffectInGame`."""
 
-    If `warn` is true, an `IgnoredSettingWarning` is issued for each valid setting that has no effect.
-    """
+
+def require_game(experiment: Experiment) -> None:
+    """Raises `ExperimentError` if the settings that define the game of an experiment conflict."""
     if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
         require_name("data source", experiment.data.source, ["synthetic", "mixed", *OWN_FILES, *DATA_SETS])
     _refuse(experiment, "game")
     require_buildable(experiment)
-    if warn:
-        for message in warnings_of(review_settings(experiment)).values():
-            warn_ignored(message)
+
+
+def require_effect(*reviews: Review) -> None:
+    """Raises `ExperimentError` for the settings that have no effect in any of the reviewed experiments.
+
+    Only what starts a new run or study calls this. A stored run may have such settings, and so may a single trial.
+    """
+    if ignored := ignored_in(*reviews):
+        raise ExperimentError("\n".join(ignored.values()))
 
 
 def require_budgets(experiment: Experiment) -> None:
@@ -67,55 +72,54 @@ def review_settings(experiment: Experiment) -> Review:
     {'audit.stride': 'audit.stride has no effect: no batches are kept; set audit.batches=20, or leave it out'}
     """
     parts = review_capabilities(experiment)
-    warnings = {key: warning for key, warning in parts.items() if warning}
-    return parts | _review(experiment, NoEffect) | warnings | _stand_in(experiment.network.sites)
+    return parts | _review(experiment, NoEffect) | ignored_in(parts)
 
 
-def _stand_in(sites: SitesSection) -> Review:
-    """Returns a warning if a generated network is played in place of a public network that was not found.
-
-    The result maps the setting that names the public network to the warning, and is otherwise empty.
-    """
+def stand_in_warning(experiment: Experiment) -> str | None:
+    """Returns a warning if a generated network is played in place of a public network that was not found."""
+    sites = experiment.network.sites
     name = (sites.file or "").removeprefix(GENERATED)
     if sites.if_missing != "generate" or name == sites.file or name not in PUBLIC_NETWORKS:
-        return {}
+        return None
     public = PUBLIC_NETWORKS[name]
-    return {
-        f"network.sites.file={name}": f"the network {name} was not found, so the results are for a generated network "
-        f"of {public.sites} sites; for the measured one, put {public.file} into $NASHGOSSIP_DATA/{public.folder}, or "
-        f"set network.sites.file={name} and network.sites.if_missing=download"
-    }
-
-
-def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Timeline | None = None) -> Review:
-    """Finds the settings of an experiment that have no effect on the given game and timeline.
-
-    If `timeline` is None, it is read from the experiment's files.
-    """
-    if not isinstance(game, Game):
-        return {}
-    # If the setting takes effect, its key is omitted instead of mapped to None. A study therefore warns even if only
-    # some of its models ignore the setting.
-    sampling = {"gossip.sampling": warning} if (warning := sampling_warning(game)) else {}
     return (
-        _review(experiment, NoEffectInGame, game)
-        | review_capabilities(experiment, game)
-        | sampling
-        | ({"play.exchange": warning} if (warning := spreading_warning(game)) else {})
-        | ({"topology": warning} if (warning := game.graph.graph.get(IGNORED_LOOPS)) else {})
-        | review_personal_settings(game)
-        | review_times(experiment, timeline or read_timeline(experiment))
+        f"the network {name} was not found, so the results are for a generated network of {public.sites} sites; for "
+        f"the measured one, put {public.file} into $NASHGOSSIP_DATA/{public.folder}, or set network.sites.file={name} "
+        "and network.sites.if_missing=download"
     )
 
 
-def warnings_of(*reviews: Review) -> dict[str, str]:
-    """Merges several reviews of settings, and returns the warning of each key that has no effect.
+def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Timeline) -> Review:
+    """Finds the settings of an experiment that have no effect on the given game and timeline."""
+    if not isinstance(game, Game):
+        return {}
+    review = _review(experiment, NoEffectInGame, game) | review_capabilities(experiment, game)
+    if experiment.gossip.sampling == "stratified" and game.exchange is None:
+        review["gossip.sampling"] = unused_sampling(game)
+    if game.exchange is not None:
+        review["play.exchange"] = one_hop_problem(game)
+    if loops := game.graph.graph.get(IGNORED_LOOPS):
+        review["topology"] = loops
+    return review | review_personal_settings(game) | review_times(experiment, timeline)
 
-    A review maps each key to a warning, or to None if the key has an effect. A key gets no warning if at least one
-    review maps it to None.
-    """
-    effective = {key for review in reviews for key, warning in review.items() if warning is None}
-    return {key: warning for review in reviews for key, warning in review.items() if warning and key not in effective}
+
+def keys_of_games(experiment: Experiment) -> set[str]:
+    """Returns the keys that an experiment sets, and whose effect only `review_for_game` can decide."""
+    keys = set()
+    for prefix, name, _, declared in _settings(experiment, keys_of(Experiment), ""):
+        if prefix + name in _OF_GAMES or any(isinstance(one, NoEffectInGame) for one in declared.conditions):
+            keys.add(prefix + name)
+    if experiment.play.exchange != "data":
+        personal = experiment.model.personal
+        keys |= {f"model.personal.{name}" for name in given(personal).keys() - {"kind", "options", "sample"}}
+        keys |= {f"model.personal.options.{name}" for name in personal.options}
+    return keys
+
+
+def ignored_in(*reviews: Review) -> dict[str, str]:
+    """Returns the reason of each key that has no effect in some of the reviews, and an effect in none."""
+    effective = {key for review in reviews for key, reason in review.items() if reason is None}
+    return {key: reason for review in reviews for key, reason in review.items() if reason and key not in effective}
 
 
 def _refuse(experiment: Experiment, stage: str) -> None:

@@ -123,11 +123,16 @@ class Experiment(Section):
 
     @model_validator(mode="before")
     @classmethod
-    def _default_mode(cls, value: Any) -> Any:
-        """Makes FedAvg synchronous on the engines that have both modes, if the experiment names no mode."""
-        if exchange_of(value) != "fedavg" or value["play"].get("runner") not in ("virtual", "ray"):
+    def _default_engine(cls, value: Any) -> Any:
+        """Chooses an engine that simulates a given network, and makes FedAvg synchronous unless a mode is named."""
+        if not isinstance(value, dict) or not isinstance(value.get("play", {}), dict):
             return value
-        return {**value, "play": {"mode": "synchronous", **value["play"]}}
+        play = value.get("play", {})
+        if value.get("network"):
+            play = {"runner": runner_of(value), **play}
+        if exchange_of(value) == "fedavg" and play.get("runner") in ("virtual", "ray"):
+            play = {"mode": "synchronous", **play}
+        return {**value, "play": play} if play else value
 
     @model_validator(mode="before")
     @classmethod
@@ -178,6 +183,14 @@ def with_all_given(experiment: Experiment) -> Experiment:
     complete = experiment.model_copy()
     complete._left_out = LeftOut()
     return complete
+
+
+def runner_of(content: Mapping[str, Any]) -> Any:
+    """Returns the engine of an experiment's mapping. By default it is `virtual` with a network, and else `rounds`."""
+    play = content.get("play")
+    if isinstance(play, dict) and "runner" in play:
+        return play["runner"]
+    return "virtual" if content.get("network") else "rounds"
 
 
 def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:

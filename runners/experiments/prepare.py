@@ -16,7 +16,7 @@ from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
 from ...games.game import with_exchange
 from ...topology import named
-from ...topology._support.ignored import warn_ignored
+from ...topology._support.ignored import collecting_ignored
 from ...topology._support.values.mappings import without
 from ..answers.columns import metric_names
 from ..engines.base import BaseEngine
@@ -35,7 +35,7 @@ from ..playing import Playthrough
 from ..scoring.examiner import Examiner
 from .building import game_and_data
 from .capabilities import simulates_time
-from .conditions import require_game, require_play, review_for_game, review_settings, warnings_of
+from .conditions import Review, ignored_in, require_game, require_play, review_for_game, review_settings
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
 from .examiner import build_examiner, with_groups
@@ -71,7 +71,7 @@ class Prepared:
         measurements: which player metrics are measured, and how often.
         examiner: the `Examiner` that compares generated rows with real rows. It is None for a `FleetGame`, or if it was
             not requested.
-        ignored: a warning for each setting without effect, by key.
+        review: which settings have an effect; see `require_effect`.
         notes: sentences on how the user's data file was interpreted, and on rows that no player owns.
         timing_notes: the length of `play.moves: auto`, the clock of `ray`, how the network and the event files were
             read, and which events are covered.
@@ -86,7 +86,7 @@ class Prepared:
     engine: BaseEngine
     measurements: Measurements
     examiner: Examiner | None
-    ignored: dict[str, str] = field(default_factory=dict)
+    review: Review = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     timing_notes: tuple[str, ...] = ()
     derived: DerivedSettings = field(default_factory=DerivedSettings)
@@ -129,7 +129,7 @@ def prepare(
 ) -> Prepared:
     """Builds the game, the engine and the evaluation of an experiment, and reports errors before any file is written.
 
-    Each setting without effect causes an `IgnoredSettingWarning`, and each finding in the data a `DatasetWarning`.
+    Each finding in the data causes a `DatasetWarning`.
 
     Arguments:
         experiment: the experiment.
@@ -159,19 +159,20 @@ def prepare_for_forecast(experiment: Experiment, read: SpecReader | None) -> Pre
 def _prepare(
     experiment: Experiment, read: SpecReader | None, game: Game | FleetGame | None, *, examined: bool, is_auto: bool
 ) -> Prepared:
-    of_keys = warnings_of(review_settings(experiment))
+    of_keys = review_settings(experiment)
     supplied = game is not None
     data = None
     derived = DerivedSettings()
+    of_models: dict[str, str] = {}
     if game is None:
-        experiment, game, derived, data = _build_game(experiment, read)
+        with collecting_ignored() as of_models:
+            experiment, game, derived, data = _build_game(experiment, read)
     elif isinstance(game, Game):
         game = with_exchange(game, experiment.play.exchange)
     metric_names(game)
     timeline = read_timeline(experiment)
     engine = build_engine(experiment, game, timeline)
-    usage = engine._usage(game)
-    usage.require_support()  # The keys do not show what the models can do, or what one player combines.
+    engine._usage(game).require_support()  # The keys do not show what the models can do, or what one player combines.
     _require_playable(game, engine)
     length_notes = []
     if is_auto:
@@ -183,14 +184,7 @@ def _prepare(
         engine = build_engine(experiment, game, timeline)
     game = on_mean_graph(game, engine.traits.graphs)
 
-    ignored = warnings_of(review_for_game(experiment, game, timeline)) | of_keys
-    if supplied:  # The keys do not describe this game, so its own features are reviewed too.
-        warnings = usage.ignored() | ignored
-    else:  # Building the game warns about the keys, before it loads any data.
-        warnings = {key: message for key, message in ignored.items() if key not in of_keys}
-    for message in warnings.values():
-        warn_ignored(message)
-
+    review = of_keys | review_for_game(experiment, game, timeline) | ignored_in(of_keys) | of_models
     timing = (
         *length_notes,
         *_clock_notes(engine),
@@ -199,9 +193,7 @@ def _prepare(
         *event_notes(experiment, timeline),
         *contact_notes(experiment, timeline.contacts),
     )
-    ready = Prepared(
-        experiment, game, engine, Measurements(experiment.play.measure), None, ignored, (), timing, derived
-    )
+    ready = Prepared(experiment, game, engine, Measurements(experiment.play.measure), None, review, (), timing, derived)
     if not supplied:
         ready = _with_data(ready, data)
     if isinstance(game, FleetGame):
@@ -240,7 +232,7 @@ def _build_game(
     """Returns the experiment as it is played, its game, its derived settings, and its data if that was read here."""
     if experiment.data.where == "driver":
         if selects_categories(experiment):  # The run must store the choice, which cannot be drawn again.
-            require_game(experiment, warn=False)
+            require_game(experiment)
             players = list(topology_graph(experiment))
             experiment = with_chosen_categories(experiment, players, range(len(players)))
         game, data, derived = game_and_data(experiment)
@@ -289,7 +281,7 @@ def reading(experiment: Experiment) -> Iterator[SpecReader | None]:
     if experiment.data.where == "driver":
         yield None
         return
-    require_game(experiment, warn=False)  # `prepare` warns
+    require_game(experiment)
     deployment = deployment_of(experiment)
 
     def read(experiment_yaml: str, players: list[Hashable] | None, draws: bool = True) -> list[PlayerSpec]:

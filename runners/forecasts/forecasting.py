@@ -1,6 +1,5 @@
 """Forecasts every setting of a study."""
 
-import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from operator import attrgetter
@@ -11,12 +10,12 @@ from ...games import Game
 from ...games.data.readers.parsed_files import forget_parsed, parsing_once
 from ...games.game import title_of
 from ...games.theory.message_size import require_target_error
-from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.values.mappings import only
 from ...topology.graph import first_names
 from ..convergence.diagnosis.comparison import is_certain
 from ..convergence.forecast.expected_run import ExpectedRun
 from ..convergence.forecast.simulating import NoForecastError
+from ..experiments.conditions import Review, require_effect, review_settings
 from ..experiments.experiment import Experiment
 from ..experiments.files.inputs import SEARCH
 from ..experiments.files.loading import experiment_of
@@ -59,11 +58,12 @@ def forecast_study(
     file = request.file.whole()
     search, _ = study_search(request.source, request.file.experiment, None)
     base = cast("dict[str, Any]", file.experiment) | {SEARCH: vars(search)}
-    trials = plan_trials(file, base, played=False)
+    reviews: list[Review] = []
+    trials = plan_trials(file, base, lambda experiment: reviews.append(review_settings(experiment)), played=False)
+    require_effect(*reviews)
     if address is not None:
         trials = [trial.with_settings(override_text("cluster.address", address)) for trial in trials]
-    with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # It may apply to other settings.
-        points, results = _forecast_trials(base, trials, target_error)
+    points, results = _forecast_trials(base, trials, target_error)
     return Forecast(list(file.vary), points, row_notes(list(file.vary), results))
 
 

@@ -1,6 +1,5 @@
 """Compares graphs and other settings on a user's data, by playing them or by a forecast."""
 
-import warnings
 from collections.abc import Hashable, Mapping
 from inspect import signature
 from pathlib import Path
@@ -11,7 +10,6 @@ from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.errors import warn_misread
 from ...games.data.readers.parsed_files import parsing_once
 from ...topology._support.cache import leaving_no_rows
-from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment
@@ -155,8 +153,7 @@ def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
     with reporting_all_problems(draft.content):
         file = parse_study(draft.content)
     require_no_problems(draft.content, file)
-    with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # The study considers all points.
-        ready = prepare(_first_experiment(file), examined=False)
+    ready = prepare(_first_experiment(file), examined=False)
     _check_test_files(ready)
     caveats = privacy_caveats(ready.game) if isinstance(ready.game, Game) else ()
     return [*data_lines(ready.game, ready.notes, more), *caveats]
@@ -168,8 +165,7 @@ def forecast_data_notes(draft: StudyDraft, more: str) -> list[str]:
     There are none if that trial cannot be prepared in this process. The forecast reports the errors of each setting.
     """
     try:
-        with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):
-            ready = prepare_for_forecast(_first_experiment(parse_study(draft.content)), None)
+        ready = prepare_for_forecast(_first_experiment(parse_study(draft.content)), None)
     except ValueError:
         return []
     try:

@@ -13,6 +13,7 @@ from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
 from ...topology._support.user_code.identity import accepting_side_effects
+from ...topology._support.ignored import warn_ignored
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
@@ -24,6 +25,7 @@ from ..engines.clocks import Clock
 from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
+from ..experiments.conditions import stand_in_warning
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.code_record import record_code
 from ..experiments.files.encoder_record import record_encoders
@@ -91,7 +93,10 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     writer = RunWriter(run)
     with writer.lock():
         text = without_credentials(dump_experiment(ready.experiment))
-        ignored = list(ready.ignored.values())
+        ignored = []
+        if warning := stand_in_warning(ready.experiment):
+            warn_ignored(warning)
+            ignored.append(warning)
         findings = () if ready.experiment.privacy.has_budget else ready.findings  # No budget covers them.
         clock = Clock.of(ready.engine)
         writer.describe(

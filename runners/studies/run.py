@@ -47,8 +47,8 @@ def study(
 ) -> Study:
     """Plays the unfinished trials of a study in parallel, and returns the results.
 
-    Failed trials are played again when a study is resumed. A setting causes one `IgnoredSettingWarning` if it has no
-    effect in any trial, or if another setting overwrites it. The warning is also kept in `Study.notes`.
+    Failed trials are played again when a study is resumed. A setting that no trial would use is refused. One that
+    another setting overwrites causes an `IgnoredSettingWarning`, which is also kept in `Study.notes`.
 
     The settings that the trials derive respect the study's budgets. They are logged as a warning, once per process, and
     listed in the column `derived_settings`.

@@ -1,19 +1,22 @@
-"""The warning for a setting or an argument that is accepted, but has no effect."""
+"""Reports a setting that has no effect, and attributes warnings to the user's code."""
 
 import sys
 import warnings
-from collections.abc import Sequence
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 
 from .notes import in_python
 
 _INTERNAL = (f"{__name__.partition('.')[0]}.", "contextlib", "dataclasses")
 
+_COLLECTED: ContextVar[dict[str, str] | None] = ContextVar("ignored_settings", default=None)
+
 
 class IgnoredSettingWarning(UserWarning):
-    """A setting has no effect, or is overridden by another setting. The message names the key and the remedy.
+    """A setting is replaced by another one, or a study finds during play that it has no effect.
 
-    This is a warning rather than a `ValueError`, because the run is valid. However, the run may differ from what the
-    user intended.
+    A setting that is known before play to have no effect is refused with a `ValueError` instead.
     """
 
 
@@ -22,15 +25,29 @@ def warn_ignored(message: str) -> None:
     warn_caller(message, IgnoredSettingWarning)
 
 
+def report_ignored(key: str, message: str) -> None:
+    """Reports that a model ignores a key. It is a warning only outside `collecting_ignored`."""
+    collected = _COLLECTED.get()
+    if collected is None:
+        warn_ignored(message)
+    else:
+        collected[key] = message
+
+
+@contextmanager
+def collecting_ignored() -> Iterator[dict[str, str]]:
+    """Yields the reports of the models that are built in the block, so that a new run can be refused."""
+    collected: dict[str, str] = {}
+    token = _COLLECTED.set(collected)
+    try:
+        yield collected
+    finally:
+        _COLLECTED.reset(token)
+
+
 def warn_caller(message: str, category: type[Warning]) -> None:
     """Issues a warning, attributed to the nearest caller outside this package."""
     level, frame = 1, sys._getframe()
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith(_INTERNAL):
         level, frame = level + 1, frame.f_back
     warnings.warn(in_python(message), category, stacklevel=level)
-
-
-def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:
-    """If `value` is not one of `choices`, warns that the argument `name` falls back to the value `treated_as`."""
-    if value not in choices:
-        warn_ignored(f"{name} is {value!r}, expected one of: {', '.join(choices)}; it is treated as {treated_as!r}")

@@ -48,6 +48,7 @@ def resume(
     finished run is left unchanged, unless --moves extends it.
     """
     from ...answers.wording import outcome_label
+    from ...experiments.conditions import ignored_in, require_effect, review_settings
     from ...experiments.files.loading import load_stored
     from ...running import prepare_run
     from ...runs.continuing import require_same_rules
@@ -81,6 +82,8 @@ def resume(
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             experiment = load_stored(stored.folder, changes, to_play=True, may_be_repaired=not stored.ended)
             ready = prepare_run(stack, experiment)
+            accepted = dict.fromkeys(ignored_in(review_settings(stored.experiment)))
+            require_effect(review_settings(ready.experiment), accepted)
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)
 
 

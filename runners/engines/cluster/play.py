@@ -28,8 +28,7 @@ import ray
 from ....agents.parts import require_parts
 from ....agents.releases import draws_secret_noise_in_play
 from ....games import Game
-from ....topology import GraphSequence
-from ....topology._support.ignored import warn_unknown
+from ....topology import GraphSequence, require_name
 from ...network.settings import Network, edges_of
 from ..arguments import cluster_usage, is_simulated
 from ..local.loop import Timetable, require_times
@@ -127,7 +126,7 @@ def cluster(
         yield from _in_simulated_time(game, seed, deployment, graphs, simulation, timetable)
         return
 
-    warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
+    require_name("mode", mode, ("asynchronous", "synchronous"))
     synchronous = mode == "synchronous"
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     with (

@@ -7,11 +7,12 @@ from typing import Any, Self, cast, final
 
 from ....agents import Message
 from ....games import FleetGame, Game
+from ....games.game import with_exchange
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of, training_lengthens_moves
-from ..arguments import rounds_game, rounds_usage, virtual_usage
+from ..arguments import rounds_usage, virtual_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
 from ..measurements import Measurements
@@ -60,7 +61,7 @@ class Rounds(BuiltInEngine):
 
     def _played(self, game: Game | FleetGame) -> Game | FleetGame:
         """Returns the game with the option `exchange` applied to its players."""
-        return rounds_game(game, self.exchange) if isinstance(game, Game) else game
+        return with_exchange(game, self.exchange) if isinstance(game, Game) else game
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` of synchronous rounds that theoretical predictions assume."""

@@ -12,9 +12,10 @@ from ....agents import Message, Player
 from ....agents.models.protocol import limited_threads
 from ....agents.models.seeding import mark_game_thread
 from ....games import Game
+from ....games.game import with_exchange
 from ....topology import GraphSequence
 from ...network.settings import Network
-from ..arguments import rounds_game, rounds_usage, virtual_usage
+from ..arguments import rounds_usage, virtual_usage
 from ..measurements import Measurements
 from ..observation import Observation, require_whole
 from ..usage import checked
@@ -149,7 +150,7 @@ def rounds(
         ValueError: `moves`, `every` or `workers` is not a whole number of at least 1.
     """
     require_whole(moves=moves, every=every, workers=workers)
-    game = rounds_game(game, exchange)
+    game = with_exchange(game, exchange)
     pool = ThreadPoolExecutor(workers, initializer=mark_game_thread)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:

@@ -85,7 +85,7 @@ def _prepared(content: dict[str, Any]) -> PreparedData | None:
     """Returns the data of an experiment, or None if it cannot be prepared here."""
     try:
         experiment = experiment_of(content, content["name"])
-        require_game(experiment, warn=False)
+        require_game(experiment)
         if experiment.data.where == "players":
             return None
         return prepared_data(experiment, list(topology_graph(experiment)))

@@ -124,7 +124,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft
         layout = find_layout(layout, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given), pixels=needs_pixels(given.get("model")))
     has_label = data.keys.get("label", FOLDER) is not None
-    defaults = {"name": name, "description": "", "data": data.keys, "play": {"runner": "rounds"}}
+    defaults = {"name": name, "description": "", "data": data.keys}
     content = _merged(defaults, given)
     content["data"] |= data.amended
     if layout.kind in MEDIA:  # These keys only chose the layout.

@@ -12,10 +12,9 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 from ....topology import UnknownNameError
-from ....topology._support.ignored import warn_ignored
 from ....topology._support.notes import Note, Remedy, in_python
-from ....topology._support.values.mappings import only, without
-from ...engines.capabilities import ENGINE_KEYS, runner_uses
+from ....topology._support.values.mappings import without
+from ...engines.capabilities import EXECUTION_KEYS, runner_uses
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.formats import current_draft, current_experiment, is_written_out
@@ -28,6 +27,7 @@ from ..experiment import (
     has_auto_moves,
     inputs_of,
     left_out,
+    runner_of,
 )
 from ..left_out import AUTO, with_default, without_keys
 from ..sections.cluster import ClusterSection
@@ -48,9 +48,6 @@ from .written_file import is_stored_file, is_written_file, paths_in_settings, pi
 
 _SEARCH_TYPE = TypeAdapter(Search)
 
-_SIMULATED_TIMES = ("deadline", "time_limit")
-"""The keys of `play` that `ray` uses only in simulated time."""
-
 
 def experiment_names() -> dict[str, str]:
     """Returns the description of each built-in experiment, sorted by name."""
@@ -66,7 +63,7 @@ def load_experiment(
     order is reversed for a file that `nashgossip run PATH` wrote. A warning reports different files in the two places.
 
     A file may use dotted keys, such as `play.moves`. If `settings` choose another engine, the keys of the file that
-    this engine does not use, such as `play.rate` and `cluster`, are dropped.
+    only control the execution on its own engine, such as `play.rate` and `cluster`, are dropped.
 
     Arguments:
         source: a name from `experiment_names()`, the path or URL of a YAML file, a dictionary as for
@@ -214,29 +211,10 @@ def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str]
         sections = (applied.get("topology"), content.get("topology"), given_by(settings, content).get("topology"))
         graph["topology"] = with_replaced_graph(*sections, partial(_validated, content, search, source))
     applied |= graph
-    runner = _runner(applied)
-    if runner == _runner(content):
-        return _validated(applied, search, source)
-
-    # A setting chose another runner: drop the keys that only the runner of the file uses, and apply again.
-    play = content.get("play")
-    averages = isinstance(play, dict) and play.get("exchange", "data") != "data"
-    if averages and not runner_uses(str(runner), "play.exchange"):
-        warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
-    kept = _used_by(content, runner)
-    experiment = _validated(with_settings(kept, settings) | graph, search, source)
-    if runner != "ray":
-        return experiment
-
-    from ..capabilities import simulates_time  # It imports SciPy, which loading does not otherwise need.
-
-    # The dropped keys were meant for another engine, so they do not choose the clock.
-    if simulates_time(experiment):
-        return _validated(with_settings(_with_simulation_of(content, kept), settings) | graph, search, source)
-    for name in _SIMULATED_TIMES:
-        if applied["play"].get(name) is not None and getattr(experiment.play, name) is None:
-            warn_ignored(f"play.{name} has no effect: the runner 'ray' plays in real time; set play.clock=simulated")
-    return experiment
+    runner = runner_of(applied)
+    if runner != runner_of(content):
+        applied = with_settings(_used_by(content, runner), settings) | graph
+    return _validated(applied, search, source)
 
 
 def dump_experiment(experiment: Experiment) -> str:
@@ -281,25 +259,12 @@ def file_name(where: RunPath) -> str:
 
 
 def _used_by(content: dict[str, Any], runner: Any) -> dict[str, Any]:
-    """Returns the mapping of an experiment without the keys that the engine `runner` does not use.
-
-    An unused section `network` is kept, so that validation rejects it.
-    """
-    unused = {key for key in ENGINE_KEYS if not runner_uses(str(runner), key) and key != "network"}
+    """Returns the mapping of an experiment without the keys that only tell another engine how to execute it."""
+    unused = {key for key in EXECUTION_KEYS if not runner_uses(str(runner), key)}
     kept = without(content, *unused)
     if isinstance(kept.get("play"), dict):
         kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
     return kept
-
-
-def _with_simulation_of(content: dict[str, Any], kept: dict[str, Any]) -> dict[str, Any]:
-    """Returns `kept` with the keys of `content` that `_used_by` drops for real time, and that simulated time uses."""
-    restored = dict(kept)
-    if "network" in content:
-        restored["network"] = content["network"]
-    if isinstance(play := content.get("play"), dict):
-        restored["play"] = kept["play"] | only(play, _SIMULATED_TIMES)
-    return restored
 
 
 def _validated(content: dict[str, Any], search: Search, source: str) -> Experiment:
@@ -385,11 +350,6 @@ def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
             raise ExperimentError(f"{source} gives {key} twice, also as {rest!r} in {section!r}; remove one of them")
         put_key(nested, key, content[key])
     return nested
-
-
-def _runner(content: dict[str, Any]) -> Any:
-    play = content.get("play")
-    return play.get("runner", "rounds") if isinstance(play, dict) else "rounds"
 
 
 def _invalid(error: ValidationError, source: str, inputs: Inputs) -> ExperimentError:

@@ -20,7 +20,9 @@ def _is_fedavg(value: Any) -> bool:
 class PlaySection(Section):
     """The engine and its settings."""
 
-    runner: str = key("rounds", "The [engine](../explanation/engines.md).", label="engine")
+    runner: str = key(
+        "rounds", "The [engine](../explanation/engines.md); `virtual` if `network` is given.", label="engine"
+    )
     moves: int = key(
         200,
         "The length of the run in units of [`time`](runs.md#clocks), which may be "

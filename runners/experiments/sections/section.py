@@ -59,7 +59,7 @@ class Conflict:
 
 @dataclass(frozen=True)
 class NoEffect:
-    """A condition under which a key has no effect. Setting the key then causes a warning.
+    """A condition under which a key has no effect. A new run or study then refuses the key.
 
     Arguments:
         when: the condition, as a function of the key's section and the experiment.

@@ -19,7 +19,7 @@ from ....games.metadata.columns import Column
 from ...answers.columns import MOST_PLAYERS
 from ...engines.observation import Observation
 from ...evaluation.copied_rows import table_columns
-from ...experiments.building import build_game
+from ...experiments.building import game_and_data
 from ...experiments.experiment import Experiment, with_sites
 from ...experiments.files.inputs import GAME_INPUTS
 from ...experiments.files.loading import load_stored
@@ -264,7 +264,7 @@ def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]
     # The rows only determine the variables of the models here, so none may be hidden if the models had all.
     settings = ["data.observed={}", "data.missing={}"] if rules is not None and rules.has_all_variables else []
     try:
-        game = build_game(on_present_devices(load_stored(run.folder, settings, needs=GAME_INPUTS))[0])
+        game = game_and_data(on_present_devices(load_stored(run.folder, settings, needs=GAME_INPUTS))[0])[0]
     except (OSError, ValueError) as error:
         raise GenerationError(
             f"{run.path} keeps its models only in checkpoints, which need the data of the experiment: {error}"

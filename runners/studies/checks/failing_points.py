@@ -69,7 +69,7 @@ class GameCheck:
     def failures(self, experiment: Experiment) -> Iterator[str]:
         """Yields the reasons why the game of an experiment cannot be built."""
         try:
-            require_game(experiment, warn=False)
+            require_game(experiment)
         except ValueError as error:
             yield str(error)
         yield from _self_weight_failures(experiment)

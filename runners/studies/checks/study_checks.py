@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import final
 
 from ....topology._support.ignored import warn_ignored
-from ...experiments.conditions import warnings_of
+from ...experiments.conditions import ignored_in
 from ..columns.column_checks import require_objective
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import load_metric
@@ -18,6 +18,7 @@ from ..planning.trials import Trial
 from .empty_columns import empty_column_warnings, unforeseen_warning
 from .extras import extras_warnings
 from .failing_points import failure_warnings
+from .ignored_settings import require_used_settings
 from .selections import selection_warnings
 from .unequal_defaults import unequal_default_warnings
 
@@ -34,7 +35,6 @@ class StudyChecks:
         self.setting_warnings: list[str] = []
         self.default_warnings: list[str] = []
         self._plan = plan
-        self._ignored = warnings_of(*plan.main.reviews)
         self._rows = list(plan.stored_rows)
         self._objective_found = False
         self._awaits_first_trial = True
@@ -47,9 +47,12 @@ class StudyChecks:
             experiments.file, experiments.player_metrics, self._rows if metrics else []
         )
         if self._plan.pending > 0:
+            is_here = not joins_cluster(experiments.trials)  # The packages and files of another machine are unknown.
+            if not self._plan.request.resumed:
+                require_used_settings(experiments, self._plan.candidates, reads_data=is_here)
             for name, entry in metrics.items():
                 load_metric(name, entry)
-            if not joins_cluster(experiments.trials):  # The packages and files of another machine are unknown.
+            if is_here:
                 warn(*extras_warnings(experiments.base, experiments.trials, experiments.missing_extras))
                 warn(*failure_warnings(experiments.base, experiments.trials))
                 candidates = self._plan.candidates  # Unlike the other trials, they already give the tuned keys.
@@ -58,7 +61,7 @@ class StudyChecks:
             warn(self._plan.request.file.model_note())
         self._warn_of_settings(selection_warnings(experiments.file, experiments.base["variants"]))
         self._warn_of_settings(_overwritten_settings(experiments))
-        self._warn_of_settings(self._ignored.values())
+        self._warn_of_settings(sorted(experiments.stand_ins))
         warn(*empty_column_warnings(experiments.file, experiments.trials, experiments.obstacles))
 
     def after_trial(self, result: Result, plans: Plans, *, is_last: bool) -> None:
@@ -73,8 +76,8 @@ class StudyChecks:
 
     def after_play(self, finished: Iterable[Result]) -> None:
         """Warns of the settings that have turned out to have no effect in any trial."""
-        ignored = warnings_of(*(result.get(REVIEW, {}) for result in finished))
-        self._warn_of_settings(ignored[key] for key in sorted(ignored.keys() - self._ignored.keys()))
+        ignored = ignored_in(*(result.get(REVIEW, {}) for result in finished))
+        self._warn_of_settings(ignored[key] for key in sorted(ignored))
 
     def _warn_of_settings(self, messages: Iterable[str]) -> None:
         for message in messages:

@@ -351,7 +351,10 @@ class StudyFile(Section):
             ValueError: the experiment cannot be loaded or is invalid; see `load_experiment`.
         """
         content = self._written_out()
-        content["variants"] = {**content["variants"], **self.variants}
+        variants = {**content["variants"], **self.variants}
+        if self._leaves_engine_of_network_open(variants):  # All trials share it, also those without a network.
+            content = self._written_out("play.runner=virtual")
+        content["variants"] = variants
         kind = content["model"].get(DEFAULT_KIND, content["model"].get("kind"))
         if kind == DEFAULTS["table"].name and self._needs_parameters(content["variants"]):
             # All trials share one model, so the default of tables is replaced by that for parameter averaging.
@@ -376,6 +379,14 @@ class StudyFile(Section):
         of_models = [one.nested.get("model") for one in settings if one.place in ("set", "vary")]
         names_family = any(isinstance(model, dict) and model.get("family") for model in of_models)
         return not names_family and any(exchanges_models(one.nested) for one in settings)
+
+    def _leaves_engine_of_network_open(self, variants: Mapping[str, Any]) -> bool:
+        """Returns whether some trials have a network, and neither the study nor its experiment names an engine."""
+        settings = [one.nested for one in self._settings(variants)]
+        plays = [one["play"] for one in settings if isinstance(one.get("play"), dict)]
+        if any("runner" in play for play in plays) or not any(one.get("network") for one in settings):
+            return False
+        return "runner" not in self._loaded().play.model_fields_set
 
     def _settings(self, variants: Mapping[str, Any]) -> list[Setting]:
         sections = self.model_dump(by_alias=True, include={"settings", "vary", "tune"})

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...experiments.conditions import Review, review_settings
+from ...experiments.conditions import Review, keys_of_games, review_settings, stand_in_warning
 from ...experiments.engine_settings import engine_uses
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.inputs import Input
@@ -36,6 +36,8 @@ class Plans:
     obstacles: dict[int, Obstacles] = field(default_factory=dict)
     missing_extras: dict[int, list[str]] = field(default_factory=dict)
     reviews: list[Review] = field(default_factory=list)
+    keys_of_games: dict[int, set[str]] = field(default_factory=dict)
+    stand_ins: set[str] = field(default_factory=set)
     player_metrics: dict[str, Any] = field(default_factory=dict)
     player_references: list[Any] = field(default_factory=list)
     with_actors: dict[int, Experiment] = field(default_factory=dict)
@@ -69,5 +71,8 @@ class Plans:
         else:
             self.devices[point] = devices_of(experiment)
         self.reviews.append(review_settings(experiment))
+        self.keys_of_games[point] = keys_of_games(experiment)
+        if warning := stand_in_warning(experiment):
+            self.stand_ins.add(warning)
         self.player_metrics.update(experiment.play.metrics)
         self.player_references.extend(experiment.play.metrics.values())

@@ -6,7 +6,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from typing import Any, final
 
-from ...experiments.conditions import warnings_of
+from ...experiments.conditions import ignored_in
 from ...experiments.files.input_record import record_inputs
 from ...runs.progress import in_notebook, optional_display
 from ...storage.paths import RunPath
@@ -103,7 +103,7 @@ class Session:
         finished = [one for one in finished_trials(folder, candidates.file) if not edited_metrics([one], code)]
         stage = _Stage(folder, candidates, finished)
         list(self._complete(stage))
-        ignored = warnings_of(*candidates.reviews, *(result.get(REVIEW, {}) for result in stage.finished))
+        ignored = ignored_in(*(result.get(REVIEW, {}) for result in stage.finished))
         tables = write_tables(folder, candidates.file, stage.finished)
         for note in (*ignored.values(), *tables.notes):
             warn(f"tuning: {note}")

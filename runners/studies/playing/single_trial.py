@@ -26,7 +26,7 @@ from ...convergence.mmd.source_shares import SourceShares
 from ...convergence.trace import aggregates_of
 from ...engines.cluster.errors import PlayerLostError, StartError
 from ...engines.published import PublishedBatches
-from ...experiments.conditions import Review, review_for_game
+from ...experiments.conditions import Review
 from ...experiments.prepare import Prepared
 from ...plain_values import finite
 from ...scoring.honest_scores import honest_measurements
@@ -126,6 +126,7 @@ def play_trial(
             applied = measures_at(measures, trial.values)
             ready, least_use = prepare_trial(base, trial)
             optional[ROWS] = ready._rows
+            review |= ready.review
             with _keeping_function_warnings(review):
                 played = _play(ready, dict(built_in_measures(applied)))
             del ready
@@ -136,7 +137,7 @@ def play_trial(
                 taken = {*row, "seconds", *measure_columns(measures), *metrics} - _REPLACEABLE
                 metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
         row |= metrics | dict(trial.values)
-        review |= review_for_game(played.experiment, played.game) | {
+        review |= {
             f"vary.{key}": f"vary.{key} hides the metric {key!r} in the table; use the full key, or rename the variant"
             for key, value in trial.values.items()
             if metrics.get(key, value) != value

@@ -171,7 +171,7 @@ def test_every_feature_has_an_example_that_uses_it():
 
 def test_declarations_name_only_known_features():
     supports = [*EXCHANGE_SUPPORT.values(), *(one for modes in ENGINE_SUPPORT.values() for one in modes.values())]
-    assert {name for one in supports for name in (*one.features, *one.ignored, *one.tolerated)} <= RUN_FEATURES.keys()
+    assert {name for one in supports for name in (*one.features, *one.ignored)} <= RUN_FEATURES.keys()
 
 
 def test_the_table_in_the_manual_is_current():
@@ -265,7 +265,7 @@ ENGINES = {
     Setup("rounds", exchange="parameters"): Rounds(exchange="parameters"),
     Setup("virtual"): Virtual(),
     Setup("fleet"): Fleet(FleetSchedule("poisson"), threads=1),
-    Setup("fleet", "synchronous", strict=True): Fleet(threads=1),
+    Setup("fleet", "synchronous"): Fleet(threads=1),
 }
 
 

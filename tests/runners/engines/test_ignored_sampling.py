@@ -10,7 +10,7 @@ import pytest
 from nashgossip.agents import ConditionalGaussianModel, EmpiricalModel
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.data import load_digits
-from nashgossip.games.game import sampling_warning
+from nashgossip.games.game import unused_sampling
 from nashgossip.runners import Playthrough, Rounds, load_experiment, play
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.model.black_boxes import black_box
@@ -73,7 +73,7 @@ class LargeAndStratifying(Large):
 def test_no_model_is_built_for_the_warning():
     large = [{"model": Large, "space": FAMILY.space}] * 12
     game = game_of({"model": partial(LargeAndStratifying), "space": FAMILY.space}, *large)
-    assert "on Large (players 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 2 more), whose" in sampling_warning(game)
+    assert "on Large (players 1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 2 more), whose" in unused_sampling(game)
 
 
 def test_the_factory_of_an_experiment_knows_the_sampling_in_another_process():

@@ -22,7 +22,7 @@ from nashgossip.runners import (
     write_report,
 )
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.conditions import review_settings, warnings_of
+from nashgossip.runners.experiments.conditions import ignored_in, review_settings
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies.definition.overwrites import overwrite_warnings
@@ -125,7 +125,7 @@ def test_built_in_experiments_and_their_variants_have_no_setting_without_effect(
     for name in experiment_names():
         choices = [[f"{key}={choice}"] for key, group in load_experiment(name).variants.items() for choice in group]
         for settings in ([], *choices):
-            assert warnings_of(review_settings(load_experiment(name, settings))) == {}, (name, settings)
+            assert ignored_in(review_settings(load_experiment(name, settings))) == {}, (name, settings)
 
 
 @pytest.mark.slow
@@ -134,7 +134,7 @@ def test_built_in_studies_have_no_setting_without_effect(name):
     file, reviews = load_study(name, ["seeds=1"]).whole(), []
     base = file.base()
     trials = plan_trials(file, base, lambda plan: reviews.append(review_settings(plan)))
-    ignored = [text for text in warnings_of(*reviews).values() if "for a generated network" not in text]
+    ignored = [text for text in ignored_in(*reviews).values() if "for a generated network" not in text]
     assert [*ignored, *overwrite_warnings(file, base, [one.values for one in trials])] == []
 
 

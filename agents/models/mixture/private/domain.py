@@ -11,7 +11,7 @@ from scipy.linalg import block_diag
 from .....games import Batch, Variable
 from .....games.privacy import PrivacyError, is_interval
 from .....games.releases.queries import clipped
-from .....topology._support.ignored import warn_ignored
+from .....topology._support.ignored import report_ignored
 from ...estimation.cosines import by_frequency
 from ...estimation.frame import Frame
 from ...protocol import Array
@@ -110,7 +110,9 @@ class Domain:
             )
         ranges = tuple(_declared_range(v, bounds.get(v.name, ()), clip) for v in variables)
         if clip is not None and all(one.bounded for one in ranges):
-            warn_ignored("privacy.clip applies only to variables without bounds, and there is none; leave it out")
+            report_ignored(
+                "privacy.clip", "privacy.clip applies only to variables without bounds, and there is none; leave it out"
+            )
         return Domain(ranges)
 
     @property

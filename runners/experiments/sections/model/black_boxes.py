@@ -14,7 +14,7 @@ from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, 
 from .....games.privacy import PrivacyError
 from .....games.variables.variable import is_text
 from .....topology import require_name
-from .....topology._support.ignored import warn_ignored
+from .....topology._support.ignored import report_ignored
 from .....topology._support.values.mappings import without
 from ...experiment import ExperimentError
 from .bounds import public_bounds, require_fit_for_network
@@ -108,13 +108,14 @@ def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> Spa
 
 
 def _accepted_space(kind: ModelKind, space: Space, label: str, arguments: Mapping[str, Any]) -> Space:
-    """Returns the space, or warns and leaves out the label if a model that has not declared it rejects it."""
+    """Returns the space, or reports and leaves out the label if a model that has not declared it rejects it."""
     features = tuple(v for v in space if v.name != label)
     if not features or _builds(kind, space, arguments) or not _builds(kind, Space(features), arguments):
         return space
-    warn_ignored(
+    report_ignored(
+        "model.kind",
         f"model {kind.name!r} does not get the label, because its constructor rejects it; add "
-        "`model_tags = ModelTags()` to the class, or list its `variables`"
+        "`model_tags = ModelTags()` to the class, or list its `variables`",
     )
     return Space(features)
 
@@ -149,13 +150,14 @@ def _variable_names(kind: ModelKind, options: Mapping[str, Any], dataset: Datase
 
 
 def _models_label(kind: ModelKind, options: Mapping[str, Any]) -> bool:
-    """Returns whether a model gets the label by default, and warns if only its base class would."""
+    """Returns whether a model gets the label by default, and reports if only its base class would."""
     if kind.has_label_switch:
         return bool(options.get("label", kind.declared and kind.tags.label))
     if kind.lacks_inherited_label:
-        warn_ignored(
+        report_ignored(
+            "model.kind",
             f"model {kind.name!r} does not get the label, because it replaces __init__, learn or generate without "
-            "declaring its tags; add `model_tags = Parent.model_tags` to the class, or list its `variables`"
+            "declaring its tags; add `model_tags = Parent.model_tags` to the class, or list its `variables`",
         )
     return kind.tags.label
 

@@ -9,7 +9,7 @@ from .....games import Dataset, Privacy, Space, Variable
 from .....games.data.errors import abridged
 from .....games.metadata.columns import Column
 from .....games.privacy import PrivacyError, is_interval
-from .....topology._support.ignored import warn_ignored
+from .....topology._support.ignored import report_ignored
 
 _MOST_DEVIATIONS = 10
 """Larger bounds around a column's mean are taken to clip outliers, and not to count standard deviations."""
@@ -56,18 +56,21 @@ def require_fit_for_network(kind: str, privacy: Privacy, dataset: Dataset, space
 def _of_column(column: Column, given: Sequence[float] | None) -> Sequence[float] | None:
     if column.least is not None and column.most is not None:
         if given is not None and tuple(given) != (column.least, column.most):
-            warn_ignored(f"the option bounds has no effect on {column.name}, which the schema bounds; leave it out")
+            report_ignored(
+                "model.options.bounds",
+                f"the option bounds has no effect on {column.name}, which the schema bounds; leave it out",
+            )
         return _scaled(column, (column.least, column.most))
     if given is None:
         return None
     low, high = _scaled(column, given)
     is_standardised = (column.mean, column.deviation) != (0.0, 1.0)
     if is_standardised and _are_deviations(given, low, high):
-        warn_ignored(
-            f"the bounds of {column.name} cannot hold its values, so they are read as standard deviations; give them "
-            "in the units of the table"
+        report_ignored(
+            "model.options.bounds",
+            f"the bounds of {column.name} cannot hold its values; give them in the units of the table",
         )
-        return given
+        return given  # A stored run may have given standard deviations.
     return low, high
 
 

@@ -12,9 +12,9 @@ from .timeline import MEMBERSHIP_EVENTS, NETWORK_EVENTS, Timeline, nominal_lengt
 def review_times(experiment: Experiment, timeline: Timeline) -> dict[str, str | None]:
     """Checks whether the events that an experiment schedules fall within its run.
 
-    The result maps each key that schedules events to a warning, or to None if the key needs no warning.
+    The result maps each key that schedules events to the reason why it has no effect, or else to None.
 
-    A key gets a warning if all of its events lie after the end of the run, or if its events cannot follow the simulated
+    A key has no effect if all of its events lie after the end of the run, or if its events cannot follow the simulated
     clock. If players wait for rounds, the simulated end time is not known before play. In that case only graph changes
     are checked, because they are timed in rounds.
 

@@ -8,7 +8,6 @@ from typing import Any
 import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
-from .....topology._support.ignored import warn_ignored
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.roles import Roles
 from .....topology._support.values.mappings import without
@@ -23,7 +22,7 @@ from ..player_names import PlayerNames
 from ..section import given, require_unused
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
-from .self_loops import IGNORED_LOOPS, loop_warning, mixing_weights
+from .self_loops import IGNORED_LOOPS, mixing_weights, unused_loops
 
 _WEIGHT_KEYS = {"scheme", "self_weight", "edges"}
 """The keys of the section `alpha` that choose the weights."""
@@ -122,8 +121,8 @@ def graph_with_alpha(
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
     `sizes` holds the number of rows of each player, which the scheme `size` needs. Without `names`, the section can
-    name only nodes. If self-loops are replaced, an `IgnoredSettingWarning` is issued, and kept in the graph's attribute
-    `IGNORED_LOOPS`.
+    name only nodes. If the default self-weight replaces weighted self-loops, the graph's attribute `IGNORED_LOOPS` has
+    the reason to refuse it.
     """
     names = names or PlayerNames(list(graph))
     self_weight: Any = section.self_weight
@@ -154,15 +153,14 @@ def graph_with_alpha(
         graph, self_weight, scheme, sizes=dict(sizes) if scheme == "size" else None, alpha=explicit, isolated="alone"
     )
     weighted.graph.pop(IGNORED_LOOPS, None)  # The graph may be that of a stored run.
-    warning = loop_warning(graph, section)
+    warning = unused_loops(graph, section)
     if warning and _default_scheme(graph, explicit) != "explicit":
         weighted.graph[IGNORED_LOOPS] = warning
-        warn_ignored(warning)
     return weighted
 
 
 def with_chosen_self_weight(experiment: Experiment) -> Experiment:
-    """Returns an experiment in which `alpha.self_weight` replaces the diagonal of a mixing matrix, even as the default.
+    """Returns an experiment in which `alpha.self_weight` replaces the weights of self-loops, even as the default.
 
     A key counts as left out if it has its default value, so that value is rewritten as a mapping.
     """
@@ -173,7 +171,7 @@ def with_chosen_self_weight(experiment: Experiment) -> Experiment:
         graph = bare_graph(topology, roles=topology_roles(experiment))
     except (OSError, ValueError):  # Building the game reports it.
         return experiment
-    if _alpha_from_weights(graph, alpha) is None:
+    if unused_loops(graph, alpha) is None:
         return experiment
     alpha = alpha.model_copy(update={"self_weight": {"default": alpha.self_weight}})
     return experiment.model_copy(update={"alpha": alpha})

@@ -7,10 +7,11 @@ import networkx as nx
 
 from .....topology._support.values.scalars import plain_number
 from .....topology.graph import TOLERANCE, is_nonnegative, names_of
+from ..section import given
 from .keys import AlphaSection
 
 IGNORED_LOOPS = "ignored_loops"
-"""The attribute of a weighted graph that holds its `loop_warning`."""
+"""The attribute of a weighted graph that holds its `unused_loops`."""
 
 
 def mixing_weights(graph: Any) -> dict[tuple[Hashable, Hashable], float] | None:
@@ -29,18 +30,18 @@ def mixing_weights(graph: Any) -> dict[tuple[Hashable, Hashable], float] | None:
     return weights if all(abs(total - 1) <= TOLERANCE for total in sums) else None
 
 
-def loop_warning(graph: Any, section: AlphaSection) -> str | None:
-    """Returns the warning that `alpha.self_weight` replaces the self-loops of a graph, or None if it has none."""
-    players = _with_loops(graph)
-    if not players:
+def unused_loops(graph: Any, section: AlphaSection) -> str | None:
+    """Returns why the weights of a graph's self-loops have no effect, unless the user has chosen a self-weight."""
+    players = [player for player in _with_loops(graph) if "weight" in graph.edges[player, player]]
+    if not players or "self_weight" in given(section):
         return None
     if mixing_weights(graph):
-        remedy = "to play with the graph's weights, leave alpha.scheme and alpha.self_weight out"
+        remedy = "to play with the graph's weights, leave alpha.scheme out"
     elif graph.is_directed() and mixing_weights(graph.reverse(copy=False)):
         remedy = "the outgoing weights sum to 1, so reverse the edges to play with this mixing matrix"
     else:
-        remedy = "remove them, or make the weights into each player sum to 1 to play with this mixing matrix"
-    return f"the self-loops of {names_of(players)} are replaced by alpha.self_weight={section.self_weight}; {remedy}"
+        remedy = "make the weights into each player sum to 1 to play with this mixing matrix"
+    return f"the self-loops of {names_of(players)} have no effect; {remedy}, or set alpha.self_weight to replace them"
 
 
 def _with_loops(graph: Any) -> list[Hashable]:

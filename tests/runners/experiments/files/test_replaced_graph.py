@@ -39,7 +39,7 @@ def loaded(topology, *settings):
 def test_a_generator_replaces_the_former_graph_and_keeps_its_size(former, settings, arguments):
     plan = loaded(former, *settings)
     assert (plan.topology.file, plan.topology.arguments) == (None, arguments)
-    require_game(plan, warn=False)
+    require_game(plan)
 
 
 def test_a_file_replaces_a_generator():

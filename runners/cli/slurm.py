@@ -25,7 +25,7 @@ from ..storage.paths import run_path
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.drafting import names_study_data
 from ..studies.definition.inputs import study_search
-from ..studies.definition.study_file import StudyError, claim_names, load_study
+from ..studies.definition.study_file import StudyError, claim_names, load_study, study_names
 from ..studies.directory import new_study_folder, require_place
 from ..studies.planning.trials import plan_trials
 from .terminal import Terminal
@@ -148,7 +148,7 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     if out == source and (settings or options["measure"] or options["objective"] or options["seed"] is not None):
         raise ValueError(f"a job resumes the study in {out} as it was begun; leave out the options that change it")
     experiments = [experiment_of(dict(base), settings=trial.settings) for trial in trials]
-    if out != source:
+    if out != source and source not in study_names():
         require_effect(*map(review_settings, experiments))
     return _Checked(file.name, out, experiments)
 

@@ -20,7 +20,6 @@ from .experiment import Experiment, ExperimentError
 from .sections.network.coverage import review_times
 from .sections.network.timeline import Timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
-from .sections.topology.self_loops import IGNORED_LOOPS
 
 Review: TypeAlias = dict[str, str | None]
 """The result of checking which settings of an experiment have an effect.
@@ -96,10 +95,8 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
     review = _review(experiment, NoEffectInGame, game) | review_capabilities(experiment, game)
     if experiment.gossip.sampling == "stratified" and game.exchange is None:
         review["gossip.sampling"] = unused_sampling(game)
-    if game.exchange is not None:
-        review["play.exchange"] = one_hop_problem(game)
-    if loops := game.graph.graph.get(IGNORED_LOOPS):
-        review["topology"] = loops
+    if problem := one_hop_problem(game):  # It is never mapped to None, so that a study reports it for any trial.
+        review["model.step"] = problem
     return review | review_personal_settings(game) | review_times(experiment, timeline)
 
 

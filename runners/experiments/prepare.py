@@ -16,7 +16,7 @@ from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
 from ...games.game import with_exchange
 from ...topology import named
-from ...topology._support.ignored import collecting_ignored
+from ...topology._support.ignored import collecting_ignored, warn_ignored
 from ...topology._support.values.mappings import without
 from ..answers.columns import metric_names
 from ..engines.base import BaseEngine
@@ -35,7 +35,15 @@ from ..playing import Playthrough
 from ..scoring.examiner import Examiner
 from .building import game_and_data
 from .capabilities import simulates_time
-from .conditions import Review, ignored_in, require_game, require_play, review_for_game, review_settings
+from .conditions import (
+    Review,
+    ignored_in,
+    require_game,
+    require_play,
+    review_for_game,
+    review_settings,
+    stand_in_warning,
+)
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
 from .examiner import build_examiner, with_groups
@@ -185,6 +193,9 @@ def _prepare(
     game = on_mean_graph(game, engine.traits.graphs)
 
     review = of_keys | review_for_game(experiment, game, timeline) | ignored_in(of_keys) | of_models
+    if stand_in := stand_in_warning(experiment):
+        warn_ignored(stand_in)
+
     timing = (
         *length_notes,
         *_clock_notes(engine),

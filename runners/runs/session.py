@@ -13,7 +13,6 @@ from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
 from ...topology._support.user_code.identity import accepting_side_effects
-from ...topology._support.ignored import warn_ignored
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
@@ -93,17 +92,14 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     writer = RunWriter(run)
     with writer.lock():
         text = without_credentials(dump_experiment(ready.experiment))
-        ignored = []
-        if warning := stand_in_warning(ready.experiment):
-            warn_ignored(warning)
-            ignored.append(warning)
+        stand_in = stand_in_warning(ready.experiment)
         findings = () if ready.experiment.privacy.has_budget else ready.findings  # No budget covers them.
         clock = Clock.of(ready.engine)
         writer.describe(
             text,
             ready.game,
             ready.experiment.seed,
-            ignored=ignored,
+            ignored=[stand_in] if stand_in else [],
             findings=findings,
             clock=clock,
             requests=requests,

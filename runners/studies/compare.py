@@ -18,6 +18,7 @@ from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.experiment import DESCRIPTIVE_KEYS, with_sites
 from ..experiments.files.input_record import record_unchecked
 from ..experiments.files.loading import dump_experiment
+from ..experiments.files.overrides import dotted_settings
 from ..experiments.files.overwriting import input_paths
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
@@ -34,7 +35,6 @@ from .columns.method_columns import RUN_NAME, method_columns
 from .columns.run_columns import summary_columns
 from .columns.training_time import training_times
 from .columns.trial_results import Result
-from .definition.overwrites import dotted_settings
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
 from .log import warn

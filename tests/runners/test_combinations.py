@@ -14,6 +14,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games.game_features import FEATURES, features_of
+from nashgossip.runners.experiments.conditions import require_effect
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology._support import names
@@ -239,8 +240,8 @@ def test_options_that_only_measure_change_neither_messages_nor_the_outcome(task,
 
 
 def test_a_personal_model_does_not_hide_that_parameters_travel_one_hop(task):
-    with pytest.warns(UserWarning, match="parameters travel only one hop"):
-        prepare(experiment_of(task, settings=["play.exchange=parameters", *MEASURING["curve"]]))
+    with pytest.raises(ValueError, match="parameters travel only one hop"):
+        require_effect(prepare(experiment_of(task, settings=["play.exchange=parameters", *MEASURING["curve"]])).review)
 
 
 def test_regret_is_not_estimated_without_the_rows_of_new_neighbours(task):

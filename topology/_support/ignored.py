@@ -26,7 +26,7 @@ def warn_ignored(message: str) -> None:
 
 
 def report_ignored(key: str, message: str) -> None:
-    """Reports that a model ignores a key. It is a warning only outside `collecting_ignored`."""
+    """Reports that a model or a graph ignores a key. It is a warning only outside `collecting_ignored`."""
     collected = _COLLECTED.get()
     if collected is None:
         warn_ignored(message)
@@ -36,7 +36,7 @@ def report_ignored(key: str, message: str) -> None:
 
 @contextmanager
 def collecting_ignored() -> Iterator[dict[str, str]]:
-    """Yields the reports of the models that are built in the block, so that a new run can be refused."""
+    """Yields the reports that are made in the block, so that a new run can be refused."""
     collected: dict[str, str] = {}
     token = _COLLECTED.set(collected)
     try:

@@ -40,7 +40,7 @@ from .hub_record import recorded_snapshots
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
-from .overrides import given_by, override, put_key, unknown_key, with_settings
+from .overrides import given_by, is_among, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
 from .python_values import Settings, plain_settings, setting_texts, with_implied_default
 from .replaced_graph import with_replaced_graph
@@ -63,7 +63,8 @@ def load_experiment(
     order is reversed for a file that `nashgossip run PATH` wrote. A warning reports different files in the two places.
 
     A file may use dotted keys, such as `play.moves`. If `settings` choose another engine, the keys of the file that
-    only control the execution on its own engine, such as `play.rate` and `cluster`, are dropped.
+    only control the execution on its own engine, such as `play.rate` and `cluster`, are dropped. So are the keys of
+    a built-in experiment that `settings` leave without effect.
 
     Arguments:
         source: a name from `experiment_names()`, the path or URL of a YAML file, a dictionary as for
@@ -96,7 +97,7 @@ def load_experiment(
     where = run_path(source)
     source = str(source)
     if isinstance(where, Path) and source in built_in_list("experiments"):
-        return parse_experiment(built_in_text("experiments", source), source, settings)
+        return _built_in(source, settings)
     if not where.is_file():
         if where.suffix in (".yaml", ".yml"):
             raise ExperimentError(f"there is no file {source}; `nashgossip list` shows the built-in experiments")
@@ -147,6 +148,20 @@ def load_stored(
         require_same_code(experiment, directory, is_needed)
     experiment = with_recorded_encoders(experiment, directory, is_needed)
     return bound_to_run(experiment, directory)
+
+
+def _built_in(name: str, settings: list[str]) -> Experiment:
+    """Loads a built-in experiment, without those of its own keys that the settings leave without effect."""
+    text = built_in_text("experiments", name)
+    experiment = parse_experiment(text, name, settings)
+    if not settings:
+        return experiment
+
+    from ..conditions import ignored_in, review_settings  # It imports SciPy, which loading does not otherwise need.
+
+    asked = {setting.partition("=")[0].strip() for setting in settings} - experiment.variants.keys()
+    idle = [key for key in ignored_in(review_settings(experiment)) if not is_among(key, asked)]
+    return experiment_of(without_keys(reloadable_content(experiment), idle), name) if idle else experiment
 
 
 def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to_play: bool, source: str) -> Experiment:

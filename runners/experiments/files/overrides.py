@@ -2,9 +2,9 @@
 
 import copy
 import difflib
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import is_dataclass
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, get_type_hints
 
 import yaml
@@ -58,6 +58,35 @@ def override_text(key: str, value: Any) -> str:
 def given_by(settings: Sequence[str], content: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the nested keys that settings give. Of the experiment's mapping, only the variants are used."""
     return with_settings(only(content, ("variants", "chosen")), settings)
+
+
+def is_among(key: str, names: Iterable[str]) -> bool:
+    """Returns whether a dotted key is set by one of the keys `names`, which may be short, or sections."""
+    return any(overlap(key, full_key(name)) for name in names)
+
+
+@lru_cache(maxsize=1024)
+def full_key(key: str) -> str:
+    """Expands a short key to its full dotted key."""
+    tree: dict[str, Any] = {}
+    override(tree, f"{key}=0")
+    return next(iter(dotted_settings(tree)))
+
+
+def dotted_settings(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """Returns nested settings by their dotted keys. Unlike `flat`, it keeps an empty mapping, which is a value too."""
+    settings = {}
+    for name, value in tree.items():
+        if isinstance(value, Mapping) and value:
+            settings.update(dotted_settings(value, f"{prefix}{name}."))
+        else:
+            settings[f"{prefix}{name}"] = value
+    return settings
+
+
+def overlap(one: str, other: str) -> bool:
+    """Returns whether two dotted keys are equal, or one is nested in the other."""
+    return f"{one}.".startswith(f"{other}.") or f"{other}.".startswith(f"{one}.")
 
 
 def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:

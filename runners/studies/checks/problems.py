@@ -9,11 +9,11 @@ from ....topology._support.notes import as_note, causes, has_kind
 from ...experiments.experiment import ExperimentError
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of
+from ...experiments.files.overrides import full_key
 from ..columns.column_checks import figure_problems, require_objective
 from ..columns.measures.section import require_measures
 from ..definition.experiment_settings import Setting, experiment_settings
 from ..definition.inputs import study_search
-from ..definition.overwrites import full_key
 from ..definition.study_file import MOST_TRIALS, DefinitionError, StudyError, StudyFile
 from ..planning.refusals import refusals
 from ..planning.trials import Point, plan_trials, point_settings, trial_setting, varied_values

@@ -48,8 +48,7 @@ class StudyChecks:
         )
         if self._plan.pending > 0:
             is_here = not joins_cluster(experiments.trials)  # The packages and files of another machine are unknown.
-            if not self._plan.request.resumed:
-                require_used_settings(experiments, self._plan.candidates, reads_data=is_here)
+            require_used_settings(self._plan, reads_data=is_here)
             for name, entry in metrics.items():
                 load_metric(name, entry)
             if is_here:

@@ -2,11 +2,10 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from functools import lru_cache
 from typing import Any, NamedTuple
 
 from ...experiments.experiment import DESCRIPTIVE_KEYS
-from ...experiments.files.overrides import override, put_key
+from ...experiments.files.overrides import dotted_settings, full_key, overlap, put_key
 from ..rows import ReadOnlyRows, Rows
 from .study_file import StudyError, StudyFile
 
@@ -131,11 +130,11 @@ def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[t
     kept, replaced = dict[str, tuple[str, Any]](), list[tuple[str, str, str]]()
     for write in writes:
         new = dotted_settings({write.key: write.value})
-        for key in [key for key in kept if _overlap(key, write.key)]:
+        for key in [key for key in kept if overlap(key, write.key)]:
             source, value = kept.pop(key)
             if short_for := _expanded(key, value, write.key):
                 kept[short_for], key = (source, value), short_for
-                if not _overlap(key, write.key):
+                if not overlap(key, write.key):
                     continue
             if source != write.source and (key not in new or new[key] != value) and value != {}:
                 replaced.append((source, key, write.source))
@@ -181,34 +180,10 @@ def _changes_nothing(name: str, points: ReadOnlyRows, results: ReadOnlyRows) -> 
     """
     groups = defaultdict[str, dict[str, str]](dict)
     for point, result in zip(points, results, strict=True):
-        relevant = sorted((k, repr(v)) for k, v in result.items() if not any(_overlap(k, n) for n in _NOT_OF_TRIALS))
+        relevant = sorted((k, repr(v)) for k, v in result.items() if not any(overlap(k, n) for n in _NOT_OF_TRIALS))
         groups[repr([value for key, value in point.items() if key != name])][repr(point[name])] = repr(relevant)
     compared = [group for group in groups.values() if len(group) > 1]
     return bool(compared) and all(len(set(group.values())) == 1 for group in compared)
-
-
-@lru_cache(maxsize=1024)
-def full_key(key: str) -> str:
-    """Expands a short key to its full dotted key."""
-    tree: dict[str, Any] = {}
-    override(tree, f"{key}=0")
-    return next(iter(dotted_settings(tree)))
-
-
-def dotted_settings(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """Returns nested settings by their dotted keys. Unlike `flat`, it keeps an empty mapping, which is a value too."""
-    settings = {}
-    for name, value in tree.items():
-        if isinstance(value, Mapping) and value:
-            settings.update(dotted_settings(value, f"{prefix}{name}."))
-        else:
-            settings[f"{prefix}{name}"] = value
-    return settings
-
-
-def _overlap(one: str, other: str) -> bool:
-    """Returns whether two dotted keys are equal, or one is nested in the other."""
-    return f"{one}.".startswith(f"{other}.") or f"{other}.".startswith(f"{one}.")
 
 
 def _is_one_value(one: Any, other: Any) -> bool:

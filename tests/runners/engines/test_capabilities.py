@@ -4,7 +4,6 @@ import itertools
 import random
 import re
 import runpy
-import warnings
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
@@ -31,10 +30,11 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, RUN_FEATURES
 from nashgossip.runners.engines.compatibility import Setup
 from nashgossip.runners.experiments.capabilities import _Check, require_capabilities, review_capabilities
+from nashgossip.runners.experiments.conditions import require_effect
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology import IgnoredSettingWarning, trust
+from nashgossip.topology import trust
 
 BASE = {
     "name": "tiny",
@@ -151,13 +151,11 @@ def game_with(feature=None):
 
 
 def attempt(call):
-    """Returns the result of a call or None, and the messages of its error and of its warnings about settings."""
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        try:
-            result, error = call(), None
-        except ValueError as refusal:
-            result, error = None, str(refusal)
-    return result, error, [str(one.message) for one in caught if one.category is IgnoredSettingWarning]
+    """Returns the result of a call or None, and the message of its error or None."""
+    try:
+        return call(), None
+    except ValueError as refusal:
+        return None, str(refusal)
 
 
 def test_every_feature_has_an_example_that_uses_it():
@@ -194,7 +192,7 @@ def follow_advice(settings):
     plan = attempt(lambda: plan_of(settings))[0]
     if plan is None:  # The schema rejects the pair.
         return []
-    _, error, _ = attempt(lambda: require_capabilities(plan))
+    _, error = attempt(lambda: require_capabilities(plan))
     if error is not None:
         followed = [[*settings, *advice] for advice in advice_in(error)]
         assert followed, error
@@ -224,7 +222,7 @@ def test_experiments_that_follow_the_advice_are_played():
     plans = [plan_of(one) for setup, name in pairs for one in follow_advice([*setup, *EXAMPLES[name]])]
     assert len(plans) > 10
     for plan in plans:
-        ready, error, _ = attempt(lambda plan=plan: prepare(plan, examined=False))
+        ready, error = attempt(lambda plan=plan: prepare(plan, examined=False))
         assert error is None
         if ready.engine.traits.in_process:
             assert [*ready.engine(ready.game, seed=0, moves=3)][-1].time == 3
@@ -232,7 +230,7 @@ def test_experiments_that_follow_the_advice_are_played():
 
 def test_a_refusal_names_only_an_engine_that_plays_the_experiment():
     with pytest.raises(ExperimentError) as refusal:
-        prepare(load_experiment("ring", ["network.churn={up: 8, down: 1}"]))
+        prepare(load_experiment("ring", ["network.churn={up: 8, down: 1}", "play.runner=rounds"]))
     assert str(refusal.value) == (
         "network.churn is set, which the runner 'rounds' does not support; set play.runner=virtual, or set "
         "network.churn=null"
@@ -253,8 +251,8 @@ def test_variables_models_and_size_are_checked_once_the_game_is_built():
         prepare(plan_of(["play.runner=fleet", *EXAMPLES["rounding"]]))
     with pytest.raises(ValueError, match="a model without `get_parameters`.*; use the exchange 'data'$"):
         prepare(plan_of(["play.exchange=fedavg", *EXAMPLES["no parameters"]]))
-    with pytest.warns(IgnoredSettingWarning, match="play.measure has no effect: .*; set play.runner=virtual"):
-        prepare(plan_of(["play.runner=fleet", *EXAMPLES["many measured"]]), examined=False)
+    with pytest.raises(ExperimentError, match="play.measure has no effect: .*; set play.runner=virtual"):
+        require_effect(prepare(plan_of(["play.runner=fleet", *EXAMPLES["many measured"]]), examined=False).review)
 
 
 # --- Python ----------------------------------------------------------------------------------------------------------
@@ -283,14 +281,14 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
         if setup.exchange != "data" and name == "model.personal":
             continue  # Its example is no network; see tests/agents/exchange/parameters.
         game = game_with(name)
-        result, error, warned = attempt(lambda game=game: result_of(engine, game))
-        assert (error is not None) == bool(setup.having("refused", features_of(game))), (name, error)
-        assert error or warned or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
-        for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", " ".join([error or "", *warned])):
+        result, error = attempt(lambda game=game: result_of(engine, game))
+        assert (error is not None) == any(map(setup.obstacle, features_of(game))), (name, error)
+        assert error or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
+        for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", error or ""):
             if (name, key) == ("play.exchange", "exchange"):
                 continue  # This advice changes the players, and not the engine.
             advised = ENGINES[Setup(value) if key == "runner" else replace(setup, exchange=value)]
-            assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1:] == (None, [])
+            assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1] is None
 
 
 @pytest.mark.parametrize(
@@ -298,14 +296,8 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
     [
         (
             Rounds(exchange="fedavg"),
-            "defence",
-            "a defence (player 0) has no effect: the exchange 'fedavg' does not use it; use the exchange 'data', or "
-            "leave it out",
-        ),
-        (
-            Fleet(FleetSchedule("poisson")),
-            "gossip.memory",
-            "gossip.memory (player 0) has no effect: the runner 'fleet' does not use it; use the runner 'virtual', or "
+            "gossip.echo",
+            "gossip.echo (player 0) has no effect: the exchange 'fedavg' does not use it; use the exchange 'data', or "
             "leave it out",
         ),
         (
@@ -321,22 +313,20 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
         ),
     ],
 )
-def test_play_warns_once(engine, feature, message):
-    assert attempt(lambda: play(game_with(feature), engine, moves=2))[1:] == (None, [message])
+def test_play_refuses_an_unused_setting(engine, feature, message):
+    assert attempt(lambda: play(game_with(feature), engine, moves=2))[1] == message
 
 
-def test_engine_functions_and_conversions_warn_too():
-    with pytest.warns(IgnoredSettingWarning, match="a defence .* the exchange 'parameters' does not use it"):
+def test_engine_functions_and_conversions_refuse_too():
+    with pytest.raises(ValueError, match="the exchange 'parameters' does not support a defence"):
         next(rounds(game_with("defence"), seed=0, moves=1, exchange="parameters"))
-    with pytest.warns(IgnoredSettingWarning, match="gossip.every .* has no effect on a fleet"):
+    with pytest.raises(ValueError, match="a fleet does not support gossip.every"):
         FleetGame.of(game_with("gossip.every"))
 
 
-def test_an_experiment_warns_once_and_checks_a_game_that_replaces_its_own():
-    plan = plan_of(["play.exchange=fedavg", *EXAMPLES["data.stream"]])
-    assert len(attempt(lambda: [*prepare(plan).playthrough()])[2]) == 1
-    plan = plan_of(["play.exchange=fedavg"])
-    assert len(attempt(lambda: [*prepare(plan, game=game_with("defence")).playthrough()])[2]) == 1
+def test_an_experiment_checks_a_game_that_replaces_its_own():
+    with pytest.raises(ValueError, match="the exchange 'fedavg' does not support a defence"):
+        prepare(plan_of(["play.exchange=fedavg"]), game=game_with("defence"))
 
 
 @pytest.mark.parametrize("engine", [*ENGINES.values(), Cluster()], ids=repr)

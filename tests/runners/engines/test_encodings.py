@@ -22,7 +22,7 @@ from nashgossip.games.messages.encoding import Encoding, message_bytes
 from nashgossip.runners import Link, Network, build_game, load_experiment, play
 from nashgossip.runners.engines.fleet.simulation import fleet
 from nashgossip.runners.engines.local.loop import rounds, virtual
-from nashgossip.topology import IgnoredSettingWarning, attach_alpha
+from nashgossip.topology import attach_alpha
 
 from ...agents.actors.crew import connected
 from ...trees import frozen, through_a_file
@@ -174,10 +174,10 @@ def test_a_value_beyond_the_range_names_the_player_and_the_remedy() -> None:
             run(rounds, game)
 
 
-def test_play_warns_of_coarse_rounding_and_of_an_ignored_encoding() -> None:
+def test_play_warns_of_coarse_rounding_and_refuses_an_ignored_encoding() -> None:
     with pytest.warns(RoundingWarning, match="too coarse for x"):
         play(ring("compact-16", GaussianDiagonal(), [500.0, 500.0**2 + 0.1]), moves=1)
-    with pytest.warns(IgnoredSettingWarning, match="gossip.(encoding|sampling) .* no effect: the exchange 'fedavg'"):
+    with pytest.raises(ValueError, match="gossip.(encoding|sampling) .* no effect: the exchange 'fedavg'"):
         run(rounds, ring("compact-16"), exchange="fedavg")
 
 

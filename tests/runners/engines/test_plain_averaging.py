@@ -1,5 +1,6 @@
 """The exchanges `parameters` and `fedavg`, compared with their closed forms."""
 
+import inspect
 import warnings
 
 import networkx as nx
@@ -33,7 +34,7 @@ def test_a_server_gives_everybody_the_mean_of_all_rows() -> None:
 
 def test_neighbours_average_by_alpha() -> None:
     game = game_of()
-    *_, last = rounds(game, seed=0, moves=3, exchange="parameters")
+    *_, last = inspect.unwrap(rounds)(game, seed=0, moves=3, exchange="parameters")  # The check refuses a step of 1.
     own = np.stack([game.specs[i].private_mean() for i in game.players])
     np.testing.assert_allclose(last.means, mixing_matrix(game.graph) @ own, rtol=1e-12)
     assert last.messages == 3 * 10
@@ -49,8 +50,9 @@ def test_an_audit_hears_rows_in_place_of_parameters() -> None:
 
 def test_a_run_goes_on_from_its_state() -> None:
     states = []
-    *_, whole = rounds(game_of(), seed=0, moves=4, exchange="parameters", on_round=lambda r: states.append(r.state()))
-    *_, rest = rounds(game_of(), seed=0, moves=4, exchange="parameters", resume=states[2])
+    game = game_of(step=StepSize(0.5))
+    *_, whole = rounds(game, seed=0, moves=4, exchange="parameters", on_round=lambda r: states.append(r.state()))
+    *_, rest = rounds(game, seed=0, moves=4, exchange="parameters", resume=states[2])
     np.testing.assert_array_equal(whole.means, rest.means)
     assert (whole.messages, whole.bytes) == (rest.messages, rest.bytes)
 
@@ -69,10 +71,9 @@ def test_what_cannot_be_averaged_is_named() -> None:
         list(rounds(Game(pairs, unlike), seed=0, moves=1, exchange="parameters"))
 
 
-def test_a_step_size_that_stops_parameters_after_one_hop_is_named():
-    with pytest.warns(UserWarning, match="only one hop.*model.step.size=0.1") as caught:
+def test_a_step_size_that_stops_parameters_after_one_hop_is_refused():
+    with pytest.raises(ValueError, match="only one hop.*model.step.size=0.1"):
         play(game_of(), exchange="parameters", moves=2)
-    assert len(caught) == 1
     complete = Game(attach_alpha(nx.complete_graph(5), 0.4), game_of().specs)
     with warnings.catch_warnings(action="error"):
         play(complete, exchange="parameters", moves=2)
@@ -83,7 +84,7 @@ def test_a_step_size_that_stops_parameters_after_one_hop_is_named():
 
 def test_runs_are_judged_by_quality_and_only_plain_averages_have_a_distance_from_the_equilibrium():
     for exchange, has_distance in (("parameters", True), ("fedavg", True), ("d-psgd", False)):
-        outcome = play(game_of(), exchange=exchange, moves=30)
+        outcome = play(game_of(step=StepSize(0.5)), exchange=exchange, moves=30)
         assert outcome.headline.startswith(f"The players exchanged parameters by the method '{exchange}', so their")
         assert not outcome.diagnosis.objections
         assert (outcome.summary()["equilibrium_error"]["rms"] is not None) == has_distance

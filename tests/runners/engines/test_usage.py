@@ -1,6 +1,5 @@
-"""Each way into a run checks support once: it refuses early, and issues each warning once."""
+"""Each way into a run checks support once: it refuses early."""
 
-import warnings
 from dataclasses import replace
 
 import pytest
@@ -10,13 +9,12 @@ from nashgossip.games import FleetGame
 from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.game_features import FEATURES, pair
 from nashgossip.games.personal import Personal
-from nashgossip.runners import Cluster, Rounds, Virtual, build_game, load_experiment, run_experiment
+from nashgossip.runners import Cluster, Virtual, build_game, load_experiment, run_experiment
 from nashgossip.runners.engines.capabilities import RUN_FEATURES
 from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.runners.engines.registry import engine_of
 from nashgossip.runners.engines.usage import Usage
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology import IgnoredSettingWarning
 
 TINY = {
     "name": "tiny",
@@ -43,14 +41,7 @@ each_way = pytest.mark.parametrize("way", [by_play, by_object, by_function])
 
 
 def game_with(*settings):
-    with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):
-        return build_game(load_experiment(TINY, settings))
-
-
-def warnings_from(call, *arguments, **options):
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        call(*arguments, **options)
-    return [str(one.message) for one in caught if one.category is IgnoredSettingWarning]
+    return prepare(load_experiment(TINY, settings), examined=False).game
 
 
 @pytest.fixture
@@ -70,28 +61,27 @@ def checks(monkeypatch):
 
 @each_way
 @pytest.mark.parametrize(
-    ("name", "settings", "options", "start"),
+    ("name", "settings", "options", "message"),
     [
-        ("rounds", UNUSED_ECHO, {}, "gossip.echo (player 0) has no effect"),
-        ("rounds", [], {"exchange": "weights"}, "exchange is 'weights'"),
-        ("virtual", UNUSED_ECHO, {}, "gossip.echo (player 0) has no effect"),
-        ("fleet", ["gossip.every=2"], {"schedule": FleetSchedule()}, "gossip.every (player 0) has no effect"),
+        ("rounds", UNUSED_ECHO, {}, r"gossip.echo \(player 0\) has no effect"),
+        ("rounds", [], {"exchange": "weights"}, "unknown exchange method 'weights'"),
+        ("virtual", UNUSED_ECHO, {}, r"gossip.echo \(player 0\) has no effect"),
+        ("ray", UNUSED_ECHO, {"mode": "synchronous"}, r"gossip.echo \(player 0\) has no effect"),
+        ("ray", [], {"mode": "synchronus"}, "synchronus"),
+        ("fleet", ["gossip.every=2"], {"schedule": FleetSchedule()}, "does not support gossip.every"),
     ],
 )
-def test_python_checks_and_warns_once(way, name, settings, options, start, checks):
-    (message,) = warnings_from(way, name, game_with(*settings), **options)
-    assert message.startswith(start)
-    assert checks == [name]
+def test_python_refuses_a_setting_that_would_be_ignored(way, name, settings, options, message):
+    game = game_with(*settings)
+    with pytest.raises(ValueError, match=message):
+        way(name, game, **options)
 
 
 @each_way
-def test_ray_checks_and_warns_once_before_it_starts(way, checks):
-    def until_the_first_error():
-        with pytest.raises(ValueError, match="every is 0.5"):
-            way("ray", game_with(*UNUSED_ECHO), mode="synchronous", every=0.5)
-
-    assert len(warnings_from(until_the_first_error)) == 1
-    assert checks == ["ray"]
+@pytest.mark.parametrize("name", ["rounds", "virtual", "fleet"])
+def test_python_checks_once(way, name, checks):
+    way(name, build_game(load_experiment(TINY)))
+    assert checks == [name]
 
 
 @each_way
@@ -102,23 +92,9 @@ def test_python_refuses_on_each_way(way, name):
         way(name, game)
 
 
-def test_require_returns_whether_it_warned():
-    assert Rounds().require(game_with()) is False
-    with pytest.warns(IgnoredSettingWarning):
-        assert Rounds().require(game_with(*UNUSED_ECHO)) is True
-
-
-def test_a_stored_run_checks_once_and_warns_by_key(checks, tmp_path):
-    (message,) = warnings_from(run_experiment, TINY, UNUSED_ECHO, out=tmp_path / "run", progress=False)
-    assert message.startswith("gossip.echo has no effect")
+def test_a_stored_run_checks_once(checks, tmp_path):
+    run_experiment(TINY, out=tmp_path / "run", progress=False)
     assert checks == ["rounds"]
-
-
-def test_a_setting_of_both_the_experiment_and_a_supplied_game_warns_once():
-    plan = load_experiment(TINY, UNUSED_ECHO)
-    game = game_with(*UNUSED_ECHO)
-    (message,) = warnings_from(lambda: list(prepare(plan, game=game).playthrough()))
-    assert message.startswith("gossip.echo has no effect")
 
 
 def test_a_pair_conflicts_only_in_one_player_and_on_the_engine_that_declares_it():

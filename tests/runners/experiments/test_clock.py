@@ -9,6 +9,7 @@ from nashgossip.runners import Cluster, Deployment, Network, build_game, load_ex
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.clocks import Clock
 from nashgossip.runners.experiments.capabilities import simulates_time
+from nashgossip.runners.experiments.conditions import ignored_in, require_effect
 from nashgossip.runners.experiments.engine_settings import collapse_clock, in_one_process
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of
@@ -16,7 +17,7 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.session import new_run
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
-from nashgossip.topology import IgnoredSettingWarning, UnknownNameError
+from nashgossip.topology import UnknownNameError
 
 
 def ring(*settings, runner="ray"):
@@ -41,7 +42,7 @@ def test_simulated_time_is_prepared_like_virtual(settings):
     here = prepare(ring(*settings, runner="virtual"), examined=False)
     assert there.timing_notes[0].startswith("playing in simulated time")
     assert there.timing_notes[1:] == here.timing_notes
-    assert there.ignored == here.ignored == {}
+    assert ignored_in(there.review) == ignored_in(here.review) == {}
     as_virtual = {"name": "virtual", "in_process": True, "ray_run": None, "graphs": here.engine.graphs}
     assert replace(there.engine.traits, **as_virtual) == here.engine.traits
     assert Clock.of(there.engine) == Clock.of(here.engine)
@@ -77,13 +78,13 @@ def test_derived_settings_are_those_of_virtual():
     assert derived("runner=ray", "clock=simulated") == derived("runner=virtual") != derived("runner=ray")
 
 
-def test_the_limits_of_a_file_for_virtual_apply_only_in_simulated_time():
+def test_another_runner_keeps_the_limits_of_a_file_or_refuses_them():
     written = ring("play.mode=synchronous", "play.time_limit=5", "play.deadline=2", runner="virtual")
-    for setting in ("play.clock=simulated", "network.loss=0.1"):
-        play = load_experiment(written, ["play.runner=ray", setting]).play
-        assert (play.time_limit, play.deadline) == (5, 2)
-    with pytest.warns(IgnoredSettingWarning, match="has no effect: .* in real time; set play.clock=simulated"):
-        assert not simulates_time(load_experiment(written, ["play.runner=ray"]))
+    on_ray = load_experiment(written, ["play.runner=ray"])
+    assert (on_ray.play.time_limit, on_ray.play.deadline) == (5, 2)
+    assert simulates_time(on_ray)
+    with pytest.raises(ExperimentError, match="play.time_limit is 5"):
+        prepare(load_experiment(written, ["play.runner=rounds"]))
 
 
 def test_settings_of_the_other_clock_are_explained():
@@ -91,8 +92,8 @@ def test_settings_of_the_other_clock_are_explained():
         prepare(ring("play.clock=real", "network.loss=0.1"))
     with pytest.raises(ExperimentError, match="'ray' in simulated time does not .* set cluster.on_failure=restart"):
         prepare(ring("network.loss=0.1", "cluster.on_failure=skip"))
-    with pytest.warns(IgnoredSettingWarning, match="play.rate has no effect: .* set play.clock=real, or leave it out"):
-        prepare(ring("play.clock=simulated", "play.rate=5"), examined=False)
+    with pytest.raises(ExperimentError, match="play.rate has no effect: .* set play.clock=real, or leave it out"):
+        require_effect(prepare(ring("play.clock=simulated", "play.rate=5"), examined=False).review)
 
 
 def test_the_engine_object_checks_its_options():

@@ -1,4 +1,4 @@
-"""On every engine a changed key of an experiment changes the result, warns, is refused, or is listed with a reason.
+"""On every engine a changed key of an experiment changes the result, is refused, or is listed with a reason.
 
 The quick tests change each key alone, in a game of synthetic data. The slow test also changes it in a context in which
 it should have an effect, and for a family and a black box on a table. It prints the counts:
@@ -11,8 +11,8 @@ arguments of the engine counts as `passed on`; tests/runners/engines/cluster tes
 
 import contextlib
 import dataclasses
+import inspect
 import typing
-import warnings
 from functools import cache
 
 import networkx as nx
@@ -21,15 +21,16 @@ import pandas as pd
 import pytest
 from pydantic import BaseModel
 
-from nashgossip.runners import Duration, Experiment, Network, Playthrough, build_game
+from nashgossip.runners import Duration, Experiment, Network, Playthrough
 from nashgossip.runners.engines import functions
+from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.engine_settings import automatic_clock
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.defence import OneDefenceSection
 from nashgossip.runners.experiments.sections.privacy.keys import OnePrivacySection
 from nashgossip.runners.experiments.sections.verifier.keys import OneVerifierSection
-from nashgossip.topology import IgnoredSettingWarning, attach_alpha, trust, write_graph
+from nashgossip.topology import attach_alpha, trust, write_graph
 from nashgossip.topology._support import names
 
 from ...summaries import answer_here
@@ -308,7 +309,7 @@ PROBES = {
 RAY = ("ray asynchronous", "ray synchronous")
 TRACKERS = "chooses where metrics are sent; tests/runners/runs/test_observers.py tests it"
 
-# Key → why a change may leave the result as it is without a warning, and on which engines; on all if none is named.
+# Key → why a change may leave the result as it is without a refusal, and on which engines; on all if none is named.
 LISTED = {
     "name": ("names the directory and the report",),
     "description": ("is shown in the terminal and in the report",),
@@ -347,7 +348,7 @@ LISTED = {
     **{f"observe.wandb.{key}": (TRACKERS,) for key in ("project", "entity", "online")},
 }
 
-VERDICTS = ("changes", "passed on", "warns", "listed", "refused", "unchanged")
+VERDICTS = ("changes", "passed on", "unused", "listed", "refused", "unchanged")
 """A key is counted under the first of these that one of its probes has; `unchanged` if the key had that value."""
 
 OWN_PARTS = """
@@ -433,20 +434,18 @@ def files(tmp_path_factory):
 
 class Observed(typing.NamedTuple):
     experiment: Experiment
-    warnings: list
+    unused: list
     result: int
     handed_over: str | None
 
 
 @cache
 def observe(settings):
-    """The warnings, a hash of what is played and measured, and the arguments for Ray; None if it is refused."""
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always", IgnoredSettingWarning)
-        try:
-            ready = prepare(experiment_of(BASE, settings=settings), answer_here)
-        except ValueError:
-            return None
+    """The unused keys, a hash of what is played and measured, and the arguments for Ray; None if it is refused."""
+    try:
+        ready = prepare(experiment_of(BASE, settings=settings), answer_here)
+    except ValueError:
+        return None
     plan, runner, options, handed_over = ready.experiment, ready.experiment.play.runner, ready.options, None
     if runner == "ray" and ready.engine.traits.simulated:
         handed_over = repr({**options, "graphs": None})
@@ -459,7 +458,7 @@ def observe(settings):
             options["mode"] = "synchronous"
     game = ready.game
     if plan.data.where == "players":
-        game = build_game(experiment_of(BASE, settings=[*settings, "data.where=driver"]))
+        game = prepare(experiment_of(BASE, settings=[*settings, "data.where=driver"]), examined=False).game
     options = {**options, "seed": plan.seed, "moves": plan.play.moves, "measurements": ready.measurements}
     if plan.data.source == "words":  # the classifier is used outside the engine
         steps = Playthrough(game, runner, examiner=ready.examiner, **options)
@@ -471,9 +470,9 @@ def observe(settings):
                 [rows and dict(rows.arrays) for rows in one.samples.values()],
                 repr((one.figures, one.scores, one.regret_estimates, [b.gains for b in one.baselines.values()])),
             )
-            for one in functions.ENGINES[runner](game, **options)
+            for one in inspect.unwrap(functions.ENGINES[runner])(game, **options)
         ]
-    messages = [str(one.message) for one in caught if one.category is IgnoredSettingWarning]
+    messages = list(ignored_in(ready.review).values())
     return Observed(plan, messages, hash(to_bytes(seen)), handed_over)
 
 
@@ -499,13 +498,13 @@ def verdict_of(key, engine, context):
         return verdict_of(key, engine, [*context, "play.clock=simulated"])
     if (before := observe(settings)) and before.experiment == after.experiment:
         return "unchanged"
-    named = [message.split()[0] for message in after.warnings]
+    named = [message.split()[0] for message in after.unused]
     if any(f"{key}.".startswith(f"{name}.") for name in named):
-        # The warning must be true. Two settings still change the rows, as their warnings say.
+        # The reason must be true. Two settings still change the rows, as their reasons say.
         assert key in ("data.test_share", "data.stream.shared") or before is None or before.result == after.result, (
-            after.warnings
+            after.unused
         )
-        return "warns"
+        return "unused"
     if before is None or before.result != after.result:
         return "changes"
     if before.handed_over != after.handed_over:

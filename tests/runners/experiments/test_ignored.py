@@ -1,25 +1,25 @@
-"""Warnings about settings without effect reach the user once, and stay with what is stored."""
+"""Settings without effect are refused, and a network chooses an engine that simulates it."""
 
 import json
 import warnings
 
 import networkx as nx
+import numpy as np
+import pandas as pd
 import pytest
 import yaml
 from typer.testing import CliRunner
 
+from nashgossip import run_data, study_data
 from nashgossip.runners import (
     build_game,
     experiment_names,
     load_experiment,
     load_study,
-    read_run,
     read_study,
-    rounds,
     run_experiment,
     study,
     study_names,
-    write_report,
 )
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.conditions import ignored_in, review_settings
@@ -47,29 +47,52 @@ def warned(call, *arguments, **options):
     return result, [str(one.message) for one in ours]
 
 
-@pytest.mark.slow
-def test_a_run_warns_once_and_keeps_the_warning(tmp_path):
-    run, messages = warned(run_experiment, "ring", ["play.moves=3", EVENTS], out=str(tmp_path / "run"))
-    assert messages == [NO_KIND]
-    assert read_run(run.path).notes == (NO_KIND,)
-    assert "changes.events has no effect" in write_report(run.path).read_text()
-    assert warned(build_game, run.experiment)[1] == [NO_KIND]
-    assert warned(prepare, run.experiment, game=build_game(load_experiment("ring")))[1] == [NO_KIND]
+@pytest.mark.parametrize(
+    "command", [["run"], ["topology"], ["study"], ["study", "--forecast"], ["slurm", "run"]], ids=" ".join
+)
+def test_commands_refuse_before_they_write_anything(command, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    result = CliRunner().invoke(app, [*command, "ring", "--set", EVENTS])
+    assert result.exit_code == 2
+    assert NO_KIND in " ".join(result.stderr.split())
+    assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.slow
-def test_commands_print_the_warning_once(tmp_path):
-    run, settings = str(tmp_path / "run"), ["--set", EVENTS, "--set", "play.moves=3"]
-    for command in (
-        ["run", "ring", *settings, "--out", run, "--json"],
-        ["resume", run, "--moves", "4", "--json"],
-        ["topology", "ring", *settings, "--json"],
-        ["study", "ring", *settings, "--jobs", "1", "--out", str(tmp_path / "study"), "--json"],
-    ):
-        result = CliRunner().invoke(app, command)
-        assert result.exit_code == 0
-        assert json.loads(result.stdout)
-        assert result.stderr.count("changes.events") == result.stderr.count(f"warning: {NO_KIND}\n") == 1
+def test_a_stored_run_keeps_its_unused_settings_and_refuses_new_ones(tmp_path):
+    run = run_experiment("ring", TINY, out=tmp_path / "run", progress=False)
+    file = tmp_path / "run" / "experiment.yaml"
+    content = yaml.safe_load(file.read_text())
+    content["play"]["rate"] = 5.0
+    file.write_text(yaml.safe_dump(content))
+    resume = ["resume", str(run.path), "--moves", "3", "--json"]
+    refused = CliRunner().invoke(app, [*resume, "--set", "play.patience=5"])
+    assert (refused.exit_code, refused.stderr.count("has no effect")) == (2, 1)
+    assert json.loads(CliRunner().invoke(app, resume).stdout)["moves"] == 3 * run.summary["players"]
+
+
+def test_a_built_in_experiment_loses_the_keys_that_the_settings_leave_idle():
+    assert load_experiment("digits").play.rate == 10
+    synchronous = load_experiment("digits", ["play.mode=synchronous"])
+    assert not ignored_in(review_settings(synchronous))
+    assert synchronous.model_copy(update={"play": load_experiment("digits").play}) == load_experiment("digits")
+
+
+def test_a_network_chooses_the_engine_unless_one_is_named():
+    assert load_experiment("ring").play.runner == "rounds"
+    assert load_experiment("ring", ["network.loss=0.2"]).play.runner == "virtual"
+    assert load_experiment("ring", ["network.loss=0.2", "play.runner=ray"]).play.runner == "ray"
+    assert load_experiment("ring", ["network.loss=0.2", "play.exchange=fedavg"]).play.mode == "synchronous"
+
+
+def test_a_frame_with_a_network_is_simulated(tmp_path):
+    frame = pd.DataFrame({"x": np.random.default_rng(0).normal(size=90), "site": list("abc") * 30})
+    settings = TINY | {"model.family": "gaussian", "after_play": []}
+    lossy = settings | {"network.loss": 0.5}
+    run = run_data(frame, player="site", settings=lossy, out=tmp_path / "run", progress=False)
+    assert run.summary["runner"] == "virtual"
+    vary = {"network": [{}, {"loss": 0.5}]}
+    found = study_data(frame, player="site", settings=settings, vary=vary, seeds=1, jobs=1, out=tmp_path / "study")
+    assert found.table["runner"].to_pylist() == ["virtual", "virtual"]
 
 
 @pytest.mark.parametrize(
@@ -77,7 +100,7 @@ def test_commands_print_the_warning_once(tmp_path):
     [
         ("digits", ["data.noise=0.1"], "data.noise"),
         ("digits", ["model.dimension=7"], "model.dimension"),
-        ("digits", ["play.mode=synchronous"], "play.rate"),
+        ("digits", ["play.mode=synchronous", "rate=5"], "play.rate"),
         ("digits", ["cluster={on_failure: skip, restarts: 1}"], "cluster.restarts"),
         ("digits", ["cluster.address=auto", "play.workers=1"], "play.workers"),
         ("ring", ["privacy.players={3: {delta: 0.001}}"], "privacy.players.3.delta"),
@@ -100,24 +123,21 @@ def test_commands_print_the_warning_once(tmp_path):
         ("elastic", ["network.latency={kind: trace, trace: [1], mean: 3}"], "network.latency.mean"),
     ],
 )
-def test_a_setting_without_effect_beside_another_one_warns(name, settings, key):
-    (message,) = warned(prepare, load_experiment(name, settings), examined=False)[1]
-    assert message.startswith(f"{key} has no effect: ")
-    assert message.endswith("leave it out")
+def test_a_setting_without_effect_beside_another_one_is_refused(name, settings, key, tmp_path):
+    with pytest.raises(ValueError, match=f"^{key} has no effect: .*leave it out$"):
+        run_experiment(name, settings, out=tmp_path / "run")
+    assert not (tmp_path / "run").exists()
 
 
 @pytest.mark.parametrize("setting", ["topology.directed=true", "alpha.edges=[[0, 1, 0.5]]", "data.stream={rows: 5}"])
-def test_settings_that_a_release_accepted_on_arrays_warn(setting):
-    small = "topology.arguments.n=20"
-    game, (message,) = warned(build_game, load_experiment("fleet", [small, setting]))
-    assert message.startswith(f"{setting.partition('=')[0]} has no effect: a graph of arrays")
-    assert (game.anchors == build_game(load_experiment("fleet", [small])).anchors).all()
+def test_settings_of_single_players_are_refused_on_arrays(setting):
+    with pytest.raises(ValueError, match=f"{setting.partition('=')[0]} has no effect: a graph of arrays"):
+        build_game(load_experiment("fleet", ["topology.arguments.n=20", setting]))
 
 
-def test_an_unknown_choice_for_isolated_players_warns():
-    graph, messages = warned(attach_alpha, nx.empty_graph(2), isolated="refuze")
-    assert messages == ["isolated is 'refuze', expected one of: refuse, alone; it is treated as 'alone'"]
-    assert graph.edges[0, 0]["alpha"] == 1
+def test_an_unknown_choice_for_isolated_players_is_refused():
+    with pytest.raises(ValueError, match="'refuze'; did you mean 'refuse'"):
+        attach_alpha(nx.empty_graph(2), isolated="refuze")
 
 
 @pytest.mark.slow
@@ -134,7 +154,7 @@ def test_built_in_studies_have_no_setting_without_effect(name):
     file, reviews = load_study(name, ["seeds=1"]).whole(), []
     base = file.base()
     trials = plan_trials(file, base, lambda plan: reviews.append(review_settings(plan)))
-    ignored = [text for text in ignored_in(*reviews).values() if "for a generated network" not in text]
+    ignored = ignored_in(*reviews).values()
     assert [*ignored, *overwrite_warnings(file, base, [one.values for one in trials])] == []
 
 
@@ -204,17 +224,32 @@ SHAPES = {"shape": {"five": {"topology": {"generator": "path", "arguments": {"n"
         ({"size": ["small"]}, {"variants": SIZES, "settings": ["size=large"]}, "set.size has no effect: vary.size"),
         ({"alpha.self_weight": [0.2]}, {"settings": ["self_weight=0.5"]}, "set.self_weight has no effect: vary.alpha"),
         ({"alpha": [{"scheme": "degree"}]}, {"fixed": {"alpha.self_weight": 0.5}}, "set.alpha.self_weight has no"),
-        ({"privacy.delta": [1e-5, 1e-4]}, {}, "privacy.delta has no effect: privacy.epsilon is not finite"),
         ({"privacy.epsilon": [1, float("inf")]}, {"fixed": {"privacy.clip": 3}}, None),
         ({"description": ["a", "b"]}, {}, "vary.description has no effect: trials are the same for all of its values"),
-        ({"data.noise": [0.1, 0.2]}, {"experiment": "digits", "fixed": {"runner": "rounds"}}, "data.noise has no"),
     ],
 )
-def test_a_study_warns_once_of_a_setting_that_is_replaced_or_without_effect(tmp_path, vary, more, expected):
+def test_a_study_warns_once_of_a_setting_that_is_replaced(tmp_path, vary, more, expected):
     found, messages = play_study(tmp_path, vary, **more)
     assert not found.failed
     assert [note for note in read_study(tmp_path).notes if "spends ε again" not in note] == list(messages)
     assert [message[: len(expected or "")] for message in messages] == [expected] * (expected is not None)
+
+
+@pytest.mark.parametrize(
+    ("key", "fixed", "unused", "used"),
+    [
+        ("gossip.echo", {"gossip.echo": 0.2}, {"play.exchange": ["fedavg"]}, {"play.exchange": ["fedavg", "data"]}),
+        ("privacy.delta", {"privacy.delta": 1e-4}, {}, {"privacy": [{}, {"epsilon": 1, "delta": 1e-4, "clip": 3}]}),
+        ("conduct.share", {"conduct.behaviour.kind": "free-rider"}, {"conduct.share": [0.01]}, {"share": [0.01, 0.3]}),
+    ],
+)
+def test_a_study_refuses_a_setting_only_if_no_trial_uses_it(key, fixed, unused, used, tmp_path):
+    with pytest.raises(ValueError, match=f"{key} has no effect"):
+        play_study(tmp_path / "study", unused, fixed)
+    assert not (tmp_path / "study").exists()
+    found, messages = play_study(tmp_path / "study", used, fixed)
+    assert not found.failed
+    assert not [message for message in messages if message.startswith(key)]
 
 
 def test_another_runner_does_not_drop_the_exchange_of_a_file_in_silence():
@@ -224,13 +259,7 @@ def test_another_runner_does_not_drop_the_exchange_of_a_file_in_silence():
         "model": {"family": "gaussian"},
         "play.exchange": "fedavg",
     }
-    with pytest.warns(IgnoredSettingWarning, match="play.exchange has no effect: the runner 'fleet' exchanges data"):
-        experiment_of(content, settings=["play.runner=fleet"])
+    with pytest.raises(ValueError, match="play.exchange is 'fedavg', which the runner 'fleet' does not support"):
+        prepare(experiment_of(content, settings=["play.runner=fleet"]))
     play = experiment_of(content, settings=["play.runner=virtual"]).play
     assert (play.exchange, play.mode) == ("fedavg", "synchronous")
-
-
-def test_a_misspelt_exchange_warns():
-    game = build_game(load_experiment("ring"))
-    with pytest.warns(IgnoredSettingWarning, match="exchange is 'fedavgg', expected one of: data, d-psgd, fedavg"):
-        next(rounds(game, seed=0, moves=1, exchange="fedavgg"))

@@ -7,11 +7,11 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import Duration
+from nashgossip.runners.experiments.conditions import ignored_in, require_effect
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.changes import graph_files
-from nashgossip.topology import IgnoredSettingWarning
 
 pytestmark = pytest.mark.filterwarnings("error::nashgossip.topology.IgnoredSettingWarning")
 
@@ -152,10 +152,11 @@ def test_an_origin_must_fit_the_files():
         ("network.partitions=[{start: 50, end: 60, groups: [[0]]}]", "network.partitions has no effect"),
     ],
 )
-def test_times_after_the_end_warn_if_the_end_is_known(setting, message):
-    with pytest.warns(IgnoredSettingWarning, match=message):
-        ready(setting, events="50,1,down")
-    assert ready(setting, "play.mode=synchronous").ignored == ready(setting, "play.moves=51").ignored == {}
+def test_times_after_the_end_are_refused_if_the_end_is_known(setting, message):
+    with pytest.raises(ExperimentError, match=message):
+        require_effect(ready(setting, events="50,1,down").review)
+    for other in ("play.mode=synchronous", "play.moves=51"):
+        assert not ignored_in(ready(setting, other).review)
     assert "may have no effect: its first change is at time 50" in notes(ready(setting, "play.mode=synchronous"))
     assert "no effect" not in notes(ready(setting, "play.mode=synchronous", "play.moves=51"))
 
@@ -215,8 +216,8 @@ def test_graph_files_get_their_weights_from_alpha():
     assert links(monday) == links(prepared.game.graph)
     assert links(tuesday) == {("bob", "ann"): 0.6, ("cy", "ann"): 0.2, ("ann", "bob"): 0.8, ("ann", "cy"): 0.8}
     assert tuesday.edges["dee", "dee"]["alpha"] == 1
-    with pytest.warns(IgnoredSettingWarning, match="changes.files never changes the graph: the run ends at time 4"):
-        ready(*days, "play.moves=4")
+    with pytest.raises(ExperimentError, match="changes.files never changes the graph: the run ends at time 4"):
+        require_effect(ready(*days, "play.moves=4").review)
     with pytest.raises(
         ExperimentError, match="tuesday.csv, which may only link players of the topology, names .*'eve'"
     ):
@@ -264,8 +265,8 @@ def test_windows_and_origins_may_have_units():
 def test_clocks_that_miss_contacts_are_reported():
     prepared = ready(*CONTACTS, "network.compute=5", contacts="t,i,j\n0,1,2\n4,2,3")
     assert "a window is shorter than the mean compute time of 5" in prepared.timing_notes[-1]
-    with pytest.warns(IgnoredSettingWarning, match="does not follow the simulated clock with play.mode=synchronous"):
-        ready(*CONTACTS, "play.mode=synchronous")
+    with pytest.raises(ExperimentError, match="does not follow the simulated clock with play.mode=synchronous"):
+        require_effect(ready(*CONTACTS, "play.mode=synchronous").review)
 
 
 @pytest.mark.parametrize(

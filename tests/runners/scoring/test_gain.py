@@ -1,7 +1,6 @@
 """The gain over training alone, from the baseline to the summary, the files, the report and studies."""
 
 import json
-import warnings
 from dataclasses import replace
 
 import networkx as nx
@@ -15,11 +14,11 @@ from nashgossip.games import ClassConditional, Game, Gaussian, PlayerSpec, Priva
 from nashgossip.runners import Measurements, load_experiment, play, read_run, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.summary import run_summary
+from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.reports.plots.gains import draw_gains
 from nashgossip.runners.reports.run_page import render_report
 from nashgossip.topology import attach_alpha
-from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 FAMILY = Gaussian((8,))
 SMALL = ["play.runner=rounds", "topology.arguments.n=4", "play.moves=4", "play.samples=30", "play.measure=0"]
@@ -178,10 +177,8 @@ def test_a_family_with_another_class_variable_than_the_test_rows_does_not_classi
 
 def test_a_baseline_without_effect_is_reported_only_if_no_rows_are_held_out():
     settings = [*SMALL, *TABLE, "model={kind: naive-bayes}", "data.holdout=0", "play.baseline=true"]
-    with pytest.warns(IgnoredSettingWarning, match="play.baseline has no effect"):
-        prepare(load_experiment("ring", settings))
-    with warnings.catch_warnings(action="error"):
-        prepare(load_experiment("ring", [*settings, "data.train_rows=20"]))
+    assert list(ignored_in(prepare(load_experiment("ring", settings)).review)) == ["play.baseline"]
+    assert not ignored_in(prepare(load_experiment("ring", [*settings, "data.train_rows=20"])).review)
 
 
 def test_a_model_without_a_density_is_compared_by_its_classes():

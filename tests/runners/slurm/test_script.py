@@ -117,10 +117,10 @@ def test_study_whose_first_point_alone_is_impossible_gets_a_script():
 
 
 @pytest.mark.parametrize(("other", "expected"), [("star", 1), ("random_labeled_tree", 0)])
-def test_study_warns_once_of_a_setting_that_has_no_effect_at_any_point(other, expected):
+def test_study_refuses_a_setting_that_has_no_effect_at_any_point(other, expected):
     command = ["slurm", "study", "ring", "--set=topology.seed=3", f"--vary=topology.generator=ring,{other}"]
     result = CliRunner().invoke(app, command)
-    assert result.exit_code == 0, result.output
+    assert result.exit_code == 2 * expected, result.output
     assert result.output.count("topology.seed has no effect") == expected
 
 

@@ -25,7 +25,41 @@ _LEAST_BACKGROUND = 0.1
 """The least share of an image's lines that its background covers."""
 
 _SAMPLED_ROWS = 200
-"""The number of rows in which that share is measured."""
+"""The number of rows in which that share and the bulk are measured."""
+
+_TAIL = 0.03
+"""The share of an array's values at each end that may be outliers, such as saturated pixels."""
+
+_BEND = 0.5
+"""The distance from the bulk, relative to its width, at which outliers begin to be compressed."""
+
+
+class Bulk(NamedTuple):
+    """The interval that holds most values of an array. Those outside it are compressed logarithmically."""
+
+    low: float
+    high: float
+
+    @staticmethod
+    def of(values: NDArray[Any]) -> "Bulk | None":
+        """Returns the bulk of values, `[n, *shape]`, if outliers would squeeze it into a small part of their range."""
+        low, high = np.quantile(values[:: math.ceil(len(values) / _SAMPLED_ROWS)].astype(float), [_TAIL, 1 - _TAIL])
+        whole = float(values.max()) - float(values.min())
+        return Bulk(float(low), float(high)) if 0 < high - low < _NARROW * whole else None
+
+    def compressed(self, values: NDArray[Any]) -> NDArray[Any]:
+        """Returns the values with the outliers moved close to the bulk."""
+        return self._with_excess(values, np.log1p)
+
+    def restored(self, values: NDArray[Any]) -> NDArray[Any]:
+        """The inverse of `compressed`."""
+        return self._with_excess(values, np.expm1)
+
+    def _with_excess(self, values: NDArray[Any], function: np.ufunc) -> NDArray[Any]:
+        unit = _BEND * (self.high - self.low)
+        inside = values.astype(float).clip(self.low, self.high)
+        excess = values - inside
+        return np.asarray(inside + np.sign(excess) * unit * function(np.abs(excess) / unit))
 
 
 class ArrayRange(NamedTuple):

@@ -22,7 +22,7 @@ from ...encoding import (
     standardising,
 )
 from ...protocol import Array, State, UnsuitableDataError
-from .ranges import ArrayRange, fitted_range
+from .ranges import ArrayRange, Bulk, fitted_range
 
 _MOST_CLIPPED = 0.2
 """The share of pixels below −0.5 or above 1.5 from which samples seem to have another scale."""
@@ -35,9 +35,9 @@ _MARGIN = 0.25
 class RowArray:
     """Encodes all variables but the label as one array.
 
-    A single array with several axes, or a vector of pixels, gets values between 0 and 1; see `fitted_range`. An image
-    gets the shape `[channels, height, width]`. Other rows form a matrix, in which numbers are standardised, bits are 0
-    or 1, and categories are one-hot. Samples of an array stay in its range, also if it is a part of the matrix.
+    A single array with several axes, or a vector of pixels, gets values between 0 and 1; see `fitted_range` and `Bulk`.
+    An image gets the shape `[channels, height, width]`. Other rows form a matrix, in which numbers are standardised,
+    bits are 0 or 1, and categories are one-hot. Samples of an array stay in its range, also as a part of the matrix.
 
     The scale follows the training rows. That of the first rows would not do, because under label skew a column can be
     almost constant at one player.
@@ -60,6 +60,7 @@ class RowArray:
         self.is_array = is_single_array(self._variables)
         self.shape = network_shape(self._variables)
         self._channels_last = self.is_array and has_channels_last(self._variables[0])
+        self._bulk: Bulk | None = None
         self._shift: Any = 0.0
         self._scale: Any = 1.0
         self._span = [0.0, 0.0]  # The least and the largest encoded value of the rows that set the scale.
@@ -71,7 +72,9 @@ class RowArray:
 
         `sizes` holds the number of rows from each source.
         """
-        self.ranges = {name: fitted_range(before, rows[name], sizes) for name, before in self.ranges.items()}
+        if len(self.shape) > 1:
+            self._bulk = Bulk.of(rows[self._variables[0].name])
+        self.ranges = {name: fitted_range(old, self._array(rows, name), sizes) for name, old in self.ranges.items()}
         values = self._matrix(rows)
         if self._is_image:
             (only,) = self.ranges.values()
@@ -112,6 +115,8 @@ class RowArray:
         values = self._clipped(samples.reshape(len(samples), -1)).astype(np.float64)
         values *= self._scale
         values += self._shift
+        if self._bulk is not None:
+            values = self._bulk.restored(values)
         arrays = dict(labels)
         for v, place in zip(self._variables, self._columns, strict=True):
             columns = values[:, place]
@@ -124,21 +129,26 @@ class RowArray:
     def state(self) -> State:
         """Returns the scale."""
         ranges = [list(one) for one in self.ranges.values()]
-        return {"ranges": ranges, "shift": np.array(self._shift), "scale": np.array(self._scale), "span": self._span}
+        state = {"ranges": ranges, "shift": np.array(self._shift), "scale": np.array(self._scale), "span": self._span}
+        return state if self._bulk is None else state | {"bulk": list(self._bulk)}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self.ranges |= {name: ArrayRange(*one) for name, one in zip(self.ranges, state["ranges"], strict=False)}
         self._shift, self._scale = np.array(state["shift"]), np.array(state["scale"])
         self._span = list(state["span"])
+        self._bulk = Bulk(*state["bulk"]) if "bulk" in state else None
 
     @property
     def _is_image(self) -> bool:
         return len(self.shape) > 1 or (self.is_array and bool(self.ranges[self._variables[0].name].is_pixels))
 
+    def _array(self, rows: Batch, name: str) -> NDArray[Any]:
+        return rows[name] if self._bulk is None else self._bulk.compressed(rows[name])
+
     def _matrix(self, rows: Batch) -> NDArray[Any]:
         if self.is_array:
-            return rows[self._variables[0].name].reshape(len(rows), -1)
+            return self._array(rows, self._variables[0].name).reshape(len(rows), -1)
         return np.hstack([one_hot_columns(v, rows) for v in self._variables])
 
     def _scaled(self, values: NDArray[Any]) -> NDArray[np.float32]:

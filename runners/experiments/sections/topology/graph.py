@@ -8,6 +8,7 @@ from typing import Any
 import networkx as nx
 
 from .....topology import attach_alpha, generate_graph, read_graph
+from .....topology._support.ignored import report_ignored
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.roles import Roles
 from .....topology._support.values.mappings import without
@@ -22,7 +23,7 @@ from ..player_names import PlayerNames
 from ..section import given, require_unused
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
-from .self_loops import IGNORED_LOOPS, mixing_weights, unused_loops
+from .self_loops import mixing_weights, unused_loops
 
 _WEIGHT_KEYS = {"scheme", "self_weight", "edges"}
 """The keys of the section `alpha` that choose the weights."""
@@ -121,8 +122,7 @@ def graph_with_alpha(
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
     `sizes` holds the number of rows of each player, which the scheme `size` needs. Without `names`, the section can
-    name only nodes. If the default self-weight replaces weighted self-loops, the graph's attribute `IGNORED_LOOPS` has
-    the reason to refuse it.
+    name only nodes. Weighted self-loops that the default self-weight replaces are passed to `report_ignored`.
     """
     names = names or PlayerNames(list(graph))
     self_weight: Any = section.self_weight
@@ -152,10 +152,9 @@ def graph_with_alpha(
     weighted = attach_alpha(
         graph, self_weight, scheme, sizes=dict(sizes) if scheme == "size" else None, alpha=explicit, isolated="alone"
     )
-    weighted.graph.pop(IGNORED_LOOPS, None)  # The graph may be that of a stored run.
-    warning = unused_loops(graph, section)
-    if warning and _default_scheme(graph, explicit) != "explicit":
-        weighted.graph[IGNORED_LOOPS] = warning
+    unused = unused_loops(graph, section)
+    if unused and _default_scheme(graph, explicit) != "explicit":
+        report_ignored("topology", unused)
     return weighted
 
 

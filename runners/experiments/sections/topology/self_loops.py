@@ -10,9 +10,6 @@ from .....topology.graph import TOLERANCE, is_nonnegative, names_of
 from ..section import given
 from .keys import AlphaSection
 
-IGNORED_LOOPS = "ignored_loops"
-"""The attribute of a weighted graph that holds its `unused_loops`."""
-
 
 def mixing_weights(graph: Any) -> dict[tuple[Hashable, Hashable], float] | None:
     """Returns the weight of each directed edge, if there are self-loops and the weights into each player sum to 1.

@@ -109,9 +109,8 @@ def test_a_server_needs_rounds_and_settings_of_rows_have_no_effect():
         play(gaussians(None), "virtual", exchange="fedavg")
     with pytest.raises(ExchangeError, match="does not support a barrier among neighbours"):
         play(gaussians("fedavg"), "virtual", mode="neighbours")
-    with pytest.warns(UserWarning, match="gossip.echo .* has no effect: the exchange 'd-psgd' does not use it"):
-        *_, last = rounds(gaussians("d-psgd", gossip=Gossip(echo=0.5)), seed=0, moves=3)
-    assert last.means.tobytes() == list(rounds(gaussians("d-psgd"), seed=0, moves=3))[-1].means.tobytes()
+    with pytest.raises(ValueError, match="gossip.echo .* has no effect: the exchange 'd-psgd' does not use it"):
+        next(rounds(gaussians("d-psgd", gossip=Gossip(echo=0.5)), seed=0, moves=3))
 
 
 @pytest.mark.parametrize(("compute", "ends", "measured"), [(1.0, 8.0, [0, 4, 8]), (3.0, 9.0, [0, 6, 9])])

@@ -173,7 +173,7 @@ def test_rows_for_which_the_output_overflows_get_equal_probabilities():
     ],
 )
 def test_settings_of_the_personal_model_that_an_exchange_ignores_are_named(personal, message):
-    with pytest.warns(UserWarning, match=message):
+    with pytest.raises(ValueError, match=message):
         next(rounds(classifiers("fedavg", personal), seed=0, moves=1))
 
 

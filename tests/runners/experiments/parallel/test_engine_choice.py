@@ -8,6 +8,7 @@ import pytest
 from threadpoolctl import threadpool_info, threadpool_limits
 
 from nashgossip.runners import load_experiment
+from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.parallel.choice import with_chosen_engine, with_parallel_advice
@@ -55,7 +56,7 @@ def test_forty_players_get_one_local_process_per_core(file):
     assert dump_experiment(replayed.experiment) == dump_experiment(chosen.experiment)
     in_one_process = prepare(load_experiment(written, ["play.runner=rounds"]), examined=False)
     assert in_one_process.engine == ready.engine
-    assert not in_one_process.ignored
+    assert not ignored_in(in_one_process.review)
 
 
 @pytest.mark.slow

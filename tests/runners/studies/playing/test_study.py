@@ -237,7 +237,7 @@ def test_a_study_of_which_nothing_plays_says_so(tmp_path: Path) -> None:
 
 def test_settings_that_no_trial_uses_are_refused_before_play(tmp_path: Path) -> None:
     with pytest.raises(ExperimentError, match="network.loss is 0.5, which the runner 'rounds' does not support"):
-        study({**SMALL, "vary": {"network.loss": [0, 0.5]}}, out=tmp_path / "none")
+        study({**SMALL, "vary": {"network.loss": [0, 0.5]}}, settings=["play.runner=rounds"], out=tmp_path / "none")
     assert not (tmp_path / "none").exists()
 
 

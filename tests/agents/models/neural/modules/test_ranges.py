@@ -109,3 +109,15 @@ def test_pixels_beside_an_amount_stay_in_their_range(pixels, white):
     rows = restored.decode(3 * normal(65), {})
     assert (rows["x"].min(), rows["x"].max()) == (0, white)
     assert rows["amount"].max() > 1
+
+
+@pytest.mark.parametrize("unit", [1.0, 1 / 65535])
+@pytest.mark.parametrize("outlier", [65535, -32768])
+def test_a_few_saturated_pixels_do_not_squeeze_a_scan(outlier, unit):
+    scans = 150 * DIGITS + 200 + 20 * normal(8, 8)
+    is_outlier = uniform(8, 8) < 0.002
+    encoder, rows, encoded = fitted([unit * np.where(is_outlier, outlier, scans)])
+    assert np.ptp(encoded[:, 0][~is_outlier]) > 1 / 3
+    restored = RowArray(Space((Variable("x", "real", (8, 8)),)), None)
+    restored.load(encoder.state())
+    np.testing.assert_allclose(restored.decode(encoded, {})["x"], rows, rtol=1e-4, atol=0.01 * unit)

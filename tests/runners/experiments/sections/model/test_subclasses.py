@@ -18,7 +18,6 @@ from nashgossip.runners import Rounds, build_game, load_experiment, play
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES, PRIVATE_KINDS, find_kind
 from nashgossip.topology import UnknownNameError, trust
-from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
 
@@ -200,16 +199,15 @@ def test_a_model_gets_the_label_if_it_declares_or_uses_it(model, experiment):
     assert ("label" in build_game(experiment(model)).specs[0].variables) == (model is not Undeclared)
 
 
-def test_an_undeclared_model_that_rejects_the_label_does_not_get_it(experiment):
-    with pytest.warns(IgnoredSettingWarning, match="does not get the label, because its constructor rejects it"):
-        assert build_game(experiment(Clusters)).specs[0].variables.names == ("x",)
+def test_an_undeclared_model_that_rejects_the_label_is_refused(experiment):
+    with pytest.raises(ValueError, match="does not get the label, because its constructor rejects it"):
+        build_game(experiment(Clusters))
 
 
 @pytest.mark.parametrize("model", [OwnConstructor, OwnRows])
-def test_a_subclass_that_was_written_without_the_label_still_plays(model, experiment):
-    with pytest.warns(IgnoredSettingWarning, match="does not get the label, because it replaces __init__, learn or"):
-        game = build_game(experiment(model))
-    assert play(game, Rounds(), moves=1, measure=5).after[0].space.names == ("x",)
+def test_a_subclass_that_would_lose_the_label_is_refused(model, experiment):
+    with pytest.raises(ValueError, match="does not get the label, because it replaces __init__, learn or"):
+        build_game(experiment(model))
 
 
 @pytest.mark.parametrize(

@@ -297,7 +297,10 @@ def test_graph_files_are_needed_and_read(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        (["network.loss=0.5"], "network.loss is 0.5, .* 'rounds' does not support; set play.runner=virtual"),
+        (
+            ["network.loss=0.5", "runner=rounds"],
+            "network.loss is 0.5, .* 'rounds' does not support; set play.runner=virtual",
+        ),
     ],
 )
 def test_settings_that_the_runner_does_not_use_are_refused(settings: list[str], message: str) -> None:
@@ -316,5 +319,5 @@ def test_on_another_runner_the_pace_of_its_own_is_left_behind_but_not_the_networ
     assert here.play.moves == load_experiment("digits").play.moves
     with pytest.raises(ExperimentError, match="network.compute.kind is .* the runner 'rounds' does not support"):
         require_play(load_experiment("delay", ["play.runner=rounds"]))
-    with pytest.warns(UserWarning, match="play.rate has no effect: the runner"):
+    with pytest.raises(ExperimentError, match="play.rate has no effect: the runner"):
         build_game(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))

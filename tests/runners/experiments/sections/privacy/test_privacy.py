@@ -71,7 +71,7 @@ def test_every_player_and_every_seed_has_its_own_noise() -> None:
 
 
 def test_an_infinite_epsilon_changes_nothing() -> None:
-    plain, off = small(), small("privacy={epsilon: .inf, delta: 0.001, clip: 0.1}")
+    plain, off = small(), small("privacy={epsilon: .inf}")
     assert privacies(off) == privacies(plain) == [None] * 4
     first, second = (play(game, "rounds", seed=1, moves=5, keep_states=True) for game in (plain, off))
     assert repr(first.states) == repr(second.states)

@@ -6,11 +6,9 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import build_game, load_experiment
-from nashgossip.runners.experiments.conditions import review_for_game
 from nashgossip.runners.experiments.files.loading import written_content
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import mixing_matrix
-from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 W = np.array([[0.9, 0.1, 0.0], [0.2, 0.6, 0.2], [0.0, 0.7, 0.3]])
 SYMMETRIC = np.array([[0.9, 0.1, 0.0], [0.1, 0.7, 0.2], [0.0, 0.2, 0.8]])
@@ -69,19 +67,21 @@ def test_a_generated_graph_matches_by_number_and_holds_out_the_same_rows():
     ("graph", "settings", "remedy"),
     [
         (nx.from_numpy_array(2 * SYMMETRIC), {}, "sum to 1"),
-        (nx.Graph([(0, 0), (0, 1), (1, 2)]), {}, "sum to 1"),
         (2 * W, {}, "sum to 1"),
         (nx.from_numpy_array(W, create_using=nx.DiGraph), {}, "reverse the edges"),
-        (nx.from_numpy_array(SYMMETRIC), {"alpha.self_weight": 0.5}, "leave alpha.scheme and alpha.self_weight out"),
-        (nx.from_numpy_array(SYMMETRIC), {"alpha.scheme": "uniform"}, "leave alpha.scheme and alpha.self_weight out"),
+        (nx.from_numpy_array(SYMMETRIC), {"alpha.scheme": "uniform"}, "leave alpha.scheme out"),
     ],
 )
-def test_other_self_loops_are_replaced_with_a_warning_that_a_study_repeats(graph, settings, remedy):
-    experiment = experiment_on(graph, settings=settings)
-    with pytest.warns(IgnoredSettingWarning, match=f"self-loops of player.*{remedy}"):
-        game = build_game(experiment)
-    np.testing.assert_allclose(mixing_matrix(game.graph).diagonal(), experiment.alpha.self_weight)
-    assert remedy in review_for_game(experiment, game)["topology"]
+def test_other_weighted_self_loops_are_refused_unless_a_self_weight_replaces_them(graph, settings, remedy):
+    with pytest.raises(ValueError, match=f"self-loops of player.*{remedy}"):
+        build_game(experiment_on(graph, settings=settings))
+    game = build_game(experiment_on(graph, settings=settings | {"alpha.self_weight": 0.3}))
+    np.testing.assert_allclose(mixing_matrix(game.graph).diagonal(), 0.3)
+
+
+def test_self_loops_without_weights_get_the_default_self_weight():
+    experiment = experiment_on(nx.Graph([(0, 0), (0, 1), (1, 2)]))
+    np.testing.assert_allclose(mixing_matrix(build_game(experiment).graph).diagonal(), experiment.alpha.self_weight)
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,6 @@ def test_a_given_self_weight_replaces_the_diagonal_even_if_it_is_the_default(in_
     else:
         experiment = experiment_on(nx.from_numpy_array(SYMMETRIC), settings={"alpha.self_weight": 0.3})
     for one in (experiment, load_experiment(written_content(experiment))):
-        with pytest.warns(IgnoredSettingWarning):
-            np.testing.assert_allclose(np.diag(mixing_matrix(build_game(one).graph)), 0.3)
+        np.testing.assert_allclose(np.diag(mixing_matrix(build_game(one).graph)), 0.3)
     stored = load_experiment(written_content(unset))
     np.testing.assert_allclose(mixing_matrix(build_game(stored).graph), SYMMETRIC)

@@ -1,6 +1,5 @@
 """How a privacy budget changes the preparation of a user's data: bounds, splits and declared variables."""
 
-import warnings
 from pathlib import Path
 
 import numpy as np
@@ -9,8 +8,8 @@ import pytest
 
 from nashgossip.games.privacy import PrivacyWarning
 from nashgossip.runners import generate, load_experiment
+from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 N = 4000
 TABLE = {"source": "table", "file": "rows.csv", "label": "illness", "holdout": 0}
@@ -49,7 +48,7 @@ SCALED = {"privacy.selection": 0}  # Undeclared columns are then standardised.
         ("real", {"privacy.clip": 200}, "privacy.clip applies only to variables without bounds"),
         (None, {"model.options.bounds": {"weight": [30, 200]}}, None),
         (None, {"model.options.bounds": {"weight": [0, 200]}, "data.options.kinds": {"weight": "log"}, **SCALED}, None),
-        (None, {"model.options.bounds": {"weight": [-4, 5]}, **SCALED}, "so they are read as standard deviations"),
+        (None, {"model.options.bounds": {"weight": [-4, 5]}, **SCALED}, "cannot hold its values"),
     ],
 )
 def test_generated_patients_have_the_weight_of_real_ones_however_it_is_bounded(kind, settings, warning):
@@ -57,10 +56,9 @@ def test_generated_patients_have_the_weight_of_real_ones_however_it_is_bounded(k
     weights = rng.normal(80, 10, N).round(1)
     pd.DataFrame({"illness": rng.choice(["cold", "flu"], N), "weight": weights}).to_csv("rows.csv", index=False)
     schema = kind and {"columns": {"weight": {"kind": kind, "bounds": [30, 200], "decimals": 1}}}
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        found = generated(prepared({**TABLE, "schema": schema}, settings)).table()["weight"].astype(float)
-    ignored = {str(one.message) for one in caught if one.category is IgnoredSettingWarning}
+    ready = prepared({**TABLE, "schema": schema}, settings)
+    found = generated(ready).table()["weight"].astype(float)  # A stored run may have the settings that are refused.
+    ignored = [message for key, message in ignored_in(ready.review).items() if key != "play.baseline"]
     assert [warning in message for message in ignored] == ([] if warning is None else [True])
     error = 10 / np.sqrt(500)  # of a message, which is the smallest sample on the way
     assert abs(found.mean() - 80) < 5 * error

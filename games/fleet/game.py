@@ -165,9 +165,9 @@ class FleetGame:
             NoShortcutError: a player has a black-box model or a setting that needs rows, the families differ, or the
                 family cannot sample means directly.
         """
-        for name, player in AS_ARRAYS.lacks(game).items():
-            subject = f"{FEATURES[name].title} (player {player})"
-            raise NoShortcutError(f"a fleet does not support {subject}; play the game itself on another engine")
+        if lacking := AS_ARRAYS.lacks(game):
+            subjects = ", ".join(f"{FEATURES[name].title} (player {player})" for name, player in lacking.items())
+            raise NoShortcutError(f"a fleet does not support {subjects}; play the game itself on another engine")
         return as_arrays(game)
 
     def _require_anchored(self) -> None:

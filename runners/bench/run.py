@@ -5,7 +5,7 @@ import math
 import time
 import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -18,7 +18,8 @@ from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
 from ..runs.provenance import about
 from ..storage.paths import new_folder
-from ..studies.run import study
+from ..studies.definition.request import read_request
+from ..studies.run import play_request
 from .directory import STUDIES, open_directory
 from .method_file import Entry, entered
 from .outputs import write_outputs
@@ -197,8 +198,9 @@ def _play(
         done += 1
         report(done / total)
 
+    request = read_request(task.study(methods), out=out, settings=(), measure=(), objective=None, seed=None)
     with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # They are in `Study.notes`.
-        played = study(task.study(methods), out=out, jobs=jobs, on_start=on_start, on_trial=on_trial)
+        played = play_request(replace(request, accepts_unused=True), jobs=jobs, on_start=on_start, on_trial=on_trial)
     rows = rows_of(task, methods, played)
     rows |= {name: rows[name].model_copy(update={"choice": choice}) for name, choice in choices.items()}
     rows |= {name: Row(task=task.name, method=name, reason=reason) for name, reason in reasons.items()}

@@ -97,6 +97,18 @@ def study(
         raise StudyError(f"jobs is {jobs}, expected at least 1")
     with reporting_all_problems(source):
         request = read_request(source, out=out, settings=settings, measure=measure, objective=objective, seed=seed)
+    return play_request(request, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial)
+
+
+def play_request(
+    request: StudyRequest,
+    *,
+    jobs: int | None,
+    address: str | None = None,
+    on_start: Callable[[RunPath, int, int], None] | None,
+    on_trial: Callable[[dict[str, Any]], None] | None,
+) -> Study:
+    """Plays a study that has been read; see `study`."""
     with reporting_all_problems(request.source, request.file):
         try:
             plan = plan_study(request)

@@ -153,5 +153,5 @@ def test_a_fleet_has_neither_conducts_nor_defences(extra: dict[str, Any]) -> Non
     graph = attach_alpha(generate_graph("ring", n=3), 0.5)
     specs = {p: PlayerSpec(FAMILY, data=ROWS) for p in graph}
     FleetGame.of(Game(graph, specs))
-    with pytest.raises(NoShortcutError, match=r"a fleet does not support an? [a-z ]+ \(player 1\)"):
+    with pytest.raises(NoShortcutError, match=r"a fleet does not support .*an? [a-z ]+ \(player 1\)"):
         FleetGame.of(Game(graph, {**specs, 1: PlayerSpec(FAMILY, data=ROWS, **extra)}))

@@ -17,7 +17,7 @@ def require_used_settings(plan: StudyPlan, *, reads_data: bool) -> None:
 
     If `reads_data` is false, the settings whose effect depends on the game are not checked.
     """
-    if plan.request.resumed:
+    if plan.request.accepts_unused:
         return
     stages = (plan.main, plan.candidates)
     require_effect(_asked_for(plan.request, [review for plans in stages for review in plans.reviews]))

@@ -23,6 +23,7 @@ class StudyRequest:
         measures: the entries of `file.measure`, in which the caller's Python objects replace their stored references.
         out: the directory of the study, or None for a new one.
         resumed: whether `source` is the directory of a study.
+        accepts_unused: whether settings may have no effect, as in a stored study or in one task of a benchmark.
     """
 
     source: _Source
@@ -30,6 +31,7 @@ class StudyRequest:
     measures: dict[str, Any]
     out: RunPath | str | None
     resumed: bool
+    accepts_unused: bool
 
 
 def read_request(
@@ -55,7 +57,8 @@ def read_request(
             out = source
     added_metrics = _entries(measure)
     file = _overridden(file, added_metrics, objective, seed)
-    return StudyRequest(source, file, _with_objects(file.measure, listed_metrics | added_metrics), out, resumed)
+    measures = _with_objects(file.measure, listed_metrics | added_metrics)
+    return StudyRequest(source, file, measures, out, resumed, accepts_unused=resumed)
 
 
 def _plain_source(source: Stored | Mapping[str, Any] | StudyFile) -> _Source:

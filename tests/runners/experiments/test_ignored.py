@@ -65,8 +65,8 @@ def test_a_stored_run_keeps_its_unused_settings_and_refuses_new_ones(tmp_path):
     content["play"]["rate"] = 5.0
     file.write_text(yaml.safe_dump(content))
     resume = ["resume", str(run.path), "--moves", "3", "--json"]
-    refused = CliRunner().invoke(app, [*resume, "--set", "play.patience=5"])
-    assert (refused.exit_code, refused.stderr.count("has no effect")) == (2, 1)
+    refused = CliRunner().invoke(app, [*resume, "--set", "observe.wandb.project=other"])
+    assert (refused.exit_code, refused.stderr.count("has no effect")) == (2, 1), refused.stderr
     assert json.loads(CliRunner().invoke(app, resume).stdout)["moves"] == 3 * run.summary["players"]
 
 
@@ -91,7 +91,7 @@ def test_a_frame_with_a_network_is_simulated(tmp_path):
     run = run_data(frame, player="site", settings=lossy, out=tmp_path / "run", progress=False)
     assert run.summary["runner"] == "virtual"
     vary = {"network": [{}, {"loss": 0.5}]}
-    found = study_data(frame, player="site", settings=settings, vary=vary, seeds=1, jobs=1, out=tmp_path / "study")
+    found = study_data(frame, player="site", settings=settings | {"seeds": 1}, vary=vary, jobs=1, out=tmp_path / "study")
     assert found.table["runner"].to_pylist() == ["virtual", "virtual"]
 
 
@@ -255,7 +255,7 @@ def test_a_study_refuses_a_setting_only_if_no_trial_uses_it(key, fixed, unused, 
 def test_another_runner_does_not_drop_the_exchange_of_a_file_in_silence():
     content = {
         "name": "x",
-        "topology": {"generator": "ring"},
+        "topology": {"generator": "ring", "arguments": {"n": 3}},
         "model": {"family": "gaussian"},
         "play.exchange": "fedavg",
     }

@@ -164,7 +164,8 @@ def with_chosen_self_weight(experiment: Experiment) -> Experiment:
     A key counts as left out if it has its default value, so that value is rewritten as a mapping.
     """
     topology, alpha = experiment.topology, experiment.alpha
-    if given(alpha).keys() & _WEIGHT_KEYS or not (topology.file or topology.generator == "edges"):
+    is_explicit = alpha.scheme == "explicit" or alpha.edges is not None
+    if is_explicit or not (topology.file or topology.generator == "edges"):
         return experiment
     try:
         graph = bare_graph(topology, roles=topology_roles(experiment))

@@ -157,7 +157,7 @@ def test_a_straggler_has_not_stalled(churn, outcome):
 
 def reading_early(network, way):
     """Players that wait always read their messages at the start of a move, and refuse the setting."""
-    return network if "mode" in WAYS[way] else replace(network, read_at="start")
+    return replace(network, read_at="start") if way == "reading at the start" else network
 
 
 @pytest.mark.parametrize("way", WAYS)

@@ -2,6 +2,7 @@
 
 import asyncio
 import heapq
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable
@@ -26,10 +27,13 @@ _QUICK_S = 0.0005
 Passing such a short move to the thread would cost more time than the move itself.
 """
 
+_IDLE_S = 1.0
+"""The pause in seconds of a player that has made all its moves. Its clock keeps running in case it is rolled back."""
+
 
 @final
 class AsynchronousPlay:
-    """Moves players at the ticks of Poisson clocks, or without pause, until it is stopped.
+    """Moves players at the ticks of Poisson clocks, or without pause, until they have made their moves or are stopped.
 
     A move never waits for a message to be sent or to arrive. The outbox keeps only the newest message of each edge.
     """
@@ -113,7 +117,7 @@ class AsynchronousPlay:
         """
         if not self._turns:
             turns: dict[Hashable, list[Hashable]] = {}
-            for player in self._clocks.due(now):
+            for player in filter(self._has_moves_left, self._clocks.due(now)):
                 kind = kind_of(self._host.players[player].model)
                 turns.setdefault(("alone", player) if kind is None else kind, []).append(player)
             self._turns.extend(turns.values())
@@ -153,7 +157,12 @@ class AsynchronousPlay:
         """Starts the clocks of the given players, except players that were taken out of play after a failure."""
         self._clocks.start([p for p in players if p not in self._failures.aside], time.monotonic())
 
+    def _has_moves_left(self, player: Hashable) -> bool:
+        return self._host.players[player].moves < self._plan.moves.get(player, math.inf)
+
     def _pause(self, player: Hashable) -> float:
+        if not self._has_moves_left(player):
+            return _IDLE_S
         rate = self._plan.rate
         return 0.0 if rate is None else pause(self._host.players[player], rate)
 

@@ -110,6 +110,7 @@ class HostPlan:
         graph_index: the index of the initial graph.
         trusted: the modules from which the players may load names; see `topology.trust`.
         simulated: whether the actor plays in simulated time. The driver then decides which checkpoint it loads.
+        moves: the number of moves after which each player stops in asynchronous play. Other players never stop.
     """
 
     index: int
@@ -134,6 +135,7 @@ class HostPlan:
     graph_index: int = 0
     trusted: tuple[str, ...] = ()
     simulated: bool = False
+    moves: Mapping[Hashable, float] = field(default_factory=dict)
 
     def tell(self, event: str, player: Hashable = None, *, level: str = "info", **fields: Any) -> None:
         """Logs an event of the actor or of one of its players.

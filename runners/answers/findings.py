@@ -246,7 +246,6 @@ TEMPLATES = {
     "one of the senders": "one of {players:names}",
     "too few rows": "{players:names} could not train alone, and sent nothing before learning from others{waiting}",
     "never enough rows": "; {players:names} never received enough rows",
-    "uneven moves": "{players:names} hardly moved (at most {moves:,} against {most:,} moves of player {fastest})",
     "private images kept": (
         "{players:names} trained the personal model on the private images, because a classifier that had learned only "
         "from generated images misclassified too many of them"
@@ -273,7 +272,6 @@ REMEDIES = {
         "players a defence"
     ),
     "too few rows": MORE_ROWS,
-    "uneven moves": "set play.mode=synchronous, or lower play.rate until every player keeps up",
     "private images kept": "train the generators or the personal models longer, or choose other ones",
     "copied rows": "{advice}",
     "private rows in messages": "treat the messages and all models that learned from them as private data",

@@ -25,7 +25,6 @@ from ..convergence.diagnosis.findings import Finding, SignatureData
 from ..convergence.diagnosis.nash_condition import player_verdicts, with_nash_condition
 from ..convergence.diagnosis.outcomes import DiagnosisData
 from ..convergence.diagnosis.small_players import small_player_signatures
-from ..convergence.diagnosis.uneven_moves import uneven_move_signatures
 from ..convergence.diagnosis.verdict import diagnose_run
 from ..convergence.measurement import Evaluator, examine_present
 from ..convergence.mmd.convergence import Approach
@@ -97,7 +96,6 @@ def conclude(
     signatures = (
         *leaks,
         *_copying_signatures(copying),
-        *uneven_move_signatures(game, monitor.last, phases, last.aside),
         *diagnosis.signatures,
         *small_player_signatures(game, last._views),
         *_kept_image_signatures(last),

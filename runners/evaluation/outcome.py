@@ -121,11 +121,12 @@ class Outcome:
     @property
     def time_per_round(self) -> float | None:
         """The mean simulated duration of a round in the run's second half, or None unless rounds are timed."""
-        last = self.last
-        earlier = [record for record in aggregates_of(self.trace) if record.time <= last.time / 2]
-        if self.clock.time_unit != ROUNDS or not earlier or last.time == 0:
+        whole = [record for record in (*aggregates_of(self.trace), self.last) if record.time % 1 == 0]
+        if self.clock.time_unit != ROUNDS or not whole:  # A time limit may end the last round early.
             return None
-        if last.simulated_time is None or earlier[-1].simulated_time is None:
+        last = whole[-1]
+        earlier = [record for record in whole if record.time <= last.time / 2]
+        if not earlier or not last.time or last.simulated_time is None or earlier[-1].simulated_time is None:
             return None
         return (last.simulated_time - earlier[-1].simulated_time) / (last.time - earlier[-1].time)
 

@@ -46,6 +46,7 @@ from .conditions import (
 )
 from .data_view import data_notes
 from .derived.choice import DerivedSettings
+from .derived.training_time import final_training_time
 from .examiner import build_examiner, with_groups
 from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, known_sites, with_all_given
 from .forecasting import forecast_moves
@@ -340,7 +341,21 @@ def _build_virtual(experiment: Experiment, game: Game, timeline: Timeline | None
     network.require_players(game.players, edges_of(game, changes))
     for role, duration in network.durations():
         duration.load(role)
-    return Virtual(network, changes, every, settings.mode, settings.deadline, time_limit=settings.time_limit)
+    return Virtual(network, changes, every, settings.mode, settings.deadline, time_limit=_end_of_play(experiment, game))
+
+
+def _end_of_play(experiment: Experiment, game: Game) -> float | None:
+    """Returns the time at which play must end, so that the final training of personal networks fits the time limit."""
+    limit = experiment.play.time_limit
+    if limit is None:
+        return None
+    training = final_training_time(experiment, game.specs)
+    if training >= limit:
+        raise ExperimentError(
+            f"play.time_limit is {limit:g}, but the final training of the personal networks takes {training:g}; raise "
+            "the limit, or lower model.personal.options.steps"
+        )
+    return limit - training
 
 
 def _build_cluster(experiment: Experiment, game: Game, timeline: Timeline | None) -> Cluster:

@@ -20,5 +20,5 @@ def length_text(play: PlaySection, clock: Clock, end: float | None) -> str:
     if end is None:
         return f"at most {planned}, or until {limit}"
     if end < play.moves:
-        return f"{clock.count(end)}, until {limit}"
+        return f"{clock.count(round(end, 2))}, until {limit}"
     return planned

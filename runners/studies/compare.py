@@ -15,6 +15,7 @@ from ...agents.metrics.measures import MEASURES
 from ...topology._support.values.mappings import without
 from ...topology.graph import first_names
 from ..engines.clocks import Axis, AxisError, shared_axis
+from ..experiments.derived.training_time import training_times
 from ..experiments.experiment import DESCRIPTIVE_KEYS, with_sites
 from ..experiments.files.input_record import record_unchecked
 from ..experiments.files.loading import dump_experiment
@@ -33,7 +34,6 @@ from .columns.alone import alone_columns
 from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .columns.method_columns import RUN_NAME, method_columns
 from .columns.run_columns import summary_columns
-from .columns.training_time import training_times
 from .columns.trial_results import Result
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial

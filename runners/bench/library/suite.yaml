@@ -42,7 +42,7 @@ tasks:
     settings:
       alone: &unused_generator {model.kind: naive-bayes}  # Nothing is generated, so the cheapest model will do.
       pooled: *unused_generator
-      baseline: {play.moves: 1000, play.time_limit: 29 s}  # The last round ends within the time budget.
+      baseline: {play.moves: 1000, play.time_limit: 29 s}
       forward-only: {gossip: {encoding: compact-8}}
     # The candidates start from the choices of the study data-or-parameters.
     candidates: &image_candidates

@@ -86,7 +86,7 @@ def cluster(
     Arguments:
         seed: the seed of all random streams. Synchronous play gives exactly the same states as the engine `rounds`.
             Asynchronous play also depends on the timing of the machine.
-        moves: the number of rounds, or the mean number of moves per player.
+        moves: the number of rounds, or of each player's moves. A player makes none for the time of its absence.
         every: the interval between observations. In synchronous play it is in rounds, and the default is 1. In
             asynchronous play it is in seconds, and the default is the larger of 0.1 s and 0.5 ms per player. It
             grows up to 5 ms per player while that is less than a tenth of a move.
@@ -131,7 +131,7 @@ def cluster(
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     with (
         _provided(game, deployment, moves, graphs) as deployment,
-        ActorPool(Layout(game, seed, deployment, graphs, synchronous=synchronous)) as pool,
+        ActorPool(Layout(game, seed, deployment, graphs, synchronous=synchronous, moves=moves)) as pool,
     ):
         supervisor = Supervisor(pool, measurements, moves, keep_states=keep_states)
         with warnings_of_ray(supervisor.journal.warned):
@@ -246,17 +246,19 @@ def _asynchronously(
             wait()
             on_observation(supervisor.save_and_stop)
         supervisor.follow(thorough=True)
-        yield supervisor.observe()
+        if supervisor.counts.time < moves:
+            yield supervisor.observe()
     while True:
         before = supervisor.counts.time
         wait()
         supervisor.follow(thorough=False)
-        if supervisor.counts.time >= moves:
+        if supervisor.counts.time >= moves and supervisor.has_finished:
             break
         if not every and supervisor.counts.time > before:
             # The interval at most doubles, because a checkpoint or a restart slows the players only briefly.
             pause = min(2 * pause, _default_interval(players, pause / (supervisor.counts.time - before)))
-        yield supervisor.observe()
+        if supervisor.counts.time < moves:  # Otherwise a player is repeating moves after a rollback.
+            yield supervisor.observe()
         on_observation(supervisor.save_and_stop)
     supervisor.call("stop")
     supervisor.save(last=True)  # the run may be resumed

@@ -105,8 +105,9 @@ class Virtual(BuiltInEngine):
         deadline: the time after the start of a round at which players stop waiting. It is a number in the network's
             unit of time, or a text such as `2 s`. A player that misses the deadline still finishes its move. A late
             message is used by the next move that its receiver begins.
-        time_limit: a simulated time, given like `deadline`. The run ends at the first observation from that time on, if
-            it has not made all of its moves by then. Measurements are spaced over whichever limit is nearer.
+        time_limit: a simulated time, given like `deadline`. The run ends at that time if it has not made all of its
+            moves, even in the middle of a round. Moves and messages that would end later have no effect. Measurements
+            are spaced over whichever limit is nearer.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state.
         on_observation: a callback that gets the `Simulation` after each observation. At that point the simulation can
             be saved.

@@ -66,7 +66,7 @@ def virtual(
             publishes. A player that returns continues from its previous state. A move uses the weights of the graph
             along which its messages were sent; see `games.former_edges`.
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
-        time_limit: the simulated time after which the run ends early; see `Virtual`.
+        time_limit: the simulated time at which the run ends early; see `Virtual`.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state. Earlier observations
             are not repeated.
         on_observation: a callback that gets the simulation after the caller has processed an observation and asks for
@@ -92,7 +92,7 @@ def virtual(
                 on_pause(simulation)
             continue
         yield observation
-        if on_observation is not None and not timetable.is_at_limit(observation):
+        if on_observation is not None and not simulation.is_at_limit:
             on_observation(simulation)
 
 
@@ -107,9 +107,12 @@ def simulate(simulation: Simulation, timetable: "Timetable", resume: Resume | No
         # A pause runs the deferred calls. Pauses are at fixed times, so that saving at one cannot change the results.
         while simulation.time + 1 < until - 2e-9 * timetable.every:  # A later time would count as the observation.
             simulation.advance(simulation.time + 1)
+            if simulation.is_at_limit:
+                return
             yield None
         simulation.advance(until)
 
+    simulation.time_limit = timetable.time_limit or math.inf
     if resume is not None:
         simulation.load(_saved_state(resume))
     yield from timetable.observations(simulation, advance, resumed=resume is not None)
@@ -201,23 +204,14 @@ class Timetable:
             yield simulation.observe(simulation.began, self.measurements, first=True)
         last = simulation.time >= self.moves
         while not last:
-            before = self._progress(simulation, simulation.observations * simulation.every)
+            # The run has come as far as its moves or its time limit say, whichever is nearer to its end.
+            before = max(simulation.observations * simulation.every, simulation.scaled_clock(self.moves))
             yield from advance(min(simulation.next_observation, float(self.moves)))
             simulation.read_clock()
-            now = self._progress(simulation, simulation.time)
-            due = self.measurements if self.measurements.due(before, now, self.moves) else None
-            last = now >= self.moves
+            now = max(simulation.time, simulation.scaled_clock(self.moves))
+            last = simulation.time >= self.moves or simulation.is_at_limit
+            due = self.measurements if last or self.measurements.due(before, now, self.moves) else None
             yield simulation.observe(simulation.began, due, last=last, keep_states=self.keep_states)
-
-    def is_at_limit(self, observation: Observation) -> bool:
-        """Returns whether the time limit ends the run at an observation, which leaves nothing to resume."""
-        return self.time_limit is not None and (observation.simulated_time or 0.0) >= self.time_limit
-
-    def _progress(self, simulation: Simulation, played: float) -> float:
-        """Returns how far the run has come, from 0 to `moves`, by its moves or by its time limit if that is nearer."""
-        if self.time_limit is None:
-            return played
-        return max(played, simulation.scaled_clock(self.moves, self.time_limit))
 
 
 def _saved_state(resume: Resume) -> Mapping[str, Any]:

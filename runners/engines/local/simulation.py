@@ -9,6 +9,7 @@ The receiver's next `Player.learn` reads it from the mailbox. Sent rows are comp
 the `DeferredCalls` block ends, or as soon as their values are needed. `Request.answer` makes the call to the model.
 """
 
+import math
 import time as wall
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -34,7 +35,7 @@ from .executor import Executor, OnDelivery
 from .local_executor import LocalExecutor
 from .traffic import Traffic
 from .waiting import Mode, require_mode
-from .world import Event, World
+from .world import ROUNDING, Event, World
 
 
 class Simulation:
@@ -57,6 +58,9 @@ class Simulation:
 
     every = 1.0
     """The time between observations."""
+
+    time_limit = math.inf
+    """The simulated time after which no event is processed, in the unit of the network."""
 
     def __init__(
         self,
@@ -194,16 +198,26 @@ class Simulation:
         self._play(self._world.until(self.number, MOVE))
 
     def advance(self, until: float) -> None:
-        """Processes all events that precede the observation at time `until`."""
-        self._play(self._world.advance(until))
+        """Processes all events that precede the observation at time `until`, or the time limit if that is earlier."""
+        self._play(self._world.advance(until, self._limit))
+
+    @property
+    def is_at_limit(self) -> bool:
+        """Whether the clock has reached the time limit."""
+        return self._world.time >= self._limit - ROUNDING
+
+    @property
+    def _limit(self) -> float:
+        """The time limit in mean compute times. It is rounded, because 0.3 / 0.1 must allow three moves."""
+        return round(self.time_limit / (self._unit or 1.0), 12)
 
     def read_clock(self) -> None:
         """Notes the time on the clock for the coming observation; see `scaled_clock`."""
         self._observed_at = self._world.time
 
-    def scaled_clock(self, moves: int, time_limit: float) -> float:
-        """Returns the share of a time limit that had passed at the last `read_clock`, multiplied by `moves`."""
-        return moves * self._observed_at * (self._unit or 1.0) / time_limit
+    def scaled_clock(self, moves: int) -> float:
+        """Returns the share of the time limit that had passed at the last `read_clock`, multiplied by `moves`."""
+        return moves * self._observed_at * (self._unit or 1.0) / self.time_limit
 
     def observe(
         self,
@@ -223,6 +237,9 @@ class Simulation:
             absent = () if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
             answers = self._executor.measure(measurements, absent, first=first, last=last)
         views = self._executor.views(self._world.has_read)
+        simulated_time = None
+        if self._unit is not None:
+            simulated_time = self.time_limit if self.is_at_limit else self._world.time * self._unit
         return Observation(
             time=self.time,
             seconds=wall.perf_counter() - began,
@@ -232,7 +249,7 @@ class Simulation:
             undelivered=self.counts["lost"] + self.counts["missed"] + self.counts["replaced"],
             has_measurement=measurements is not None,
             states=self._executor.final_states() if last and keep_states else {},
-            simulated_time=None if self._unit is None else self._world.time * self._unit,
+            simulated_time=simulated_time,
             **answers,
         )
 

@@ -65,6 +65,12 @@ class Waiting:
         """
         return self.has_rounds and self._deadline is None
 
+    @property
+    def mean_rounds(self) -> float:
+        """The mean number of rounds in which the online players have made their moves."""
+        online = self._ready | self.computing
+        return (sum(self.round_of[player] for player in online) - len(self.computing)) / max(len(online), 1)
+
     def open(self) -> None:
         """Starts the run, after all present players have joined."""
 

@@ -1,5 +1,6 @@
 """The discrete-event simulation of the players' clocks and presence."""
 
+import math
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -27,6 +28,12 @@ pairs of the requesting player and its neighbour. For `deliver`, the data is a l
 
 Delivery: TypeAlias = tuple[Hashable, Hashable, Any, int]
 """The sender, the receiver, the `Payload`, and the number of moves that the receiver has made since it was sent."""
+
+ROUNDING = 1e-9
+"""The difference in mean compute times within which an event counts as simultaneous with a time limit."""
+
+_LEAST_PROGRESS = 1e-6
+"""The rounds that a time limit adds if no move has ended since the last round, so that records have distinct times."""
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 _KINDS[SERVE] = "request"
@@ -166,16 +173,21 @@ class World:
         if self._waiting is not None:
             self._waiting.open()
 
-    def advance(self, progress: float) -> Iterator[Event]:
+    def advance(self, progress: float, limit: float = math.inf) -> Iterator[Event]:
         """Advances the simulation to the next observation, and yields all events on the way.
 
         `progress` is the time of that observation. It is counted in rounds if players wait for rounds, and otherwise in
-        mean compute times.
+        mean compute times. The simulation stops earlier if the clock reaches `limit`, even in the middle of a round.
         """
-        if self._waiting is not None and self._waiting.has_rounds:
-            while self._waiting.completed < progress:
+        waiting = self._waiting
+        if waiting is not None and waiting.has_rounds:
+            while waiting.completed < progress and self._queue.moments[0][0] <= limit + ROUNDING:
                 yield from self._next()
+            if waiting.completed < progress:
+                self._queue.time = limit
+                progress = min(progress, max(waiting.mean_rounds, self.progress + _LEAST_PROGRESS))
         else:
+            progress = min(progress, limit)
             yield from self.until(progress, OBSERVE)
             self._queue.time = progress
         self.progress = progress

@@ -67,6 +67,7 @@ class Rehearsal:
         self._game = game
         self._examples = examples
         self._horizon = horizon
+        self._time_limit = engine.traits.time_limit
         self._trivial_game = stub_game(game, StandIn(engine))
         stand_in = engine.stand_in(self._trivial_game)
         assert stand_in is not None  # Settings are derived only on the engines that have one.
@@ -91,7 +92,7 @@ class Rehearsal:
         if self._margin == 1:  # In real time, `every` counts seconds.
             engine = engine.with_options(every=play.every or 1)
         if isinstance(engine, Virtual):
-            engine = replace(engine, network=self._network(engine.network, size), time_limit=play.time_limit)
+            engine = replace(engine, network=self._network(engine.network, size), time_limit=self._time_limit)
         measurements = Measurements(count=play.measurements, baseline=False)
         found = []
         for observed in engine(self._trivial_game, seed=self._experiment.seed, moves=moves, measurements=measurements):

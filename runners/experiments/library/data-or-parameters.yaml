@@ -50,7 +50,7 @@ variants:
       model.personal.training: continual
       model.personal.options.steps: 150
       play.moves: 40
-      play.time_limit: 19 s  # The round that passes this time is the last.
+      play.time_limit: 20 s
       play.measurements: 21
       regime=large-model: {model.personal.options.steps: 75}
       regime=hundred: &forty-exchanges {play.time_limit: null, model.personal.options.steps: 100}
@@ -68,7 +68,7 @@ variants:
     d-psgd: &parameters
       play.exchange: d-psgd
       play.moves: 250
-      play.time_limit: 19.8 s
+      play.time_limit: 20 s
       play.measurements: 21
       gossip: {}
       model.personal.options: {standardise: true}  # The exchange sets the number of steps.

@@ -62,7 +62,8 @@ class PlaySection(Section):
     )
     time_limit: float | None = key(
         None,
-        "The simulated time after which the run ends, even if it has not made `play.moves` moves.",
+        "The simulated time at which the run ends, even before `play.moves` or in the middle of a round. Later moves "
+        "and messages have no effect.",
         label="time limit",
         unit="{time}",
         gt=0,

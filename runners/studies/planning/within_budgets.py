@@ -19,12 +19,12 @@ from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_
 from ...experiments.derived.notice import WITHHELD_NOTE, tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
+from ...experiments.derived.training_time import final_training_time, untrained_personal
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
 from ...experiments.sections.data.task import target_notice
 from ...experiments.sections.play import PlaySection
 from ..columns.setup_columns import DERIVED_SETTINGS, derived_text
-from ..columns.training_time import final_training_time, untrained_personal
 from ..ranking.budgets import Budget
 from .trials import Trial
 

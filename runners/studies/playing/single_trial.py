@@ -27,6 +27,7 @@ from ...convergence.trace import aggregates_of
 from ...engines.cluster.errors import PlayerLostError, StartError
 from ...engines.published import PublishedBatches
 from ...experiments.conditions import Review
+from ...experiments.derived.training_time import training_times, untrained_personal
 from ...experiments.prepare import Prepared
 from ...plain_values import finite
 from ...scoring.honest_scores import honest_measurements
@@ -37,7 +38,6 @@ from ..columns.measures.leak import KEPT_MESSAGES
 from ..columns.measures.played import Played
 from ..columns.measures.section import built_in_measures, declared_columns, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
-from ..columns.training_time import training_times, untrained_personal
 from ..columns.trial_results import FAILED, UNSCORED, Result
 from ..directory import (
     REVIEW,

@@ -18,9 +18,9 @@ from .....agents.metrics.view_table import MISSING, ViewTable
 class Counts:
     """The progress of a run: each player's moves, the total messages and bytes, and the time. No count decreases.
 
-    An actor that was rolled back to its checkpoint reports lower counts than before. In asynchronous play its repeated
-    moves use different messages, so these moves are added to the totals. In synchronous play the repeated rounds are
-    identical, so the supervisor instead restores the counts from the time of the checkpoint.
+    An actor that was rolled back to its checkpoint reports lower counts than before. A repeated move counts once. In
+    asynchronous play it sends different messages, which are added to the totals. In synchronous play the repeated
+    rounds are identical, so the supervisor instead restores the counts from the time of the checkpoint.
 
     Arguments:
         players: the number N of players that take part at any time. A server has the position N, and only the messages
@@ -47,7 +47,6 @@ class Counts:
         self._least = {name: before.get(name, 0) for name in ("messages", "bytes", "undelivered")}
         self._sums = dict.fromkeys(self._least, 0)
         self._reported = defaultdict[str, NDArray[np.int64]](partial(np.full, players + 1, 0))
-        self._reported["moves"][:players] = self.moves
         self._undelivered: dict[int, int] = {}  # as last reported, by actor
         self._recorded = self.received.copy()
         for k, heard in enumerate(before.get("heard", ())):
@@ -74,7 +73,7 @@ class Counts:
         self._undelivered[index] = undelivered
 
         plays = at < len(self.moves)
-        self.moves[at[plays]] += self._increase("moves", at[plays], table.moves[plays])
+        self.moves[at[plays]] = np.maximum(self.moves[at[plays]], table.moves[plays])
         for totals, reported in ((self.received, table.received), (self.rejected, table.rejected)):
             for name, counts in reported.items():
                 has = plays & (counts != MISSING)

@@ -4,7 +4,7 @@ import math
 from bisect import bisect_right
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import cached_property, partial
-from itertools import chain
+from itertools import chain, pairwise
 from typing import Any, final
 
 import numpy as np
@@ -38,12 +38,14 @@ class Layout:
         simulated: whether the actors play in simulated time. They then roll back together, as in rounds, and learn of
             other graphs from the scheduler.
         edges: the edges of those other graphs.
+        moves: the length of the run, after which players stop themselves in asynchronous play.
 
     Attributes:
         homes: a mapping from each player to the number of its actor.
         indices: the numbers of all actors.
         changes: the times, in moves, at which the graph changes.
         absent: for each graph of the sequence, the set of players that are absent from it.
+        moves: the number of moves of each player and the server, `[N + 1]`. A player makes none while it is absent.
         first_graph: the number of the graph in which the run begins or is resumed.
         pulls: whether any player sends pull requests.
         server: the name of the server of a federated method, or None. It shares the actor of the first player.
@@ -59,6 +61,7 @@ class Layout:
         synchronous: bool = False,
         simulated: bool = False,
         edges: Iterable[tuple[Hashable, Hashable]] = (),
+        moves: float = math.inf,
     ) -> None:
         self.deployment = deployment
         self.synchronous = synchronous or simulated
@@ -79,6 +82,10 @@ class Layout:
         self._positions = by_position(self.homes)
         self._members = by_key((home, player) for player, home in self.homes.items())
         self.indices = sorted(self._members)
+        missed = np.zeros(len(game.graph) + 1)
+        for absent, (start, end) in zip(self.absent, pairwise([0, *self.changes, moves]), strict=True):
+            missed[self.positions_of(absent)] += min(end, moves) - min(start, moves)
+        self.moves = np.rint(moves - missed)
         self._later_peers: dict[int, set[Hashable]] = {index: set() for index in self.indices}
         for sender, receiver in edges:
             self._later_peers[self.homes[sender]].add(receiver)
@@ -186,6 +193,7 @@ class Layout:
             graph_index=self.first_graph,
             trusted=trusted(),
             simulated=self.simulated,
+            moves={player: self.moves[positions[player]] for player in self._members[index]},
             **services,
         )
 

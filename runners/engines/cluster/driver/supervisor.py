@@ -110,12 +110,19 @@ class Supervisor:
         the checkpoint, and these moves are not counted again.
         """
         self.counts = self._saved.copy()
-        moving, moves = self.poll() & self._views.seen, self._own_moves[:-1]
-        if (moves >= self._saved.moves)[moving].all():
+        moving = self.poll() & self._views.seen
+        recorded = np.minimum(self._saved.moves, self._layout.moves[:-1])
+        if (self._own_moves[:-1] >= recorded)[moving].all():
             self.counts.begin()
             return True
         self._policy.require_progress()
         return False
+
+    @property
+    def has_finished(self) -> bool:
+        """Whether all present players have reported that they have made their moves in asynchronous play."""
+        present = self._layout.present(self.graph_index, without=self._policy.aside)
+        return bool((self._own_moves >= self._layout.moves)[:-1][present].all())
 
     def save(self, number: int | None = None, *, last: bool = False) -> bool:
         """Makes every actor save a checkpoint, and returns whether all actors succeeded.
@@ -290,6 +297,9 @@ class Supervisor:
             StallError: a move has exceeded the timeout `patience`.
         """
         self.poll(thorough=thorough)
+        if self.has_finished:  # If players have come and gone, their mean may stop short of the next change or the end.
+            upcoming = self._layout.changes[self.graph_index : self.graph_index + 1]
+            self.counts.time = max(self.counts.time, min([self._budget, *upcoming]))
         # Players keep moving while the graph is switched, so the time of the next change may have come by then.
         while (graph_index := self._layout.in_force(self.counts.time)) != self.graph_index:
             self.connect(graph_index)
@@ -380,9 +390,13 @@ class Supervisor:
             first: whether this is the observation before the first move.
             last: whether this is the observation after the last move.
         """
-        now, totals = self.counts.time, self.counts.totals
+        now = min(self.counts.time, float(self._budget))
         is_due = first or last or (now < self._budget and self._measurements.due(self._observed_at, now, self._budget))
         self._observed_at = now
+        measured = self._measure(first=first, last=last) if is_due else {}
+        if is_due and not (self._synchronous or first or last):
+            self._take_reports()  # The players move on, and the counts must include all that the measurement has seen.
+        totals = self.counts.totals
         views = self._views.observe(self.counts, self._layout.present(self.graph_index))
         if not self._synchronous:  # An actor cannot know how many moves a player made while a message was in transit.
             views = replace(views, staleness_since_sent=np.full(len(views), np.nan))
@@ -391,7 +405,7 @@ class Supervisor:
             players=views,
             **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
             has_measurement=is_due,
-            **(self._measure(first=first, last=last) if is_due else {}),
+            **measured,
             states=self._queries.states(self.call) if last and self._keep_states else {},
             aside=self._policy.causes,
         )

@@ -118,7 +118,7 @@ class SimulatedRun:
         for observation in simulate(simulation, self._timetable, copy.deepcopy(self._saved)):
             if observation is not None and observation.time > self._yielded:
                 pending.append(observation)
-            if self._has_ended(simulation, observation):
+            if simulation.time >= self._timetable.moves or simulation.is_at_limit:
                 continue
             was_measured = observation is not None and observation.has_measurement
             yield from self._complete(pending, simulation, leave=_OBSERVATIONS_AHEAD)
@@ -143,11 +143,6 @@ class SimulatedRun:
             )
             self._yielded = observation.time
             yield observation
-
-    def _has_ended(self, simulation: Simulation, observation: Observation | None) -> bool:
-        if observation is None:
-            return False
-        return simulation.time >= self._timetable.moves or self._timetable.is_at_limit(observation)
 
     def _must_save(self, simulation: Simulation, *, observed: bool) -> bool:
         is_before_end = observed and simulation.next_observation >= self._timetable.moves

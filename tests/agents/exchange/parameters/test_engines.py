@@ -113,7 +113,7 @@ def test_a_server_needs_rounds_and_settings_of_rows_have_no_effect():
         next(rounds(gaussians("d-psgd", gossip=Gossip(echo=0.5)), seed=0, moves=3))
 
 
-@pytest.mark.parametrize(("compute", "ends", "measured"), [(1.0, 8.0, [0, 4, 8]), (3.0, 9.0, [0, 6, 9])])
+@pytest.mark.parametrize(("compute", "ends", "measured"), [(1.0, 8.0, [0, 4, 8]), (3.0, 8.0, [0, 6, 8])])
 def test_a_time_limit_ends_methods_of_any_speed_and_spaces_their_measurements(compute, ends, measured):
     options = {"time_limit": 8.0, "measurements": Measurements(count=3)}
     observed = synchronous(gaussians("d-psgd"), 100, Network(compute), **options)

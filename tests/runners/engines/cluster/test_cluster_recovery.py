@@ -21,7 +21,6 @@ from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.checkpointing import Interrupted
 from nashgossip.runners.engines.cluster import PlayerLostError
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
-from nashgossip.runners.engines.cluster.driver.counts import Counts
 from nashgossip.runners.engines.cluster.driver.supervisor import Supervisor
 from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
@@ -98,19 +97,6 @@ def session() -> Iterator[None]:
         yield
 
 
-@pytest.fixture
-def after_the_failure(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Time counts the moves of the slowest player since player 2 was set aside: no process can outrun another."""
-    before: dict[str, Any] = {}
-
-    def tick(counts: Counts, present: Sequence[Any]) -> None:
-        if present[2]:
-            return
-        counts.time = float((counts.moves - before.setdefault("moves", counts.moves.copy()))[present].min())
-
-    monkeypatch.setattr(Counts, "tick", tick)
-
-
 def events(storage: Path, name: str = "laboratory") -> list[str]:
     return [str(event["event"]) for event in read_journal(storage / "logs" / f"{name}.jsonl")]
 
@@ -183,6 +169,37 @@ class DiesOnce(Raises):
 
 @pytest.mark.slow
 @pytest.mark.kills
+def test_each_player_makes_its_moves_in_real_time_despite_a_death_and_an_extension(tmp_path: Path) -> None:
+    game = ring_game(3, partial(DiesOnce, 3, tmp_path / "fuse"))
+    (tmp_path / "fuse").touch()
+    deployment = Deployment(rate=None, on_failure="restart", storage=tmp_path, players_per_actor=2)
+    *_, last = cluster(game, seed=SEED, moves=4, deployment=deployment, keep_states=True)
+    assert "away" in events(tmp_path)
+    assert [view.moves for view in last.players] == [state["moves"] for state in last.states.values()] == [4] * 3
+
+    resume = Persistence({"time": 4.0, "moves": [4] * 3})
+    *earlier, last = cluster(game, seed=SEED, moves=7, deployment=replace(deployment, persistence=resume))
+    assert [view.moves for view in last.players] == [7] * 3
+    assert all(one.time < last.time == 7 for one in earlier)
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ([], [8, 8, 8, 8]),
+        pytest.param([(2.0, 1, "leave"), (3.0, 3, "join"), (5.0, 1, "join")], [8, 5, 8, 5], marks=pytest.mark.slow),
+    ],
+)
+def test_players_that_outrun_the_driver_stop_themselves(changes, expected):
+    game = ring_game()
+    deployment = Deployment(rate=None, players_per_actor=4)
+    *_, last = cluster(game, seed=SEED, moves=8, graphs=membership(game.graph, changes), deployment=deployment)
+    assert [view.moves for view in last.players] == expected
+    assert last.time == 8
+
+
+@pytest.mark.slow
+@pytest.mark.kills
 @pytest.mark.parametrize("players", [3, pytest.param(10, marks=pytest.mark.exhaustive)])  # Ten processes use relays.
 def test_a_death_within_a_batch_of_rounds_with_large_messages_changes_nothing(players: int, tmp_path: Path) -> None:
     game = ring_game(players, partial(DiesOnce, 6, tmp_path / "fuse"))
@@ -237,14 +254,13 @@ def test_rounds_that_stop_between_observations_resume_exactly(changes, tmp_path,
 
 
 @pytest.mark.slow
-@pytest.mark.usefixtures("after_the_failure")
 def test_a_model_that_is_skipped_leaves_the_others_its_last_rows(tmp_path: Path) -> None:
     game = ring_game(model=partial(Raises, 6))  # learns from its data, and makes five moves
     deployment = Deployment(rate=50.0, on_failure="skip", storage=tmp_path, players_per_actor=2)
     records: list[Any] = []
     outcome = play(game, "ray", seed=SEED, moves=60, measure=5, deployment=deployment, on_record=records.append)
     assert [p.moves for p in outcome.players][2] == 5
-    assert all(p.moves > 30 for k, p in enumerate(outcome.players) if k != 2)
+    assert all(p.moves == 60 for k, p in enumerate(outcome.players) if k != 2)
     assert outcome.players[1].staleness > 10  # of two neighbours one speaks no more
     assert all(r.players[k].mean is not None for r in records for k in range(4))
     assert outcome.after[2] is None  # it answers nothing any more
@@ -276,13 +292,12 @@ def test_rounds_go_on_without_a_model_that_is_skipped() -> None:
 
 @pytest.mark.slow
 @pytest.mark.kills
-@pytest.mark.usefixtures("after_the_failure")
 def test_a_process_that_dies_is_skipped_and_nothing_more_is_heard_of_its_player(tmp_path: Path) -> None:
     game = ring_game(3, partial(Raises, 6, "dies"))
     deployment = Deployment(rate=50.0, on_failure="skip", storage=tmp_path, players_per_actor=2)
     outcome = play(game, "ray", seed=SEED, moves=50, measure=5, deployment=deployment)
     assert outcome.players[2].moves <= 5
-    assert all(p.moves > 40 for k, p in enumerate(outcome.players) if k != 2)
+    assert all(p.moves == 50 for k, p in enumerate(outcome.players) if k != 2)
     assert outcome.players[1].staleness > 10
     assert outcome.after[2] is None
     assert outcome.after[1] is not None

@@ -123,6 +123,31 @@ def test_all_classes_arrive_within_the_budget(budget, settings):
     assert 0.5 < used <= 1
 
 
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("settings", [ROUNDS, {}, IRREGULAR, ROUNDS | {"play.mode": "neighbours"}], ids=str)
+def test_a_result_within_a_budget_is_that_of_a_run_that_ends_within_it(settings):
+    settings = settings | {"play.samples": 100, "play.moves": 4, "play.measurements": 5, "model.personal.curve": True}
+    found = study(content({"bytes": 10_000}, settings), out="s", jobs=1)
+    [row] = found.table.to_pylist()
+    moves = max(one["time"] for one in found.curves.to_pylist() if one["bytes"] == row["bytes_within_budget"])
+    [short] = study(
+        content(None, settings | {"play.moves": int(moves), "play.measurements": 2}), out="t", jobs=1
+    ).table.to_pylist()
+    assert row["bytes_within_budget"] == short["bytes"] <= 10_000 < row["bytes"]
+    assert row["accuracy_within_budget"] == short["accuracy_mean"] < row["accuracy_mean"]
+
+
+@pytest.mark.slow
+def test_the_final_training_ends_within_the_time_limit():
+    pytest.importorskip("torch")
+    settings = ROUNDS | {"network.example_time": "0.5 ms", "model.personal": NETWORK, "play.samples": 100}
+    [row] = study(content({"seconds": 4}, settings | {"play.time_limit": "4 s"}), out="s", jobs=1).table.to_pylist()
+    assert row["simulated_time"] == pytest.approx(4 - 60 * 64 * 0.0005)
+    assert row["time_within_budget"] == pytest.approx(4)
+    with pytest.raises(ValueError, match="play.time_limit is 1, but the final training .* takes 1.92"):
+        chosen(None, settings | {"play.time_limit": "1 s"})
+
+
 @pytest.mark.slow
 def test_tuning_and_each_graph_get_their_own_settings_for_all_budgets():
     candidates = [{"alpha.self_weight": 1.0}, {"alpha.self_weight": 0.3}]

@@ -24,9 +24,9 @@ def report(moves: Mapping[str, int], sent: int = 0, undelivered: int = 0) -> Rep
     )
 
 
-def test_an_actor_that_was_taken_back_is_counted_on_from_where_it_was_last_seen() -> None:
+def test_after_a_rollback_messages_count_again_but_moves_do_not() -> None:
     counts = Counts(2, {})
-    for moves, sent, total, messages in ((10, 20, 10, 20), (4, 8, 10, 20), (7, 14, 13, 26)):
+    for moves, sent, total, messages in ((10, 20, 10, 20), (4, 8, 10, 20), (7, 14, 10, 26), (11, 22, 11, 34)):
         counts.take(0, report({"a": moves}, sent))
         assert counts.moves.tolist() == [total, 0]
         assert (counts.totals["messages"], counts.totals["bytes"]) == (messages, 10 * messages)
@@ -34,14 +34,14 @@ def test_an_actor_that_was_taken_back_is_counted_on_from_where_it_was_last_seen(
 
 def test_a_run_that_goes_on_counts_on_whether_its_actors_live_or_went_back() -> None:
     before = {"time": 5.0, "moves": [5, 5], "messages": 30, "bytes": 300, "undelivered": 2, "seconds": 1.0}
-    for moves, sent, expected in ((8, 20, (8, 40)), (3, 10, (5, 30))):
+    for moves, sent, expected in ((8, 20, (8, 40, 9)), (3, 10, (5, 30, 5))):
         counts = Counts(2, before)
         counts.take(0, report({"a": moves}, sent))
         counts.take(1, report({"b": moves}, sent))
-        assert (counts.moves[0], counts.totals["messages"]) == expected
+        assert (counts.moves[0], counts.totals["messages"]) == expected[:2]
         assert counts.totals["undelivered"] == 2
         counts.take(0, report({"a": moves + 1}, sent + 2))
-        assert (counts.moves[0], counts.totals["messages"]) == (expected[0] + 1, expected[1] + 2)
+        assert (counts.moves[0], counts.totals["messages"]) == (expected[2], expected[1] + 2)
 
 
 def test_messages_count_once_when_a_player_leaves_a_shared_process_and_comes_back() -> None:

@@ -10,10 +10,10 @@ from ....games import PlayerSpec
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import building_on_cpu
 from ...convergence.measurement import Measurement
-from ...experiments.capabilities import simulates_time
-from ...experiments.experiment import Experiment
-from ...experiments.sections.data.players import names_in
-from ...experiments.sections.model.personal import personal_sections
+from ..capabilities import simulates_time
+from ..experiment import Experiment
+from ..sections.data.players import names_in
+from ..sections.model.personal import personal_sections
 
 
 def training_times(
@@ -48,6 +48,8 @@ def training_times(
 
 def final_training_time(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> float:
     """Returns the longest time that `training_times` can add to a measurement of the game."""
+    if merges_parameters(experiment.play.exchange):
+        return 0.0
     time_of = _timer(experiment, list(specs), lambda player: untrained_personal(specs[player]))
     return max((time_of(player) or 0.0 for player, spec in specs.items() if spec.personal is not None), default=0.0)
 

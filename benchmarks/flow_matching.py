@@ -20,6 +20,7 @@ from nashgossip.runners import audit_run
 PLAYERS, ROWS = 4, 1000
 SETTINGS = {
     "alpha.self_weight": 0.3,
+    "gossip": {"balanced": False, "encoding": "plain"},
     "play": {"runner": "rounds", "moves": 5, "samples": 2000, "baseline": False},
     "model.personal.kind": "ensemble",
     "audit.batches": 1,

@@ -15,6 +15,7 @@ import nashgossip as ng
 from nashgossip.games import ModelTags, load_dataset
 
 SETTINGS = {
+    "gossip": {"balanced": False, "encoding": "plain"},
     "play": {"runner": "rounds", "moves": 12, "samples": 500, "measure": 0, "baseline": False},
     "model.personal.kind": None,
     "after_play": [],

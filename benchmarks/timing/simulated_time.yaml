@@ -8,7 +8,7 @@ data:
   split: {kind: label, options: {classes_per_player: 2}}
   holdout: 0.0
   train_rows: 300
-model: {kind: low-rank-mixture}
+model: {kind: low-rank-mixture, options: {covariance: auto}}
 gossip: {balanced: true, encoding: compact-8}
 network:
   compute: {kind: exponential, mean: 1 s}

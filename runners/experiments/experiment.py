@@ -167,11 +167,6 @@ def has_auto_moves(experiment: Experiment) -> bool:
     return experiment._left_out.auto_moves and experiment.play.moves == PlaySection().moves
 
 
-def derives_per_player(experiment: Experiment) -> bool:
-    """Returns whether players with the default generator keep all its derived settings beside other generators."""
-    return experiment._left_out.per_player and "model.kind" in left_out(experiment)
-
-
 def defaulted_keys(experiment: Experiment) -> frozenset[str]:
     """Returns the keys of `left_out`, with `model.kind` for any default model."""
     has_default_model = experiment._left_out.model == experiment.model.kind

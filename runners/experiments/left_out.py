@@ -12,7 +12,7 @@ DEFAULT_KIND = "default_kind"
 """Replaces `kind` in a written-out section `model` if the user named no model, so that all trials share the default."""
 
 DEFAULT = "default"
-"""The `model.kind` that counts as left out, and that keeps the derived settings beside players with their own kinds."""
+"""The `model.kind` that counts as left out."""
 
 AUTO = "auto"
 """The `play.moves` that a forecast replaces. Until then, the key has its general default, which is the cap."""
@@ -39,25 +39,22 @@ class LeftOut:
     Arguments:
         defaults: the default value of each dotted key that was left out, and that matters to derived settings.
         model: the default model if the experiment names none, even if nothing is derived for it.
-        per_player: whether `model.kind` is `DEFAULT`.
         auto_moves: whether `play.moves` is `AUTO`.
     """
 
     defaults: Mapping[str, Any] = field(default_factory=dict, compare=False)
     model: str | None = field(default=None, compare=False)
-    per_player: bool = field(default=False, compare=False)
     auto_moves: bool = field(default=False, compare=False)
 
     @staticmethod
     def of(content: Mapping[str, Any], experiment: Any) -> "LeftOut":
         """Returns the record for an experiment that was validated from `content`."""
-        per_player = says_default(content)
         content = without_default(content)
         defaults = {key: attrgetter(key)(experiment) for key in _KEYS if _lacks(content, key)}
         model = defaults.get("model.kind") if experiment.model.family is None else None
         if model in (None, AVERAGED_TABLE):  # Neither a family nor that default has derived options.
             defaults.pop("model.kind", None)
-        return LeftOut(defaults, model, per_player, auto_moves=says_auto(content))
+        return LeftOut(defaults, model, auto_moves=says_auto(content))
 
     def unchanged_in(self, experiment: object) -> frozenset[str]:
         """Returns the keys that still have their defaults. A copy of the experiment may have replaced some."""
@@ -79,31 +76,18 @@ def without_keys(content: Mapping[str, Any], keys: Collection[str]) -> dict[str,
     return result
 
 
-def says_default(content: Mapping[str, Any]) -> bool:
-    """Returns whether the mapping of an experiment has `model.kind: default`."""
-    model = content.get("model")
-    return isinstance(model, Mapping) and model.get("kind") == DEFAULT
-
-
 def says_auto(content: Mapping[str, Any]) -> bool:
     """Returns whether the mapping of an experiment has `play.moves: auto`."""
     play = content.get("play")
     return isinstance(play, Mapping) and play.get("moves") == AUTO
 
 
-def with_default(content: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the mapping of an experiment with `model.kind: default`, unless it names a model."""
-    model = content.get("model", {})
-    if not isinstance(model, Mapping) or "kind" in model or model.get("family") or "model.kind" in content:
-        return dict(content)
-    return {**content, "model": {"kind": DEFAULT, **model}}
-
-
 def without_default(content: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the mapping of an experiment without `model.kind: default`."""
-    if not says_default(content):
+    model = content.get("model")
+    if not isinstance(model, Mapping) or model.get("kind") != DEFAULT:
         return dict(content)
-    return {**content, "model": without(content["model"], "kind")}
+    return {**content, "model": without(model, "kind")}
 
 
 def _lacks(content: Any, key: str) -> bool:

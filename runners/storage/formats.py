@@ -372,6 +372,11 @@ class StoredRules:
         is_protecting = not has_family and any(one.get("kind") in _PROTECTING for one in generators)
         if derives and is_protecting and float(experiment["privacy"]["epsilon"]) == np.inf:
             return "its generators did not protect their private rows"
+        if derives and experiment["play"]["time_limit"] is not None:
+            return "its trials could run beyond their time limit"
+        gives_size = "samples" in self.stored["play"] or experiment["play"]["samples"] != 100
+        if derives and not has_family and gives_size and not self.stored["gossip"].keys() >= {"balanced", "encoding"}:
+            return "its trials derived no format for messages of a given size"
         has_all_graph_rules = len(self.stored["topology"].get("reading_rules", ())) == _GRAPH_RULES
         if not has_all_graph_rules and _reads_network(experiment):
             return "its graph or its network was read under other rules"

@@ -1,7 +1,8 @@
 """The summary of a game, from which a generator recommends its options."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 
@@ -23,9 +24,8 @@ class GameSummary:
         players: the players that have the generator. They may have summaries in place of their rows.
         everyone: all players of the game.
         targets: the names of the players' numeric targets, with None for a player that has none.
-        given: the names of the options that the experiment gives.
+        given: the options that the experiment gives.
         is_built_in: whether the generator is the built-in one itself, and not a user's class that derives from it.
-        is_default: whether the experiment names no generator. A named one must keep what its messages reveal.
         has_budget: whether any player has a privacy budget.
         uses_recipe: whether `privacy.recipe` asks for the options that suit a budget.
         may_resample: whether received rows may be sent on.
@@ -34,9 +34,8 @@ class GameSummary:
     players: Sequence[PlayerSpec]
     everyone: Sequence[PlayerSpec]
     targets: Collection[str | None]
-    given: Collection[str]
+    given: Mapping[str, Any]
     is_built_in: bool
-    is_default: bool
     has_budget: bool
     uses_recipe: bool
     may_resample: bool

@@ -38,7 +38,7 @@ def _recommend(game: GameSummary) -> Recommendation:
     # The few factors of the clusters alone would lose most of the correlations of a numeric target.
     if game.has_budget or not (_have_one_array(game) or any(game.targets)):
         return Recommendation()
-    if game.is_default and "covariance" not in game.given:
+    if _shares_covariance(game):
         if all(spec._faithful for spec in game.players):
             return _with_shared_covariance(game, _capacity(game))
         # The generator knows the private rows only with noise. A predictor learns from them as they are.
@@ -57,17 +57,19 @@ DESCRIPTION = Description(
 
 def _with_shared_covariance(game: GameSummary, options: Options) -> Recommendation:
     """Adds the shared covariance. Without it, standardising would amplify the grain of independent residuals."""
-    is_shared = "covariance" not in game.given
-    return Recommendation(options={"covariance": "shared", **options}, standardise=is_shared, nearby_suffices=True)
+    options = {"covariance": "shared", **options}
+    return Recommendation(options=options, standardise=_shares_covariance(game), nearby_suffices=True)
+
+
+def _shares_covariance(game: GameSummary) -> bool:
+    return bool(game.given.get("covariance", "shared") == "shared")
 
 
 def _capacity(game: GameSummary) -> Options:
-    """Returns the options `rows_per_cluster` and `max_clusters`, unless one of them is given.
+    """Returns the options `rows_per_cluster` and `max_clusters`.
 
     With the general defaults, small players would have one cluster per class, and many players would fill the memory.
     """
-    if "rows_per_cluster" in game.given or "max_clusters" in game.given:
-        return {}
     rows = max(spec.rows for spec in game.everyone) // _CLUSTERS
     options = {"rows_per_cluster": min(max(rows, _FEWEST_ROWS_PER_CLUSTER), _MOST_ROWS_PER_CLUSTER)}
     if (limit := _cluster_limit(game)) < MAX_CLUSTERS:

@@ -25,7 +25,8 @@ def _recommend(game: GameSummary) -> Recommendation:
     if not has_copy and "label" not in game.given:
         if (prior := prior_under_skew(game.everyone)) is not None:
             options |= {"prior": prior, "effect_scale": _EFFECT_SCALE}
-        if game.is_built_in and "effect_scale" not in game.given:  # It asks for the regression, which clusters replace.
+        # Another scale asks for the regression, which clusters replace.
+        if game.is_built_in and game.given.get("effect_scale", _EFFECT_SCALE) == _EFFECT_SCALE:
             options["clusters"] = True
         if game.is_built_in:
             options |= passes_on

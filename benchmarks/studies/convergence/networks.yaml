@@ -13,10 +13,11 @@ experiment:
   model:
     kind: low-rank-mixture
     personal: {kind: "sklearn.linear_model:LogisticRegression", options: {rows: 2000, max_iter: 300}, own_rows: generated}
+  gossip: {balanced: false, encoding: plain}
   play: {runner: rounds, moves: 5, samples: 1000, baseline: false}
 variants:
   models:
-    mixture: {}
+    mixture: {model.options.covariance: auto}
     vae: {model.kind: &vae "benchmarks.studies.convergence.networks:VAE", model.options: &steps {warmup: 200, steps: 100}}
     gan: {model.kind: &gan "benchmarks.studies.convergence.networks:GAN", model.options: *steps}
     flow-matching: {model.kind: flow-matching, model.options: *steps}

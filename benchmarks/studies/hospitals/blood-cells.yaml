@@ -17,6 +17,7 @@ experiment:
       bccd: {file: runs/blood-cells/train/bccd.parquet, test: {file: runs/blood-cells/test/bccd.parquet}}
       cellavision: {file: runs/blood-cells/train/cellavision.parquet, test: {file: runs/blood-cells/test/cellavision.parquet}}
       jiangxi: {file: runs/blood-cells/train/jiangxi.parquet, test: {file: runs/blood-cells/test/jiangxi.parquet}}
+  gossip: {balanced: false, encoding: plain}
   play: {runner: rounds, moves: 2, samples: 1000, measure: 0}
 variants:
   method:

@@ -8,8 +8,8 @@ experiment:
     options: {part: fit}
     split: {kind: label, options: {assignment: [[6], [7]]}}
     holdout: 0.05
-  model: {kind: low-rank-mixture}
-  gossip: {every: null}
+  model: {kind: low-rank-mixture, options: {covariance: auto}}
+  gossip: {every: null, balanced: false, encoding: plain}
   play: {runner: rounds, moves: 1, samples: 6000, measure: 0, baseline: false}
 vary:
   model.options.rows_per_cluster: [50, 300]

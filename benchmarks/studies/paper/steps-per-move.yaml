@@ -17,6 +17,7 @@ experiment:
     kind: flow-matching
     options: {warmup: 375}
     personal: {kind: null}
+  gossip: {balanced: false, encoding: plain}
   play:
     runner: rounds
     workers: 1

@@ -6,6 +6,7 @@ experiment:
   alpha: {self_weight: 0.3}
   data: {source: adult, split: {kind: iid, options: {rows: 1000}}, holdout: 0.8}
   model: {kind: naive-bayes}
+  gossip: {balanced: false, encoding: plain}
   play: {runner: rounds, moves: 5, samples: 50, measure: 0, baseline: false}
 variants:
   kind:

@@ -36,14 +36,14 @@ tasks:
         holdout: 0.0
         train_rows: 600
       model: {kind: low-rank-mixture, personal: {kind: mlp, sample: 1, options: {standardise: true}}}
-      gossip: {every: null, encoding: compact-8}
+      gossip: {every: null, balanced: false, encoding: compact-8}
       network: {example_time: 0.1 ms}
       play: {moves: 1, samples: 2000}
     settings:
       alone: &unused_generator {model.kind: naive-bayes}  # Nothing is generated, so the cheapest model will do.
       pooled: *unused_generator
       baseline: {play.moves: 1000, play.time_limit: 29 s}
-      forward-only: {gossip: {encoding: compact-8}}
+      forward-only: {gossip: {balanced: false, encoding: compact-8}}
     # The candidates start from the choices of the study data-or-parameters.
     candidates: &image_candidates
       alone:
@@ -103,7 +103,7 @@ tasks:
         holdout: 0.0
         observed: {eye: [image, label], both: [image, speech], ear: [speech]}
       model: {kind: low-rank-mixture, options: {faithful: true}}
-      gossip: {encoding: compact-16}
+      gossip: {balanced: false, encoding: compact-16}
       play: {moves: 3, samples: 2000}
     settings:
       baseline:  # Each player completes its rows under a joint model of all variables, and a server averages the statistics.
@@ -301,7 +301,7 @@ tasks:
       model: {kind: low-rank-mixture, personal: {kind: cnn, sample: 1}}
       network: {example_time: 1 ms}
       play: {moves: 1, samples: 6000}
-    settings: {alone: *unused_generator, pooled: *unused_generator, game: &faithful {model.options.faithful: true}, forward-only: *faithful}
+    settings: {alone: *unused_generator, pooled: *unused_generator, game: &faithful {model.options: {faithful: true, covariance: auto}}, forward-only: *faithful, baseline: {model.options.covariance: auto}}
     candidates:
       baseline:
         FedAvg, 50 rounds of 10 epochs: {play.exchange: {kind: fedavg, options: {epochs: 10, batch: 64, rate: 0.01, momentum: 0.9}}, play.moves: 50}

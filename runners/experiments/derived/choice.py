@@ -14,23 +14,24 @@ from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME, Personal
 from ....topology._support.phrases import Detail
 from ....topology._support.values.mappings import without
-from ..experiment import Experiment, defaulted_keys, derives_per_player, left_out, with_all_given
+from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out, with_all_given
 from ..sections.data.players import model_entries, names_in
 from ..sections.model.entries import with_own_messages
 from ..sections.model.lookup import kind_tags, tags_in
 from ..sections.model.personal import personal_of
+from ..sections.play import PlaySection
 from .evaluation import evaluation_rows
 from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows, most_rows
-from .mixed_kinds import default_players, without_own_kinds
 from .moves import moves_needed, paying_reach, plans_steps
-from .notice import WITHHELD_NOTE
 from .predictor import Predictor, derived_predictor, ensemble_options, network_options
 from .reach import Reach
-from .recommendations import implied_options, recommendation
+from .recommendations import default_players, implied_options, recommendation
 from .records import record_interval
 
 _ENGINES = ("rounds", "virtual", "ray")
 """The engines that play black-box models with a known timing."""
+
+_GENERAL = PlaySection()
 
 
 @dataclass(frozen=True)
@@ -45,7 +46,7 @@ class DerivedSettings:
         predictor: the personal model, or None.
         left_out: the `defaulted_keys`, including those that keep their general default.
         player_messages: `samples` and `balanced` of the players that keep the general defaults, by player name.
-        withheld: whether `model.kind: default` would derive further settings.
+        personal_curve: whether `model.personal.curve` is set.
     """
 
     play: Mapping[str, Any] = field(default_factory=dict)
@@ -56,7 +57,7 @@ class DerivedSettings:
     predictor: Predictor | None = None
     left_out: frozenset[str] = field(default=frozenset(), compare=False)
     player_messages: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    withheld: bool = False
+    personal_curve: bool = False
     _entry_names: Mapping[str, str] = field(default_factory=dict, kw_only=True, compare=False, repr=False)
     """The name in `model.players` of each player with settings of its own, by the name of its node."""
 
@@ -67,8 +68,6 @@ class DerivedSettings:
         if len(settings) > 3:  # These do not fit on a line.
             rest = f"{len(settings) - 2} more in the run's experiment.yaml"
             notes = [Detail(notes[0], f"derived settings: {', '.join(settings[:2])}, and {rest}")]
-        if self.withheld:
-            notes.append(WITHHELD_NOTE)
         return notes
 
     def assignments(self) -> list[str]:
@@ -110,8 +109,9 @@ class DerivedSettings:
         self, experiment: Experiment, player: Hashable, spec: PlayerSpec, entry: Mapping[str, Any]
     ) -> PlayerSpec:
         """Returns a player with these settings, given its entry of `model.players`, without reading its rows again."""
-        if "samples" in self.play:
-            spec = replace(spec, samples=self.play["samples"], gossip=replace(spec.gossip, **self.gossip))
+        if "samples" in self.play or self.gossip or self.player_messages:
+            samples = self.play.get("samples", experiment.play.samples)
+            spec = replace(spec, samples=samples, gossip=replace(spec.gossip, **self.gossip))
             spec = with_own_messages(spec, {**entry, **self.player_messages.get(str(player), {})})
         options = self.player_options.get(str(player), {} if "kind" in entry else self.options)
         if options and isinstance(old := spec.model, ModelFactory):
@@ -132,10 +132,8 @@ class DerivedSettings:
         return self._entry_names.get(player, player)
 
     def _personal_keys(self) -> dict[str, Any]:
-        if self.predictor is None:
-            return {}
-        keys: dict[str, Any] = {"kind": self.predictor.kind}
-        if self.predictor.curve:
+        keys: dict[str, Any] = {} if self.predictor is None else {"kind": self.predictor.kind}
+        if self.personal_curve:
             keys["curve"] = True
         return keys
 
@@ -152,13 +150,18 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
     """Chooses the settings that an experiment leaves out.
 
     The keys of `play` and `gossip` are derived only if all models have the tag `few_exchanges`, the engine is built
-    in, and players do not merge parameters. `data.distil` and DP-SGD under a budget keep the general defaults too. With
-    `model.kind: default`, the players that name their generator do not take these settings from the others.
+    in, and players do not merge parameters. `data.distil` and DP-SGD under a budget keep the general defaults too.
+    Beside default generators, the players that name their own do not take these settings from the others.
+
+    Giving a key at its derived value changes no other key. An experiment that gives all derivable keys, as that of a
+    stored run does, is played as it is.
 
     Arguments:
         graph: the graph with its weights α.
         specs: the players, built with the general defaults. They may have summaries in place of their rows.
     """
+    if not left_out(experiment):
+        return DerivedSettings(left_out=defaulted_keys(experiment))
     chosen = _chosen_settings(experiment, graph, specs)
     names = names_in(experiment, specs)
     written = names.by_player({name: name for name in experiment.model.players}, "model.players")
@@ -174,29 +177,25 @@ def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable
     if not all(map(_has_one_black_box, specs.values())):
         return DerivedSettings()
     players = list(specs.values())
-    recommended = recommendation(experiment, players, players)
-    chosen = _with_messages(experiment, graph, specs, recommended, own={})
     defaults = default_players(experiment, specs)
-    of_default = recommended
+    uniform = experiment
+    own: Mapping[Hashable, Mapping[str, Any]] = {}
     if 0 < len(defaults) < len(specs):
         # These are the settings of a game of default generators, with exceptions for the players that name their own.
-        uniform = without_own_kinds(experiment)
-        of_default = recommendation(uniform, list(defaults.values()), players)
+        entries = {name: entry for name, entry in experiment.model.players.items() if "kind" not in entry}
+        uniform = experiment.model_copy(update={"model": experiment.model.model_copy(update={"players": entries})})
         own = without(model_entries(experiment, specs), *defaults)
-        per_player = _with_messages(uniform, graph, specs, of_default, own)
-        if derives_per_player(experiment):
-            chosen = per_player
-            recommended = of_default
-        else:
-            chosen = replace(chosen, withheld=per_player != chosen)
+    recommended = recommendation(uniform, list(defaults.values()) or players, players)
+    chosen = _with_messages(uniform, graph, specs, recommended, own)
 
-    predictor = derived_predictor(experiment, specs, of_default) if has_known_engine else None
+    predictor = derived_predictor(experiment, specs, recommended) if has_known_engine else None
     of_personal = network_options(experiment, recommended)
     personal_kind = experiment.model.personal.kind if predictor is None else predictor.kind
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
-        of_personal = ensemble_options(experiment, specs, recommended.options, of_default)
+        of_personal = ensemble_options(experiment, specs, recommended)
     chosen = replace(chosen, personal_options=of_personal, predictor=predictor)
-    if has_known_engine and (every := record_interval(experiment, players)):
+    moves = chosen.play.get("moves", experiment.play.moves)
+    if has_known_engine and (every := record_interval(experiment, players, moves)):
         chosen = replace(chosen, play={**chosen.play, "every": every})
 
     player_options = implied_options(specs)
@@ -221,35 +220,50 @@ def _with_messages(
     Arguments:
         own: the entries of `model.players` that name a generator, and that have been taken out of the experiment.
     """
-    chosen = DerivedSettings(options=recommended.options)
-    open_keys = left_out(experiment)
-    if not open_keys & {"play.moves", "play.samples"} or not _needs_few_exchanges(experiment):
-        return chosen
+    if not _needs_few_exchanges(experiment):
+        return DerivedSettings(options=recommended.options)
     reach = Reach.of(graph)
     if recommended.nearby_suffices:
         reach = paying_reach(experiment, reach, graph, specs)
     players = list(specs.values())
     may_be_short = all(_learns_in_one_move(experiment, specs[player], entry) for player, entry in own.items())
-    play = _length_and_size(experiment, reach, players, recommended.message_factor, may_be_short=may_be_short)
-    if "samples" not in play:
-        return replace(chosen, play=play)
-    if "play.measure" in open_keys and (measured := evaluation_rows(experiment, players, recommended.message_factor)):
-        play["measure"] = measured
+    moves = moves_needed(experiment, reach, players) if may_be_short else None
+    rows = message_rows(experiment, reach, players, recommended.message_factor)
+    if rows is None:
+        return DerivedSettings(play=_left_out_of(experiment, "play", moves=moves), options=recommended.options)
+    if moves is None and experiment.play.moves >= _GENERAL.moves and not has_auto_moves(experiment):
+        rows = min(rows, LONG_RUN_ROWS)
+    measure = evaluation_rows(experiment, players, recommended.message_factor)
+    play = _left_out_of(experiment, "play", moves=moves, samples=rows, measure=measure)
+    samples = play.get("samples", experiment.play.samples)
 
     entries = {**model_entries(experiment, specs), **own}
     resized = {
-        player: with_own_messages(replace(spec, samples=play["samples"]), entries.get(player, {}))
+        player: with_own_messages(replace(spec, samples=samples), entries.get(player, {}))
         for player, spec in specs.items()
     }
-    gossip = _message_format(experiment, players, [spec for player, spec in resized.items() if player not in own])
+    balanced = can_balance(players, [spec for player, spec in resized.items() if player not in own])
+    gossip = _left_out_of(experiment, "gossip", balanced=balanced, encoding=message_encoding(experiment, players))
+
     exceptions = {}
-    for player, entry in own.items():
-        if kept := _kept_defaults(experiment, resized[player], entry, gossip):
-            exceptions[str(player)] = kept
     for player, spec in resized.items():
-        if spec.samples > most_rows(spec) and "samples" not in entries.get(player, {}):
-            exceptions.setdefault(str(player), {})["samples"] = most_rows(spec)
-    return replace(chosen, play=play, gossip=gossip, player_messages=exceptions)
+        follows_others = player not in own or kind_tags(own[player]["kind"]).few_exchanges
+        keys: dict[str, Any] = {}
+        limit = most_rows(spec) if follows_others else _GENERAL.samples
+        if "samples" in play and samples > limit:  # A given size applies to all players.
+            keys["samples"] = limit
+        is_balanced = "balanced" in gossip or experiment.gossip.balanced
+        if player in own and is_balanced and not (follows_others and can_send_balanced(spec)):
+            keys["balanced"] = False
+        if keys := without(keys, *entries.get(player, {})):
+            exceptions[str(player)] = keys
+    return DerivedSettings(play=play, gossip=gossip, options=recommended.options, player_messages=exceptions)
+
+
+def _left_out_of(experiment: Experiment, section: str, **values: Any) -> dict[str, Any]:
+    """Returns the values of those keys of a section that the experiment leaves out. None and False are no values."""
+    open_keys = left_out(experiment)
+    return {key: value for key, value in values.items() if value and f"{section}.{key}" in open_keys}
 
 
 def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any]) -> bool:
@@ -258,34 +272,6 @@ def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping
     if plans_steps(experiment, tags) or "step" in entry.get("options", {}):
         return False
     return replace(describe_player(spec), tags=tags).learns_in_one_move  # The tags may be those of a factory.
-
-
-def _kept_defaults(
-    experiment: Experiment, spec: PlayerSpec, entry: Mapping[str, Any], gossip: Mapping[str, Any]
-) -> dict[str, Any]:
-    """Returns the keys that exempt a player with its own generator from the derived size and balancing."""
-    follows_others = kind_tags(entry["kind"]).few_exchanges
-    kept: dict[str, Any] = {}
-    if not follows_others:
-        kept["samples"] = experiment.play.samples
-    if "balanced" in gossip and not (follows_others and can_send_balanced(spec)):
-        kept["balanced"] = False
-    return without(kept, *entry)
-
-
-def _length_and_size(
-    experiment: Experiment, reach: Reach, players: list[PlayerSpec], factor: float, *, may_be_short: bool
-) -> dict[str, Any]:
-    """Returns `moves` and `samples`, as far as they are left out and can be derived."""
-    open_keys = left_out(experiment)
-    play: dict[str, Any] = {}
-    if "play.moves" in open_keys and may_be_short and (moves := moves_needed(experiment, reach, players)):
-        play["moves"] = moves
-    if "play.samples" in open_keys and (rows := message_rows(experiment, reach, players, factor)):
-        if "play.moves" in open_keys and "moves" not in play:
-            rows = min(rows, LONG_RUN_ROWS)
-        play["samples"] = rows
-    return play
 
 
 def _written(value: Any) -> str:
@@ -308,14 +294,3 @@ def _needs_few_exchanges(experiment: Experiment) -> bool:
     all_tags = tags_in(experiment)
     built_for_default_length = experiment.data.distil or any(plans_steps(experiment, tags) for tags in all_tags)
     return all(tags.few_exchanges for tags in all_tags) and not built_for_default_length
-
-
-def _message_format(experiment: Experiment, players: list[PlayerSpec], senders: list[PlayerSpec]) -> dict[str, Any]:
-    """Returns the keys of `gossip` that go with the derived message size of the `senders`."""
-    open_keys = left_out(experiment)
-    gossip: dict[str, Any] = {}
-    if "gossip.balanced" in open_keys and can_balance(players, senders):
-        gossip["balanced"] = True
-    if "gossip.encoding" in open_keys:
-        gossip["encoding"] = message_encoding(experiment, players)
-    return gossip

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from ....games.exchange.settings import merges_parameters
+from ....games.personal import ENSEMBLE
 from ..capabilities import simulates_time
 from ..experiment import Experiment, left_out
 from .choice import DerivedSettings
@@ -14,7 +15,10 @@ _MEASUREMENTS = 3
 def leaves_curve_open(experiment: Experiment) -> bool:
     """Returns whether an experiment has test rows, and leaves its models and its measurements to the defaults."""
     play = experiment.play
-    if not {"model.kind", "model.personal.kind", "play.measurements"} <= left_out(experiment):
+    open_keys = left_out(experiment)
+    has_default_predictor = "model.personal.kind" in open_keys or experiment.model.personal.kind == ENSEMBLE
+    has_default_count = "play.measurements" in open_keys or play.measurements == _MEASUREMENTS
+    if "model.kind" not in open_keys or not has_default_predictor or not has_default_count:
         return False
     if any(entry.get("personal") for entry in experiment.model.players.values()):  # Their cost is unknown.
         return False
@@ -27,10 +31,11 @@ def leaves_curve_open(experiment: Experiment) -> bool:
 
 def with_curve(experiment: Experiment, derived: DerivedSettings) -> DerivedSettings:
     """Adds the settings that score the models during the run. They change neither its length nor its messages."""
-    count = min(_MEASUREMENTS, derived.play.get("moves", experiment.play.moves) + 1)
-    if not leaves_curve_open(experiment) or count <= experiment.play.measurements:
+    if not leaves_curve_open(experiment) or derived.play.get("moves", experiment.play.moves) + 1 < _MEASUREMENTS:
         return derived
-    predictor = derived.predictor
-    if predictor is not None and "model.personal.curve" in left_out(experiment):
-        predictor = predictor._replace(curve=True)  # Otherwise only the last point would be the predictor's.
-    return replace(derived, play={**derived.play, "measurements": count}, predictor=predictor)
+    open_keys = left_out(experiment)
+    if "play.measurements" in open_keys:
+        derived = replace(derived, play={**derived.play, "measurements": _MEASUREMENTS})
+    has_predictor = derived.predictor is not None or experiment.model.personal.kind is not None
+    # Without a curve, only the last point would be the predictor's.
+    return replace(derived, personal_curve=has_predictor and "model.personal.curve" in open_keys)

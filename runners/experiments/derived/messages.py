@@ -15,6 +15,7 @@ from ....games.checks.rounding_warning import is_distorted
 from ....games.messages.encoding import Encoding
 from ....games.model_traits import ModelFactory
 from ..experiment import Experiment
+from ..sections.play import PlaySection
 from .moves import waits_for_messages
 from .reach import Reach
 
@@ -25,7 +26,7 @@ DENSE_SENDERS = 4
 """The number of senders from which on half as many rows suffice, because an inbox has several messages of a class."""
 
 LONG_RUN_ROWS = 500
-"""The limit on the rows of a message if a run keeps the general default of 200 moves."""
+"""The limit on the rows of a message if a run needs the general default of 200 moves, or more."""
 
 ROWS_PER_CLASS = 100
 """The rows that a message should have of each class."""
@@ -61,7 +62,7 @@ def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
         wanted = max(wanted, *(spec.rows for spec in players))
     row_bytes = max(spec.variables.row_bytes for spec in players)
     fitting = min(INBOX_ROWS, INBOX_BYTES // row_bytes) // (reach.senders * window)
-    return max(experiment.play.samples, min(wanted, max(map(most_rows, players)), fitting))
+    return max(PlaySection().samples, min(wanted, max(map(most_rows, players)), fitting))
 
 
 def most_rows(spec: PlayerSpec) -> int:

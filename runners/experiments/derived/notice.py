@@ -6,11 +6,6 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
 
-WITHHELD_NOTE = (
-    "some players name their own model, so the others lack the default model's message size and options; "
-    "model.kind=default restores them, which usually raises the scores"
-)
-
 _wanted = ContextVar("wanted", default=True)
 
 

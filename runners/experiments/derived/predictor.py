@@ -13,18 +13,21 @@ from ....games.specs.rows import row_spaces
 from ....games.variables.variable import is_text
 from ....topology._support.values.mappings import without
 from ..default_models import default_names
-from ..experiment import Experiment, derives_per_player, left_out
+from ..experiment import Experiment, left_out
 from ..sections.data.players import model_entries
 from ..sections.data.summaries import target_of
 from ..sections.model.kinds import BLACK_BOXES
-from .mixed_kinds import default_players
+from .recommendations import default_players
+
+_DERIVED_OPTIONS = frozenset({"hashed", "noisy", "prior"})
+"""The options of `ensemble` that `ensemble_options` may derive."""
 
 
 class Predictor(NamedTuple):
     """A derived personal model.
 
     Arguments:
-        kind, curve: the keys of `model.personal`.
+        kind: `model.personal.kind`.
         label: the variable that it predicts, or None.
         players: the players that get it.
         unlabelled: the players that get none, because their own generators lack the label, or have no scores.
@@ -34,7 +37,6 @@ class Predictor(NamedTuple):
     label: str | None
     players: frozenset[Hashable]
     unlabelled: tuple[Hashable, ...] = ()
-    curve: bool = False
 
 
 def derived_predictor(
@@ -46,7 +48,7 @@ def derived_predictor(
     classify, or if the `default` generator recommends it. With `privacy.recipe`, every player that receives rows
     gets one. All players that model the label get the same predictor, so that their scores are comparable.
     """
-    if not _leaves_predictor_open(experiment):
+    if "model.personal.kind" not in left_out(experiment) or not _suits_default_predictor(experiment):
         return None
     entries = model_entries(experiment, specs)
     decided = {player for player, entry in entries.items() if "personal" in entry}
@@ -76,9 +78,7 @@ def derived_predictor(
     return Predictor("mlp", name, frozenset(scored)) if has_rows and not classifies and not decided else None
 
 
-def ensemble_options(
-    experiment: Experiment, specs: Mapping[Hashable, PlayerSpec], generator_options: Options, default: Recommendation
-) -> Options:
+def ensemble_options(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec], default: Recommendation) -> Options:
     """Returns the derived options of `ensemble`. It classifies with the given or derived `prior` of the generator.
 
     If the generators have no common prior, label skew chooses one. `default` is what the default generator recommends.
@@ -92,13 +92,13 @@ def ensemble_options(
         return {}
     has_open_prior = model.personal.class_weights == "auto" and all(spec.label for spec in players)
     wanted: Options = {}
-    if "model.personal.kind" in left_out(experiment) and _have_texts(players):
+    if _have_texts(players):
         wanted["hashed"] = True
     if uses_recipe:
         wanted["noisy"] = True
         prior = model.options.get("prior", "received")
     else:
-        prior = {**model.options, **generator_options}.get("prior") if model.kind in BLACK_BOXES else None
+        prior = {**model.options, **default.options}.get("prior") if model.kind in BLACK_BOXES else None
     if prior is None and (default.wants_predictor or _needs_classifier(experiment, specs)):
         prior = prior_under_skew(players)
     if prior and has_open_prior:
@@ -125,23 +125,23 @@ def may_add_classifier(experiment: Experiment) -> bool:
     """
     if experiment.privacy.has_budget:
         return False
-    return _leaves_predictor_open(experiment) and not merges_parameters(experiment.play.exchange)
+    return _suits_default_predictor(experiment) and not merges_parameters(experiment.play.exchange)
 
 
 def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> bool:
     """Returns whether a player would have no accuracy without a predictor, although its generator models the label.
 
     Scores then refer to the predictors of all players. A generator that classifies would lose its own accuracy, so the
-    experiment must have left that choice to `model.kind: default`. That includes the default of a table beside arrays.
+    experiment must have left that choice open. That includes the default of a table beside arrays.
     """
     with_texts = [spec for spec in specs.values() if _have_texts([spec])]
     if not may_add_classifier(experiment) or not all(describe_player(spec).takes_texts for spec in with_texts):
         return False
-    defaults = default_players(experiment, specs) if derives_per_player(experiment) else {}
+    defaults = default_players(experiment, specs)
     labelled = [player for player, spec in specs.items() if spec.label in spec.variables.names and not spec.commons]
     classifying = {player for player in labelled if describe_player(specs[player]).classifies}
     entries = model_entries(experiment, specs)
-    other_defaults = set(default_names()) - {experiment.model.kind} if derives_per_player(experiment) else set()
+    other_defaults = set(default_names()) - {experiment.model.kind} if "model.kind" in left_out(experiment) else set()
     named = {
         player for player in classifying - set(defaults) if entries.get(player, {}).get("kind") not in other_defaults
     }
@@ -165,12 +165,13 @@ def _predictor_of_recipe(experiment: Experiment, players: Mapping[Hashable, Play
     return Predictor(SAME, label, copied, tuple(on_release)) if copied else None
 
 
-def _leaves_predictor_open(experiment: Experiment) -> bool:
+def _suits_default_predictor(experiment: Experiment) -> bool:
     model = experiment.model
-    if "model.personal.kind" not in left_out(experiment):
+    if "model.personal.kind" not in left_out(experiment) and model.personal.kind != ENSEMBLE:
         return False
     # Without a kind, these keys have no effect, and they may be meant for a network.
-    if model.personal.options or model.personal.sample is not None or model.personal.training != "final":
+    has_other_options = model.personal.options.keys() - _DERIVED_OPTIONS
+    if has_other_options or model.personal.sample is not None or model.personal.training != "final":
         return False
     only_switches_label = model.options.get("label") is True and not experiment.privacy.has_budget
     return "label" not in model.options or only_switches_label

@@ -8,6 +8,7 @@ from ....agents.models.describing.summary import GameSummary
 from ....games import PlayerSpec
 from ....games.model_traits import ModelFactory
 from ..experiment import Experiment, left_out
+from ..sections.data.players import model_entries
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import given_options, has_own_kinds
 from ..sections.model.kinds import BLACK_BOXES, find_kind
@@ -27,7 +28,6 @@ def recommendation(
         targets={target_of(experiment, spec) for spec in (everyone if privacy.uses_recipe else players)},
         given=given_options(model),
         is_built_in=model.kind in BLACK_BOXES,
-        is_default="model.kind" in left_out(experiment),
         has_budget=privacy.has_budget,
         uses_recipe=privacy.uses_recipe,
         may_resample=_may_pass_rows_on(experiment),
@@ -37,6 +37,14 @@ def recommendation(
     accepted = kind.options if kind.declared else ()  # Another constructor may set the options itself.
     options = {name: one for name, one in recommended.options.items() if name in accepted and name not in summary.given}
     return replace(recommended, options=options)
+
+
+def default_players(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
+    """Returns the players for which the experiment names no generator."""
+    if "model.kind" not in left_out(experiment):
+        return {}
+    entries = model_entries(experiment, specs)
+    return {player: spec for player, spec in specs.items() if "kind" not in entries.get(player, {})}
 
 
 def implied_options(specs: Mapping[Hashable, PlayerSpec]) -> dict[str, Options]:

@@ -26,7 +26,6 @@ from ..files.loading import experiment_of, file_name
 from ..files.overrides import with_settings
 from ..files.plain_yaml import dump_yaml
 from ..files.written_file import HEADER
-from ..left_out import with_default
 from ..sections.data.loading import load_data
 from ..sections.privacy.keys import PrivacySection
 from .checked import with_checked_data
@@ -147,7 +146,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft
     if layout.separate:
         content = with_table_models(content, numeric_too=True)
     content, assumptions = with_checked_data(content, given_data)
-    return Draft(with_default(content), (*notes, *assumptions), layout, _leaves_engine_open(given))
+    return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
 
 
 def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:

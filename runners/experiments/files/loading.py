@@ -23,13 +23,12 @@ from ..experiment import (
     Experiment,
     ExperimentError,
     bound_to_run,
-    derives_per_player,
     has_auto_moves,
     inputs_of,
     left_out,
     runner_of,
 )
-from ..left_out import AUTO, with_default, without_keys
+from ..left_out import AUTO, without_keys
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from ..sections.topology.graph import with_chosen_self_weight
@@ -42,7 +41,7 @@ from .inputs import SEARCH, Inputs, Search, locate, normalised
 from .namesakes import warn_of_namesakes
 from .overrides import given_by, is_among, override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
-from .python_values import Settings, plain_settings, setting_texts, with_implied_default
+from .python_values import Settings, plain_settings, setting_texts
 from .replaced_graph import with_replaced_graph
 from .written_file import is_stored_file, is_written_file, paths_in_settings, pinned_inputs
 
@@ -87,7 +86,7 @@ def load_experiment(
     if isinstance(source, Experiment):
         return experiment_of(reloadable_content(source), source.name, settings)
     if isinstance(source, Mapping):
-        content = with_implied_default({"name": "experiment", **plain_settings(source)}, source)
+        content = {"name": "experiment", **plain_settings(source)}
         return experiment_of(content, "the dictionary", settings)
     if not isinstance(source, str | RunPath):
         raise TypeError(
@@ -250,7 +249,7 @@ def open_content(experiment: Experiment) -> dict[str, Any]:
     content = without_keys(written_content(experiment), left_out(experiment))
     if has_auto_moves(experiment):
         content["play"] = {**content["play"], "moves": AUTO}
-    return with_default(content) if derives_per_player(experiment) else content
+    return content
 
 
 def reloadable_content(experiment: Experiment) -> dict[str, Any]:

@@ -13,7 +13,6 @@ from pydantic import BaseModel
 from ....topology._support.units import is_quantity
 from ....topology._support.values.mappings import only
 from ..experiment import Experiment, ExperimentError
-from ..left_out import says_default, with_default
 from ..sections.section import Section
 from .plain_yaml import YamlError, read_yaml
 
@@ -92,10 +91,8 @@ def overlap(one: str, other: str) -> bool:
 def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
     """Returns a copy of an experiment's mapping with the settings applied.
 
-    Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them. A section `model`
-    that replaces one with `kind: default` keeps that kind, unless it names a model.
+    Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them.
     """
-    has_default = says_default(content)
     content = copy.deepcopy(content)
     variants = content.get("variants")
     chosen: dict[str, str] = {}
@@ -110,7 +107,7 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
         _choose(content, chosen)
     for setting in rest:
         override(content, setting)
-    return with_default(content) if has_default else content
+    return content
 
 
 def put_key(content: dict[str, Any], key: str, value: Any) -> None:

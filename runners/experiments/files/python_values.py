@@ -14,8 +14,6 @@ from ....topology._support.plugins import reference_to
 from ....topology._support.units import Timed
 from ...network.durations import Duration
 from ..experiment import ExperimentError
-from ..left_out import with_default
-from ..sections.model.adapters import is_plain_module, is_synthesizer
 from ..sections.section import given
 from .item_files import with_item_files
 from .object_files import with_object_files
@@ -93,22 +91,3 @@ def plain_content(value: Any, key: object = "") -> Any:
         return value
     named = reference_to(value)
     return named["kind"] if str(key).endswith(".kind") and not named["options"] else plain_content(named)
-
-
-def with_implied_default(plain: dict[str, Any], experiment: Any) -> dict[str, Any]:
-    """Adds `model.kind: default` to the `plain` form of settings that give a player a synthesizer or a module.
-
-    The other players then keep their derived settings. Beside other kinds, they get these only if the caller asks.
-
-    >>> class Normal:
-    ...     fit = sample = print
-    >>> [with_implied_default({}, {"model": {"players": {"a": {"kind": kind}}}}) for kind in (dict, Normal)]
-    [{}, {'model': {'kind': 'default'}}]
-    """
-    match experiment:
-        case {"model": {"players": Mapping() as players}}:
-            kinds = [entry.get("kind") for entry in players.values() if isinstance(entry, Mapping)]
-            kinds = [kind.func if isinstance(kind, partial) else kind for kind in kinds]
-            if any(is_plain_module(kind) or (callable(kind) and is_synthesizer(kind)) for kind in kinds):
-                return with_default(plain)
-    return plain

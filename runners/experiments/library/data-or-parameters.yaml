@@ -11,7 +11,7 @@ data:
   train_rows: 600
 model:
   kind: low-rank-mixture
-  options: {covariance: shared, rows_per_cluster: 60}
+  options: {covariance: shared, rows_per_cluster: 60, resample: false}
   personal: {kind: mlp, options: {steps: 1500, standardise: true}, sample: 2}
 gossip: {balanced: true, encoding: compact-8}
 network:

@@ -20,7 +20,7 @@ data:
     sw: {languages: [swh_Latn]}
     zh: {languages: [zho_Hans]}
 model: {kind: naive-bayes, options: {smoothing: 0.2}}
-gossip: {sampling: stratified}
+gossip: {sampling: stratified, balanced: false, encoding: plain}
 play: {runner: rounds, moves: 10, samples: 700, measurements: 2}
 variants:
   method:

@@ -19,6 +19,7 @@ model:
     rate: 0.002
     decay: 2000.0
     corruption: 0.001
+gossip: {balanced: false, encoding: plain}
 play: {runner: ray, rate: null, every: 5.0, moves: 250, samples: 1000, measure: 2000, measurements: 31, regret_steps: 1}
 variants:
   baseline:
@@ -44,7 +45,7 @@ variants:
   method:
     hvae: {}
     mixture:  # Unlike the HVAE, it uses the labels. Like it, it does not protect its rows.
-      model: {kind: low-rank-mixture, options: {faithful: true}}
+      model: {kind: low-rank-mixture, options: {faithful: true, covariance: auto}}
       play: &few-moves {runner: rounds, moves: 5, samples: 3000, measure: 2000, measurements: 2}
     flow-matching:  # It uses the labels too.
       model: {kind: flow-matching, personal: {kind: null}}

@@ -10,6 +10,7 @@ data:
   holdout: 0.0
 model:
   kind: low-rank-mixture
+  options: {covariance: auto}
   personal: {kind: cnn, sample: 2}  # Each CNN takes half a minute, so two random players are scored.
 gossip: {every: null, balanced: true, encoding: compact-8}
 play: {runner: rounds, moves: 1, samples: 6000, measure: 200}

@@ -10,7 +10,10 @@ data:
   holdout: 0.0
   observed: {eye: [image, label], both: [image, speech], ear: [speech]}
   where: players
-model: {players: {eye: {kind: flow, options: {latent: 16, width: 128, warmup: 2000, steps: 50}}}}
+model:
+  personal: {kind: null}
+  players: {eye: {kind: flow, options: {latent: 16, width: 128, warmup: 2000, steps: 50}}}
+gossip: {balanced: false, encoding: plain}
 play: {runner: ray, mode: asynchronous, rate: 0.5, moves: 12, samples: 2000, measure: 200}
 variants:
   method:

@@ -13,8 +13,9 @@ data:
   blind: true  # Hospitals have the same images with and without a privacy budget.
 model:
   kind: low-rank-mixture
+  options: {covariance: auto}
   personal: {kind: mlp, own_rows: private, options: {steps: 200, rate: 0.002, standardise: true}}
-gossip: {every: null, encoding: compact-8}
+gossip: {every: null, balanced: false, encoding: compact-8}
 play: {runner: rounds, moves: 1, samples: 400, measure: 0, baseline: true}
 variants:
   method:
@@ -22,11 +23,13 @@ variants:
     alone: &alone  # The generator is unused, so it is the cheapest one.
       alpha.self_weight: 1.0
       model.kind: naive-bayes
+      model.options: {}
       gossip: {}
       play.baseline: auto
     pooled: {<<: *alone, data.pool: true}
     fedavg:
       model.kind: naive-bayes
+      model.options: {}
       model.personal: {kind: mlp, options: {standardise: true}}
       gossip: {}
       play: {runner: rounds, exchange: {kind: fedavg, options: {steps: 10}}, moves: 30, measure: 0}

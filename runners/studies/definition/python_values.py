@@ -8,7 +8,7 @@ import networkx as nx
 from ....games.data.python_data import has_rows
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import reloadable_content
-from ...experiments.files.python_values import plain_content, plain_settings, with_implied_default
+from ...experiments.files.python_values import plain_content, plain_settings
 from ...plain_values import flat
 from .graph_choices import distinct_names
 
@@ -30,8 +30,6 @@ def plain_study(content: Mapping[str, Any]) -> dict[str, Any]:
     study = {key: _plain(value, _DEPTHS[key]) if key in _DEPTHS else value for key, value in content.items()}
     if isinstance(study.get("experiment"), dict):
         study["experiment"].setdefault("name", "experiment")
-    if "experiment" in content:
-        study["experiment"] = with_implied_default(study["experiment"], content["experiment"])
     return study
 
 

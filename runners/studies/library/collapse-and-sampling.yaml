@@ -6,6 +6,7 @@ experiment:
   alpha: {self_weight: 0.0, anchored: false}
   data: {rows: 1000, spread: 0.1}
   model: {family: bernoulli, dimension: 100, smoothing: 1.0}
+  gossip: {balanced: false, encoding: plain}
   play: {runner: rounds, moves: 100, samples: 20, every: 2, measure: 1000, measurements: 6, baseline: false}
 variants:
   kind:

@@ -16,7 +16,7 @@ from ...experiments.derived.choice import DerivedSettings
 from ...experiments.derived.curves import with_curve
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS
 from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
-from ...experiments.derived.notice import WITHHELD_NOTE, tell_caller
+from ...experiments.derived.notice import tell_caller
 from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
 from ...experiments.derived.training_time import final_training_time, untrained_personal
@@ -41,8 +41,6 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
     given = experiment_of(dict(base), settings=trial.settings)
     ready = prepare(given)
     tell_caller(target_notice(ready.preprocessors))
-    if ready.derived.withheld:
-        tell_caller([WITHHELD_NOTE])
     derived, least = fitted_to_budgets(trial.budgets, ready)
     if trial.curves:
         derived = with_curve(given, derived)

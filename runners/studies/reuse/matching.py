@@ -13,8 +13,7 @@ from ....topology._support.values.mappings import without
 from ...experiments.experiment import DESCRIPTIVE_KEYS, has_auto_moves
 from ...experiments.files.inputs import SEARCH
 from ...experiments.files.loading import experiment_of, open_content, written_content
-from ...experiments.left_out import AUTO, without_default
-from ...experiments.sections.model.entries import has_own_kinds
+from ...experiments.left_out import AUTO
 from ...plain_values import finite
 from ...storage.credentials import without_credentials
 from ...storage.formats import version_of
@@ -199,8 +198,6 @@ def _experiments(base: Mapping[str, Any], trials: Sequence[Trial]) -> dict[int, 
         content = written_content(experiment) if experiment.model.family else open_content(experiment)
         if has_auto_moves(experiment):
             content["play"]["moves"] = AUTO
-        if not has_own_kinds(experiment.model):
-            content = without_default(content)
         # It makes no difference to the play if these two are left out.
         content["play"] = {"mode": experiment.play.mode, "every": experiment.play.every, **content["play"]}
         effective = without_credentials(without(content, *_LABELS, "seed"))

@@ -40,7 +40,7 @@ def test_written_file_replays_the_game():
     assert first.stderr.splitlines()[-1] == "report: first/report.html"
     assert "St Mary" in Path("first/report.html").read_text("utf-8")
     written = yaml.safe_load(Path("my-sites.yaml").read_text("utf-8"))
-    assert written["model"] == {"kind": "default"}
+    assert "model" not in written
     assert written["play"] == {"runner": "rounds"}
     second = call("run", "my-sites.yaml", "--out", "second", "--json")
     assert Path("first/experiment.yaml").read_bytes() == Path("second/experiment.yaml").read_bytes()

@@ -1,5 +1,6 @@
 """Combines the common settings of the section `model` with the entries of `model.players`."""
 
+from collections import ChainMap
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any, TypeAlias
@@ -69,9 +70,9 @@ def has_own_kinds(model: ModelSection) -> bool:
     return any("kind" in entry for entry in model.players.values())
 
 
-def given_options(model: ModelSection) -> set[str]:
-    """Returns the names of the options that are given to any player's generator."""
-    return set(model.options).union(*map(_options_in, model.players.values()))
+def given_options(model: ModelSection) -> Mapping[str, Any]:
+    """Returns the options that are given to any player's generator."""
+    return ChainMap(*map(_options_in, model.players.values()), model.options)
 
 
 def _options_in(entry: Mapping[str, Any]) -> dict[str, Any]:

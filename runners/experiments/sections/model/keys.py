@@ -10,7 +10,7 @@ from .....games.step_size import StepSize
 from .....topology._support.values.mappings import without
 from ....storage.model_cache import is_cached_name
 from ..data.keys import NO_DATA_SET, NOT_WITH_FAMILY
-from ..section import Conflict, Key, NoEffect, Section, key, means_nothing
+from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
 from .kinds import built_in_description
 
 _NEEDS_FAMILY = Conflict(lambda s, e: not s.family, means_nothing("black boxes"))
@@ -21,8 +21,8 @@ _NEEDS_SYNTHETIC = NoEffect(
 )
 
 
-_NEEDS_PERSONAL = NoEffect(
-    lambda s, e: s.kind is None and not any(own.get("personal") for own in e.model.players.values()),
+_NEEDS_PERSONAL = NoEffectInGame(  # The kind may be derived.
+    lambda s, e, game: s.kind is None and not any(own.get("personal") for own in e.model.players.values()),
     "no player has a personal model",
     "set model.personal.kind",
 )
@@ -93,8 +93,8 @@ class ModelSection(Section):
     kind: str = key(
         "family",
         "A [built-in generator](models.md#generators) or [your own](../guides/models.md), instead of a family. The "
-        "default is `trees` for tables, `low-rank-mixture` for arrays, and `text-ngram` for texts. `default` keeps "
-        "its derived settings [beside other kinds](../guides/models.md#mix-kinds-of-models).",
+        "default is `trees` for tables, `low-rank-mixture` for arrays, and `text-ngram` for texts. `default` is "
+        "the same as leaving the key out.",
         Conflict(lambda s, e: e.data.source == "synthetic", NO_DATA_SET),
         label="model",
     )

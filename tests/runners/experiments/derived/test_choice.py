@@ -98,11 +98,11 @@ def test_class_of_one_player_still_crosses_the_whole_graph():
         (("gossip.every=null",), (SHORT - 1, ROWS, True, "compact-32")),
         (("play.measurements=21",), (20, ROWS, True, "compact-32")),
         (("alpha.self_weight=1",), (1, 100, False, "plain")),
-        (("play.moves=200", "play.samples=100"), GENERAL),
+        (("play.moves=200", "play.samples=100"), (200, 100, True, "compact-32")),
         (("gossip={balanced: false, encoding: plain}",), (SHORT, ROWS, False, "plain")),
         (("model.kind=trees",), (SHORT, 2 * ROWS, False, "compact-32")),
         (("model={family: class-conditional-gaussian, smoothing: 1}",), GENERAL),
-        (("model.players={'0': {kind: naive-bayes}}",), GENERAL),
+        (("model.players={'0': {kind: naive-bayes}}",), (SHORT, ROWS, True, "compact-32")),
         (("model.options.generator={kind: naive-bayes}",), GENERAL),
         (("gossip.memory={budget: 150}",), GENERAL),
         (("defence.trust={}",), (SHORT, ROWS, True, "compact-32")),
@@ -148,21 +148,20 @@ def test_messages_grow_with_private_rows_and_shrink_with_senders():
     assert star.experiment.play.samples == messages.INBOX_ROWS // 60
 
 
-def test_only_the_default_mixture_of_one_array_shares_its_covariance():
+def test_only_the_mixture_of_one_array_shares_its_covariance():
     assert prepared().experiment.model.options == {"covariance": "shared", "rows_per_cluster": 60, "resample": True}
     assert prepared("model.options.covariance=auto").experiment.model.options == {"covariance": "auto"}
-    assert prepared("model.kind=low-rank-mixture").experiment.model.options == {}
     assert prepared(*BUDGET).experiment.model.options == {}
     save(NOISE, z=NOISE)
     assert prepared().experiment.model.options == {}
 
 
-def test_many_players_get_fewer_clusters_even_if_the_kind_is_named():
+def test_many_players_get_fewer_clusters_with_any_covariance():
     save(np.random.default_rng(0).normal(size=(200, 50, 50)))
-    many = ("topology.arguments.n=20", "data.split={kind: iid}", "model.kind=low-rank-mixture")
-    assert prepared(*many).experiment.model.options == {"rows_per_cluster": 60, "max_clusters": 34}
-    assert prepared(*many, "model.options.rows_per_cluster=20").experiment.model.options == {"rows_per_cluster": 20}
-    assert prepared(*many, "topology.arguments.n=10").experiment.model.options == {}
+    many = ("topology.arguments.n=20", "data.split={kind: iid}", "model.options.covariance=auto")
+    assert prepared(*many).derived.options == {"rows_per_cluster": 60, "max_clusters": 34}
+    assert prepared(*many, "model.options.rows_per_cluster=20").derived.options == {"max_clusters": 34}
+    assert prepared(*many, "topology.arguments.n=10").derived.options == {}
 
 
 def test_many_players_with_large_rows_generate_fewer_rows_for_an_evaluation():
@@ -222,7 +221,6 @@ def test_stored_study_derives_for_each_trial():
     plans = [prepare(experiment_of(base, settings=trial.settings)).experiment for trial in plan_trials(file, base)]
     assert [plan.play.moves for plan in plans] == [SHORT, SHORT - 1]
     assert plans[0].model.options == {"covariance": "shared", "rows_per_cluster": 60, "resample": True}
-    assert prepare(experiment_of(base, settings=["model.kind=low-rank-mixture"])).experiment.model.options == {}
 
 
 @pytest.mark.slow

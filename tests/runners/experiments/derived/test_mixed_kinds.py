@@ -6,16 +6,11 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.agents import NaiveBayesModel, Source, TreeModel
+from nashgossip.agents import Source
 from nashgossip.runners import ExperimentError, load_experiment
-from nashgossip.runners.experiments.derived.notice import WITHHELD_NOTE
-from nashgossip.runners.experiments.drafting.draft import draft_experiment
-from nashgossip.runners.experiments.experiment import derives_per_player
-from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.files.python_values import setting_texts
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.studies.definition.drafting import draft_study
-from nashgossip.runners.studies.definition.study_file import parse_study
 
 from ....summaries import answer_here
 from ...cli.pictures import no_pictures as no_pictures
@@ -24,7 +19,6 @@ from .test_table_options import HALVES, experiment
 BAYES = "model.players={'0': {kind: naive-bayes}}"
 UNLABELLED = "model.players={'0': {kind: gaussian-mixture}}"
 DEFAULT = "model.kind=default"
-RING = {"generator": "ring", "arguments": {"n": 4}}
 OTHERS = ["ensemble"] * 3
 
 
@@ -41,13 +35,6 @@ class Constant:
 
 def prepared(folder, *settings):
     return prepare(experiment(folder, HALVES, *settings), answer_here, examined=False)
-
-
-def content(folder, **keys):
-    """Returns a dictionary of plain values, in which player 0 names its generator."""
-    file = experiment(folder, HALVES).data.file
-    data = {"source": "table", "file": str(file), "label": "y", "player": "owner"}
-    return {"topology": RING, "data": data, "model": {"players": {"0": {"kind": "naive-bayes"}}}, **keys}
 
 
 def senders(ready):
@@ -94,7 +81,7 @@ def test_the_predictor_is_derived_for_each_player_and_stored(settings, kinds, tm
     ],
 )
 def test_default_players_keep_their_settings_and_store_them(settings, tmp_path):
-    mixed = prepared(tmp_path, BAYES, DEFAULT, *settings)
+    mixed = prepared(tmp_path, BAYES, *settings)
     uniform = prepared(tmp_path, *settings, "model={}")
     assert senders(mixed)[1:] == senders(uniform)[1:]
     assert mixed.derived.play == uniform.derived.play
@@ -119,7 +106,7 @@ def test_default_players_keep_their_settings_and_store_them(settings, tmp_path):
     ],
 )
 def test_moves_and_sizes_follow_the_named_generator_and_given_keys(settings, moves, sizes, tmp_path):
-    ready = prepared(tmp_path, DEFAULT, *settings)
+    ready = prepared(tmp_path, *settings)
     assert ready.experiment.play.moves == moves
     assert [samples for samples, _, _ in senders(ready)[:2]] == sizes
 
@@ -130,8 +117,8 @@ def test_a_player_that_names_plain_trees_keeps_them(tmp_path):
     assert senders(prepare(ready.experiment, examined=False)) == senders(ready)
 
 
-def test_default_changes_nothing_without_own_kinds(tmp_path):
-    assert prepared(tmp_path, DEFAULT).experiment == prepared(tmp_path).experiment
+def test_default_is_the_same_as_no_kind(tmp_path):
+    assert prepared(tmp_path, BAYES, DEFAULT).experiment == prepared(tmp_path, BAYES).experiment
     assert load_experiment({"topology": nx.path_graph(3)}, ["model.family=gaussian"]).model.kind == "family"
 
 
@@ -139,38 +126,6 @@ def test_default_changes_nothing_without_own_kinds(tmp_path):
 def test_invalid_message_keys_of_a_player_are_refused(setting, tmp_path):
     with pytest.raises(ExperimentError, match=f"players.0.{setting.partition('=')[0]}"):
         experiment(tmp_path, HALVES, f"model.players.0.{setting}")
-
-
-def new_trees(space):
-    return TreeModel(space)
-
-
-@pytest.mark.parametrize(
-    ("kind", "implied"),
-    [("trees", False), (TreeModel, False), (new_trees, False), (Constant, True), (partial(Constant, value=1), True)],
-)
-def test_only_a_class_with_fit_and_sample_implies_default(kind, implied, tmp_path):
-    keys = content(tmp_path, topology=nx.cycle_graph(4)) | {"model": {"players": {"0": {"kind": kind}}}}
-    assert derives_per_player(load_experiment(load_experiment(keys))) == implied
-    assert not derives_per_player(load_experiment(keys, ["model.kind=trees"]))
-    base = parse_study({"name": "s", "experiment": keys, "seeds": range(2)}).whole().base()
-    assert derives_per_player(experiment_of(base)) == implied
-    assert derives_per_player(experiment_of(base, settings=["model={}", BAYES])) == implied
-
-
-def test_without_a_shared_kind_only_the_predictor_is_derived(tmp_path):
-    keys = content(tmp_path, model={"players": {"0": {"kind": NaiveBayesModel}}})
-    now = prepare(load_experiment(keys), examined=False)
-    assert [samples for samples, _, _ in senders(now)] == [100] * 4
-    assert [spec.personal.name for spec in now.game.specs.values()] == ["ensemble", *OTHERS]
-    assert WITHHELD_NOTE in now.derived.notes()
-
-
-def test_drafts_say_default(tmp_path):
-    experiment(tmp_path, HALVES)
-    arguments = (tmp_path / "own.csv", ["data.label=y", BAYES])
-    assert derives_per_player(load_experiment(draft_experiment(*arguments).save(tmp_path)))
-    assert derives_per_player(experiment_of(parse_study(draft_study(*arguments).content).base()))
 
 
 @pytest.mark.parametrize(("make", "value"), [(Constant, 0), (partial(Constant, value=1), 1)])

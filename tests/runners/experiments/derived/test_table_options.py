@@ -39,7 +39,7 @@ def experiment(folder, y, *settings, skewed=True):
         (HALVES, ("model.kind=trees",), {"prior": "equal", **SCALE, **DEFAULT}),
         (HALVES, ("model.options.prior=fitted",), {"prior": "fitted", **SCALE, **DEFAULT}),
         (HALVES, ("model.players={'0': {options: {effect_scale: 1}}}",), {"prior": "equal", "resample": True}),
-        (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {}),
+        (HALVES, ("model.players={'0': {kind: naive-bayes}}",), {"prior": "equal", **SCALE, **DEFAULT}),
         (HALVES, ("model.personal.kind=same",), {}),
     ],
 )

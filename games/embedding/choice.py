@@ -83,21 +83,19 @@ def _is_anchored(game: Game) -> bool:
 
 
 def _common_variables(game: Game) -> list[Variable]:
-    """Returns the variables that all messages and all private rows have. A best response is linear only on these."""
+    """Returns the variables that all players send, and have in some of their rows.
+
+    A best response is linear only on these.
+    """
     spaces = list({id(spec.variables): spec.variables for spec in game.specs.values()}.values())
     sent = [replace(variable, publish=True) for variable in spaces[0]]
     for space in spaces:
         sent = [variable for variable in sent if variable.name in space and space[variable.name] == variable]
-    indicated = {variable.name: variable.gap_of for variable in sent if variable.gap_of is not None}
-    observed = {variable.name for variable in sent}.difference(indicated)
-    texts = {variable.name for variable in sent if is_text(variable)}  # Models skip the rows that lack a text.
+    observed = {variable.name for variable in sent if variable.gap_of is None}
     for spec in game.specs.values():
         observed.difference_update(spec.awaits)
-        parts = [part.names for part in _training_spaces(spec)]
-        if parts:  # A model imputes a column that its player lacks altogether.
-            observed &= set().union(*parts)
-        for names in parts:
-            observed &= {indicated.get(name, name) for name in names} | texts
+        if parts := _training_spaces(spec):  # A model imputes a column that its player lacks altogether.
+            observed &= {name for part in parts for name in part.names}
     return [variable for variable in sent if (variable.gap_of or variable.name) in observed]
 
 

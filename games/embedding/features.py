@@ -1,6 +1,8 @@
 """Random features of rows, and their mean over a message.
 
-The squared distance between two rows is a weighted mean over their variables. A missing value counts by its indicator.
+The squared distance between two rows is a weighted mean over their variables. A missing value counts by its indicator
+if all players generate that. Otherwise the players compare complete rows, and a private row takes the missing value
+from its nearest neighbour.
 Under a privacy budget, scales come from the declared ranges; without any, the frequencies span four orders of
 magnitude. The trigram counts of all texts are divided by one constant, so that they stay linear in the counts that an
 n-gram model reproduces.
@@ -44,6 +46,9 @@ _HASH_FACTOR = np.uint64(0x9E3779B97F4A7C15)
 
 _BLOCK = 1024
 """The number of rows whose features are held in memory at once."""
+
+_DONORS = 1000
+"""The largest number of rows among which the nearest neighbour of an incomplete row is searched."""
 
 _CORRELATED_ROWS = 64
 """The number of rows from which the correlation of the features is estimated."""
@@ -113,20 +118,21 @@ class FeatureMap:
         other_share = 1 - sum(map(self._share, texts))
         features = np.zeros((len(rows), FEATURES), np.float32)
         if len(texts) < len(self.space.names):
-            features = self._waves(rows) * np.float32(np.sqrt(2 * other_share))
+            angles = self._angles(rows)
+            features = np.hstack([np.cos(angles), np.sin(angles)]) * np.float32(np.sqrt(2 * other_share))
         for text in (one for one in texts if one.name in rows.space):
             features += hashed_trigrams(text, rows) * (np.sqrt(self._share(text)) / self.scales[text.name])
         return features
 
-    def _waves(self, rows: Batch) -> NDArray[np.float32]:
-        """Returns the cosines and sines of all variables but texts, `[n, FEATURES]`."""
+    def _angles(self, rows: Batch, without: str | None = None) -> NDArray[np.float32]:
+        """Returns ωᵀx of all variables but texts and `without`, `[n, FEATURES / 2]`."""
         angles = np.zeros((len(rows), _FREQUENCIES), np.float32)
         indicators = {v.gap_of: v.name for v in self.space if v.gap_of and v.name in rows.space}
         numbers = []
         frequencies = []
         for variable in self.space:
             name = variable.name
-            if name not in rows.space or is_text(variable):
+            if name not in rows.space or name == without or is_text(variable):
                 continue
             present = rows[indicators[name]][:, None] == PRESENT if name in indicators else True
             if variable.kind == "categorical":
@@ -141,12 +147,39 @@ class FeatureMap:
                 frequencies.append(self._frequencies[name])
         if numbers:
             angles += np.hstack(numbers, dtype=np.float32) @ np.vstack(frequencies)
-        return np.hstack([np.cos(angles), np.sin(angles)])
+        return angles
 
     def mean(self, parts: Sequence[Batch]) -> Array:
         """Returns the mean features of the rows of several batches, `[FEATURES]`. Rows that lack a text are skipped."""
         texts = [variable.name for variable in self.space if is_text(variable)]
-        return self._moments([rows for rows in parts if all(name in rows.space for name in texts)] or parts)[0]
+        parts = [rows for rows in parts if all(name in rows.space for name in texts)] or parts
+        for variable in self.space:
+            if variable.gap_of is None:
+                parts = self._completed(parts, variable)
+        return self._moments(parts)[0]
+
+    def _completed(self, parts: Sequence[Batch], variable: Variable) -> Sequence[Batch]:
+        """Gives the rows that lack a variable, and have no compared indicator, the value of their nearest neighbour.
+
+        Like a model's imputation, this is right if values are missing at random, given the other variables.
+        """
+        name = variable.name
+        names = {name, *(one.name for one in self.space if one.gap_of == name)}
+        incomplete = [rows for rows in parts if names.isdisjoint(rows.space.names)]
+        donors = [rows for rows in parts if name in rows.space]
+        if not incomplete or not donors:
+            return parts
+        rng = np.random.default_rng(0)
+        chosen = rng.permutation(sum(map(len, donors)))[:_DONORS]
+        values = np.concatenate([rows[name] for rows in donors])[chosen]
+        positions = np.vstack([self._angles(rows, without=name) for rows in donors])[chosen].astype(np.float64)
+        lengths = (positions**2).sum(axis=1)
+        completed = [rows for rows in parts if not names.isdisjoint(rows.space.names)]
+        for rows in (block for part in incomplete for block in part._blocks(_BLOCK)):
+            distances = lengths - 2 * self._angles(rows) @ positions.T
+            nearest = (distances + 1e-3 * rng.random(distances.shape)).argmin(axis=1)  # The noise breaks ties.
+            completed.append(Space((*rows.space, variable)).batch({**rows.arrays, name: values[nearest]}))
+        return completed
 
     def _moments(self, parts: Sequence[Batch]) -> tuple[Array, float]:
         """Returns the mean features of the rows, and the variance of one row's features, averaged over them."""

@@ -8,8 +8,8 @@
 Eight players own 200 rows each, which are sorted by the target. Images have 14 × 14 pixels. The models, weights and
 message sizes are the defaults. $NASHGOSSIP_DATA must hold the tables.
 
-The games of the part `models` leave out `model.kind: default`. Messages beside the network therefore have only 100
-rows, and sampling noise explains most of the final distance of the game with one network.
+The games of the part `models` name the common kind. Messages beside the network therefore have only 100 rows,
+and sampling noise explains most of the final distance of the game with one network.
 """
 
 import argparse
@@ -48,9 +48,9 @@ MODELS: dict[str, dict[str, Any]] = {
     "naive Bayes": {"kind": "naive-bayes"},
     "deaf": {"kind": Faulty, "options": {"deaf": True}},
     "half the variance": {"kind": Faulty, "options": {"variance": 0.5}},
-    "one deaf": {"players": {"0": {"kind": Faulty, "options": {"deaf": True}}}},
-    "one network": {"players": {"6": {"kind": EnergyNetwork}}},
-    "five kinds": {"players": {**_OTHERS, "6": {"kind": EnergyNetwork}}},
+    "one deaf": {"kind": "trees", "players": {"0": {"kind": Faulty, "options": {"deaf": True}}}},
+    "one network": {"kind": "trees", "players": {"6": {"kind": EnergyNetwork}}},
+    "five kinds": {"kind": "trees", "players": {**_OTHERS, "6": {"kind": EnergyNetwork}}},
 }
 UNSCORED = {"model.personal.kind": None, "data.test": None}
 

@@ -65,3 +65,22 @@ def test_another_process_draws_the_same_frequencies():
     sent = pickle.dumps(MAP)
     assert len(sent) < 2000
     np.testing.assert_array_equal(pickle.loads(sent)(batch), expected)
+
+
+@pytest.mark.parametrize("kind", ["real", "categorical"])
+def test_gaps_without_an_indicator_are_filled_given_the_other_variables(kind):
+    rng = np.random.default_rng(0)
+    group = Variable("group", "categorical", categories=2)
+    value = Variable("v", "real") if kind == "real" else Variable("v", "categorical", categories=4)
+    space = Space((group, value))
+    groups = np.arange(2000) % 2
+    rows = space.batch({"group": groups, "v": 2 * groups + rng.integers(2, size=2000)})
+    is_empty = (groups == 1) & (rng.random(2000) < 0.7)
+    parts = [rows.select(~is_empty), rows.select(is_empty).restrict(Space((group,)))]
+    features = FeatureMap(space, {"v": np.ones(1)}, None)
+
+    def error(parts):
+        return np.sqrt(np.mean((features.mean(parts) - features.mean([rows])) ** 2))
+
+    # The features have a variance of at most 1, and about 200 donors stand for the incomplete rows.
+    assert error(parts) < 4 * is_empty.mean() / np.sqrt(200) < error(parts[:1])

@@ -147,12 +147,13 @@ def test_a_trial_without_a_distance_does_not_change_the_unit_of_the_others(tmp_p
 @pytest.mark.parametrize("gaps", [3, 150])
 def test_gaps_at_one_site_leave_the_distance_as_it_is(gaps, tmp_path):
     rng = np.random.default_rng(0)
-    means = {"Aden": 0, "Bern": 0, "Cork": 5}
-    sites = {site: pd.DataFrame({"u": rng.normal(mean, 1, 300), "v": rng.normal(size=300)}) for site, mean in means.items()}
+    sites = {}
+    for site, mean in {"Aden": 0, "Bern": 0, "Cork": 5}.items():
+        sites[site] = pd.DataFrame({"u": rng.normal(mean, 1, 300), "v": rng.normal(size=300)})
     sites["Bern"]["extra"] = rng.normal(size=300)
     sites["Aden"].loc[: gaps - 1, "u"] = np.nan
     settings = {"play.runner": "rounds", "play.moves": 1, "play.samples": 500, "after_play": []}
-    mmd = run_data(sites, settings=settings, out=tmp_path / "run").summary["mmd"]
+    mmd = ng.run_data(sites, settings=settings, out=tmp_path / "run").summary["mmd"]
     # Without gaps, the distance is 0.31. The mean features of 240 training rows have a standard error below 0.065.
     assert mmd["first"] == pytest.approx(0.31, abs=1 / np.sqrt(240))
     assert mmd["note"] == "the distance leaves out extra"

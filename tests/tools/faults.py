@@ -92,7 +92,7 @@ FAULTS = {
         ("0.0) * len(active) / self.rate", "0.0) / self.rate"),
     ],
     ("runners/engines/local/loop.py", "runners/engines/local/test_rounds.py"): [
-        ("last = now >= self.moves", "last = now >= self.moves - 1"),
+        ("last = simulation.time >= self.moves or", "last = simulation.time >= self.moves - 1 or"),
     ],
 }
 """Maps a source file and its tests to pairs of correct code and the faulty code that replaces it."""

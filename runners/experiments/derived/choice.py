@@ -243,7 +243,9 @@ def _with_messages(
         for player, spec in specs.items()
     }
     balanced = can_balance(players, [spec for player, spec in resized.items() if player not in own])
-    gossip = _left_out_of(experiment, "gossip", balanced=balanced, encoding=message_encoding(experiment, players))
+    gossip = _left_out_of(experiment, "gossip", balanced=balanced)
+    if "gossip.encoding" in left_out(experiment):  # This choice reads all rows.
+        gossip["encoding"] = message_encoding(experiment, players)
 
     exceptions = {}
     for player, spec in resized.items():

@@ -57,7 +57,7 @@ def test_sites_generate_each_others_texts_and_report_the_copied_share():
 def test_rows_without_a_text_neither_remove_it_from_the_distance_nor_shift_the_target():
     frame = FRAME.assign(label=["x", "y"] * 40)
     coast = pd.concat([frame[:40], pd.DataFrame({"note": [None] * 40, "label": "x"})])
-    settings = {"after_play": [], "model.personal.kind": None, "play.samples": 400}
+    settings = {"after_play": [], "model.personal.kind": None, "play.samples": 400, "gossip.balanced": False}
     run = ng.run_data({"a": coast, "b": frame[40:]}, label="label", settings=settings, progress=False)
     assert run.summary["mmd"]["note"] is None
     assert run.summary["mmd"]["first_error"] < 0.2 * run.summary["mmd"]["first"]

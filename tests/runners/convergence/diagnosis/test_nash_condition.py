@@ -101,12 +101,13 @@ def test_an_exact_generator_converges_although_each_fit_gets_a_subsample():
     assert {result for result, _ in checks(run).values()} == {"passed"}
 
 
-def test_a_wrong_column_with_gaps_is_named_although_the_distance_leaves_it_out():
+def test_a_wrong_column_with_gaps_shows_in_the_distance_and_is_named():
     run = played(patients(gaps=0.02), {"players": {"a": {"kind": WrongDose}}}, play=QUICK | {"moves": 6})
     assert run.outcome == "budget reached"
     assert {player: one for player, one in checks(run).items() if one[0] != "passed"} == {"a": ("failed", "dose")}
     assert "player a" in run.headline
-    assert "'dose'" in run.headline
+    assert run.summary["mmd"]["note"] is None
+    assert run.summary["mmd"]["model_error"] > 10 * run.summary["mmd"]["predicted"]
     assert "<td>failed</td>" in ng.runners.write_report(run).read_text("utf-8")
 
 

@@ -53,7 +53,7 @@ def test_build_game_logs_what_the_game_holds(caplog):
 
 
 def test_nothing_is_logged_if_nothing_is_derived(caplog):
-    build_game(load_experiment(PAIR, {"model.kind": "naive-bayes"}))
+    build_game(load_experiment(PAIR, {"model": {"kind": "naive-bayes"}}))
     build_game(load_experiment("ring"))
     assert notices(caplog) == []
 

@@ -117,7 +117,7 @@ def test_images_of_bytes_exist_only_once_as_floats():
     prepared(x)  # This imports all modules.
     tracemalloc.start()
     try:
-        prepared(x, {"data.holdout": 0})
+        prepared(x, {"data.holdout": 0, "gossip.encoding": "plain"})
         _, peak = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()

@@ -127,12 +127,12 @@ def test_all_classes_arrive_within_the_budget(budget, settings):
 @pytest.mark.parametrize("settings", [ROUNDS, {}, IRREGULAR, ROUNDS | {"play.mode": "neighbours"}], ids=str)
 def test_a_result_within_a_budget_is_that_of_a_run_that_ends_within_it(settings):
     settings = settings | {"play.samples": 100, "play.moves": 4, "play.measurements": 5, "model.personal.kind": None}
-    found = study(content({"bytes": 10_000}, settings), out="s", jobs=1)
+    found = study(content({"bytes": 14_500}, settings), out="s", jobs=1)
     [row] = found.table.to_pylist()
     moves = max(one["time"] for one in found.curves.to_pylist() if one["bytes"] == row["bytes_within_budget"])
     settings |= {"play.moves": int(moves), "play.measurements": 2}
     [short] = study(content(None, settings), out="t", jobs=1).table.to_pylist()
-    assert row["bytes_within_budget"] == short["bytes"] <= 10_000 < row["bytes"]
+    assert row["bytes_within_budget"] == short["bytes"] <= 14_500 < row["bytes"]
     assert row["accuracy_within_budget"] == short["accuracy_mean"] < row["accuracy_mean"]
 
 

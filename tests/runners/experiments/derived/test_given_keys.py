@@ -7,6 +7,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment, written_content
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies.definition.study_file import parse_study
@@ -65,7 +66,7 @@ def prepared(keys, settings=(), budget=None):
 def played(ready):
     specs = ready.game.specs.values()
     players = [(spec.samples, spec.gossip, spec.personal and spec.personal.options) for spec in specs]
-    return written_content(ready.experiment), players, ready.ignored
+    return written_content(ready.experiment), players, ignored_in(ready.review)
 
 
 def require_independent_keys(keys, budget=None):

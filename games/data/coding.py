@@ -1,6 +1,6 @@
 """What the numbers in a source stood for, so that several sources can be compared after they were read."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
@@ -18,6 +18,9 @@ _FAR = 50
 _NEAR = 4
 """The factor by which pixels may be darker than those of another source, and still be taken for bytes."""
 
+_ENOUGH = 10
+"""The number of rows from which on their typical value is compared. Fewer rows may all be unusual."""
+
 _OVERSHOOT = 0.5
 """The distance by which interpolation or noise may move intensities out of [0, 1]."""
 
@@ -30,12 +33,14 @@ class Scale:
         low, high: the least and the greatest value.
         typical: the median over the rows of the greatest absolute value in a row.
         intensities: whether the values are pixels that the loader scaled to [0, 1].
+        faintest: the least over the rows of the greatest absolute value in a row, or 0 if it is unknown.
     """
 
     low: float
     high: float
     typical: float
     intensities: bool = False
+    faintest: float = 0.0
 
     @staticmethod
     def of(values: NDArray[Any], *, intensities: bool = False) -> "Scale":
@@ -44,20 +49,26 @@ class Scale:
         lows = values.min(axis=within_rows).astype(float)
         highs = values.max(axis=within_rows).astype(float)
         peaks = np.maximum(highs, -lows)
-        typical = float(np.median(peaks[peaks > 0])) if peaks.any() else 0.0
-        return Scale(float(lows.min()), float(highs.max()), typical, intensities)
+        peaks = peaks[peaks > 0] if peaks.any() else peaks
+        return Scale(float(lows.min()), float(highs.max()), float(np.median(peaks)), intensities, float(peaks.min()))
 
     @staticmethod
     def of_bytes(pixels: NDArray[np.uint8]) -> "Scale":
         """Measures images of bytes as if they were scaled to [0, 1]."""
-        unscaled = Scale.of(pixels)
-        return Scale(unscaled.low / WHITE, unscaled.high / WHITE, unscaled.typical / WHITE, intensities=True)
+        own = Scale.of(pixels)
+        return Scale(own.low / WHITE, own.high / WHITE, own.typical / WHITE, True, own.faintest / WHITE)
+
+    def coarse(self) -> "Scale":
+        """Returns the scale with its extremes rounded outwards to powers of two, so that it holds no value of a row."""
+        low = -_power_of_two(-self.low, np.ceil)
+        high = _power_of_two(self.high, np.ceil)
+        return Scale(low, high, float(f"{self.typical:.2g}"), self.intensities, _power_of_two(self.faintest, np.floor))
 
     def is_unscaled(self, other: "Scale") -> bool:
         """Returns whether `other` describes intensities, and these values are near them if divided by 255."""
         if self.intensities or not other.intensities:
             return False
-        fits_bytes = self.low >= 0 and 1 < self.high <= WHITE
+        fits_bytes = self.low >= 0 and 1 < self.high <= WHITE + 1  # That is the coarse form of 255.
         return fits_bytes and _NEAR * self.typical > WHITE * other.typical
 
     def differs(self, other: "Scale") -> bool:
@@ -67,10 +78,25 @@ class Scale:
         smaller, larger = sorted((self.typical, other.typical))
         return 0 < _FAR * smaller < larger
 
+    def admits(self, new: "Scale", rows: int) -> bool:
+        """Returns whether `new`, the scale of a number of further rows, can be this one."""
+        own = self.coarse()
+        peak = max(own.high, -own.low)
+        if own.low == 0 and new.low < -_OVERSHOOT * peak:
+            return False
+        if peak and new.typical and not own.faintest / _NEAR <= new.typical <= _NEAR * peak:
+            return False
+        is_comparable = rows >= _ENOUGH or own.intensities or new.intensities
+        return not (is_comparable and new.differs(self))
+
     def __str__(self) -> str:
         if self.intensities:
             return "pixels that were scaled to [0, 1]"
         return f"values from {self.low:.3g} to {self.high:.3g}"
+
+
+def _power_of_two(value: float, rounded: Callable[[float], float]) -> float:
+    return float(2.0 ** rounded(np.log2(value))) if value > 0 else 0.0
 
 
 INTENSITIES = Scale(0.0, 1.0, 1.0, intensities=True)

@@ -1,6 +1,6 @@
 """Opens the files, frames and arrays that a trained model predicts, and passes them to its preprocessor."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import groupby, starmap
@@ -15,6 +15,7 @@ from ..space import Space
 from ..variables.variable import is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
+from .free_texts import strings_in
 from .preprocessing.agreement.further_rows import no_variable
 from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
@@ -45,18 +46,20 @@ _CELL_OPTIONS = ("decimal", "day_first", "schema", "size", "binarize", "colour")
 
 @dataclass(frozen=True)
 class NewRows:
-    """Reads rows of any format, which may have only some of a model's variables, with `Preprocessor.transform`.
+    """Reads rows of any format with `Preprocessor.transform`.
 
     Arguments:
         preprocessor: that of the player's source. Its template has the variables that the model takes.
         encoders: the encoder of each variable that holds features.
         variable: the variable that a recording, an image or a text file becomes; None to find the one that fits.
+        optional: the variables that a table or arrays may lack.
         impute: a function that fills the missing cells of arrays.
     """
 
     preprocessor: Preprocessor
     encoders: Mapping[str, Encoder]
     variable: str | None
+    optional: Container[str]
     impute: Callable[[Dataset], Dataset]
 
     @property
@@ -69,6 +72,10 @@ class NewRows:
         """The options of the player's source, such as `size` and `decimal`."""
         return self.preprocessor.source.options
 
+    @property
+    def _takes_texts(self) -> bool:
+        return any(map(is_text, self.space)) or any(one.takes == "text" for one in self.encoders.values())
+
     def read(self, inputs: Sequence[Any]) -> list[Rows]:
         """Reads paths and data objects. Consecutive files of one medium form one group, and each other input its own.
 
@@ -77,7 +84,7 @@ class NewRows:
         Raises:
             DatasetError: a file is missing or damaged, or has none of the variables.
         """
-        if any(map(is_text, self.space)) and all(map(_is_literal_text, inputs)):
+        if self._takes_texts and all(map(_is_literal_text, inputs)):
             return [self._media("text", inputs)]
         items = []
         for one in inputs:
@@ -111,13 +118,17 @@ class NewRows:
         return list(map(str, files)), values_of(rows)
 
     def _rows(self, item: Any) -> Rows:
-        """Transforms a table or arrays like the test rows of a separate source, which may lack variables."""
+        """Transforms a table or arrays like the test rows of a separate source."""
+        if self._takes_texts and (texts := strings_in(item)) and len(texts) == len(item):
+            return self._media("text", texts)
         place = item if isinstance(item, Path) else Path("input")
         own = self.preprocessor
-        options = only(self.options, _CELL_OPTIONS) | {"file": place}
+        kinds = only(self.options.get("kinds") or {}, self.space.names)
+        options = only(self.options, _CELL_OPTIONS) | {"file": place, "kinds": kinds}
         source = Source(kind="table", options=options, encoders=own.source.encoders)
         spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, separate=True, noise=0.0))
-        rows = Preprocessor(source, spec, own.template).transform(RawData(source, self._content(item, place)))
+        raw = RawData(source, self._content(item, place))
+        rows = Preprocessor(source, spec, own.template).transform(raw, self.optional)
         return [f"{place}:{k + 1}" for k in range(len(rows))], values_of(self.impute(rows))
 
     def _content(self, item: Any, place: Path) -> Table | Dataset:
@@ -127,14 +138,15 @@ class NewRows:
         own = self.preprocessor
         is_tabular = own.source.kind == "table"
         to_table = partial(as_table, name="the frame", detailed_kinds=own.spec.preprocessing.detailed_kinds)
-        if isinstance(item, Mapping) and not is_tabular:
+        has_texts = self._takes_texts and isinstance(item, Mapping) and any(map(strings_in, item.values()))
+        if isinstance(item, Mapping) and not (is_tabular or has_texts):
             return self._arrays(named_parts(only(item, self.space.names), own.spec.label), place)
         if is_hugging_face(item) and self._knows_class_numbers(item):
             item = to_table(item).frame
         parts = named_parts(item, own.spec.label, name=name, tabular=is_tabular or is_table(item))
         if any(has_rows(part) and not len(part) for part in parts.values()):
             raise DatasetCorrupt("the input holds no row, expected at least one")
-        if all(starmap(self._is_array, frames_in(parts).items())):
+        if not has_texts and all(starmap(self._is_array, frames_in(parts).items())):
             return self._arrays(parts, place)
         arrays = only(split_arrays(parts, own.spec.label)[1], [v.name for v in self.space if v.shape])
         table = to_table(table_of_parts(without(parts, *arrays), own.spec.label))

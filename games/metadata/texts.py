@@ -1,5 +1,6 @@
 """Texts as rows of UTF-8 bytes."""
 
+import unicodedata
 from collections.abc import Sequence
 
 import numpy as np
@@ -14,6 +15,16 @@ def text_variable(length: int, name: str = "text") -> Variable:
     Using bytes lets players with different tokenizers exchange texts.
     """
     return Variable(name, "categorical", (length,), categories=TEXT_BYTES)
+
+
+def normalised(text: str) -> str:
+    r"""Returns a user's text with composed letters (NFC), plain spaces for non-breaking ones, and one kind of line end.
+
+    >>> normalised("ne\u0301\r\n")
+    'né\n'
+    """
+    text = unicodedata.normalize("NFC", text).replace("\u00a0", " ")
+    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
 def encode_texts(texts: Sequence[str], length: int) -> NDArray[np.int32]:

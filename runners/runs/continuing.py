@@ -1,11 +1,13 @@
 """Checks that a stored run is continued or evaluated on the rows that it was played with."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from hashlib import sha256
 
 import numpy as np
 
 from ...games import Batch, FleetGame, Game, PlayerSpec
+from ...games.data.preprocessing.preprocessor import Preprocessor
+from ...topology._support.notes import has_kind
 from ..experiments.files.plain_yaml import read_yaml
 from ..storage.formats import LAST_WITH_RULES, StoredRules, is_outdated
 from ..storage.paths import RunPath
@@ -44,6 +46,13 @@ def require_same_rows(run: Run, game: Game | FleetGame) -> None:
             f"the players would get other private or held-out rows than they had in {run.path}, so nothing was "
             f"changed; restore the data, the experiment.yaml and the versions of that run ({played_with})"
         )
+
+
+def require_same_texts(run: Run, preprocessors: Iterable[Preprocessor]) -> None:
+    """Refuses a run without a hash of its rows if its texts have been normalised now, which they were not then."""
+    notes = [note for preprocessor in preprocessors for note in preprocessor.template.notes]
+    if any(has_kind(note, "normalised") for note in notes) and ROWS_HASH not in run.about:
+        raise RunDirectoryError(refusal(run.path, "its texts were not normalised"))
 
 
 def rows_hash(game: Game | FleetGame) -> str:

@@ -44,7 +44,7 @@ from ..storage.directory import write_consent, write_format, write_note
 from ..storage.growing_table import RecordsError
 from ..storage.paths import RunPath
 from .checkpointing import checkpointing_of
-from .continuing import require_same_rows, rows_hash
+from .continuing import require_same_rows, require_same_texts, rows_hash
 from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
 from .introduction import introduce
@@ -170,6 +170,7 @@ class Session:
         """
         self._require_stored_releases()
         require_same_rows(self.run, self._game)
+        require_same_texts(self.run, self.ready.preprocessors)
         if self._traits.in_process:
             require_devices(self._experiment)
         folder = self.run.folder

@@ -286,13 +286,20 @@ def with_caveats(privacy: Mapping[str, Any], *, has_own_files: bool) -> dict[str
     return {"not_covered_in_rows": in_rows, **privacy, "not_covered": caveats}
 
 
-def current_preprocessors(stored: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the content of `preprocessor.json` with the current keys and values."""
+def current_preprocessors(stored: Mapping[str, Any], *, reads_texts: bool) -> dict[str, Any]:
+    """Returns the content of `preprocessor.json` with the current keys and values.
+
+    Before format 11, only a run that `reads_texts` with the source `text` normalised them.
+    """
     replaced = {"integers": {"kept": "counts"}, "imputation": {"none": "row mean"}}
-    settings = dict(stored["settings"])
+    settings = {"normal_texts": reads_texts, **stored["settings"]}
     for key, values in replaced.items():
         settings[key] = values.get(settings[key], settings[key])
-    return {"settings": settings, "fitted": [{"orders": [], **entry} for entry in stored["fitted"]]}
+    fitted = []
+    for entry in stored["fitted"]:
+        scales = {name: [0.0, 1.0, typical, True] for name, typical in entry.get("pixels", {}).items()}
+        fitted.append({"orders": [], "scales": scales, **entry})
+    return {"settings": settings, "fitted": fitted}
 
 
 def current_state(value: Any) -> Any:

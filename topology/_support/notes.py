@@ -9,6 +9,7 @@ Kind: TypeAlias = Literal[
     # Notes on data
     "guess",  # Texts were read as missing values, similar spellings were kept apart, or a century was chosen.
     "left out",  # A column is not modelled, for a reason that the note gives.
+    "normalised",  # Texts were changed to their normal form.
     "not selected",  # The settings exclude a column.
     "not standardised",
     "pixel advice",  # An array of counts may hold pixels.

@@ -17,6 +17,7 @@ from ..values import Values
 from .classes import with_integer_names
 from .columns.columns import OTHER, listed, words_of
 from .columns.gap_variables import gap_name
+from .columns.known_columns import stand_in
 
 Chosen: TypeAlias = Mapping[str, Sequence[str]]
 """The categories of each undeclared variable, the commonest first. An empty text means that cells may be empty."""
@@ -79,7 +80,7 @@ def _recoded(column: Column, data: Values, chosen: Sequence[str], *, unlabels: b
     if data.variable.rules:
         raise DataSpecError(f"the schema has rules on {column.name!r}, but is a draft; review it, and delete `draft`")
     new = _with_words(column, chosen)
-    stand_ins = [word if word in chosen else _stand_in(word, chosen, column) for word in column.words]
+    stand_ins = [word if word in chosen else stand_in(word, chosen, column) for word in column.words]
     codes = np.array([new.words.index(word) for word in stand_ins], np.int32)[data.values]
     is_replaced = ~np.isin(column.words, chosen)[data.values] & ~data.missing
     if is_replaced.any():
@@ -104,11 +105,3 @@ def _with_words(column: Column, chosen: Sequence[str]) -> Column:
     source_dtype = column.source_dtype if column.decimals is None and OTHER not in chosen else ""
     dtype = column.dtype if source_dtype else ""
     return replace(column, words=tuple(sorted(chosen)), decimals=None, dtype=dtype, source_dtype=source_dtype)
-
-
-def _stand_in(word: str, chosen: Sequence[str], column: Column) -> str:
-    if OTHER in chosen:
-        return OTHER
-    if column.decimals is None:
-        return chosen[0]
-    return min(chosen, key=lambda other: abs(float(other) - float(word)))

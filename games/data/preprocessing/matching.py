@@ -11,7 +11,7 @@ from ....topology._support.values.mappings import by_key, only
 from ...space import Space, batch_with_pixels
 from ...variables.variable import COUNTS, INTEGERS, BatchError, Units, Variable, holds_integers
 from ..dataset import Dataset, values_by_name, with_values
-from ..errors import DatasetCorrupt, abridged, numbered, warn_misread
+from ..errors import DatasetCorrupt, abridged, numbered
 from ..values import Values
 from .columns.columns import Table
 from .columns.known_columns import table_like
@@ -67,10 +67,15 @@ def with_same_units(datasets: Sequence[Dataset]) -> list[Dataset]:
     return list(map(with_space, datasets, spaces))
 
 
-def coded_like(rows: Dataset, private: Dataset, options: Mapping[str, Any] | None = None) -> Dataset:
+def coded_like(
+    rows: Dataset,
+    private: Dataset,
+    options: Mapping[str, Any] | None = None,
+    chosen: Mapping[str, Sequence[str]] | None = None,
+) -> Dataset:
     """Returns rows that were converted on their own with the variables and categories of the data set `private`.
 
-    Named categories, and arrays that stand for columns, are read by `table_like` with these `options`.
+    Named categories, and arrays that stand for columns, are read by `table_like` with `options` and `chosen`.
 
     Raises:
         DatasetCorrupt: the rows lack a variable, or have other shapes or classes.
@@ -93,13 +98,12 @@ def coded_like(rows: Dataset, private: Dataset, options: Mapping[str, Any] | Non
         elif variable.kind == "binary" and "True" in known[name].words:
             cells[name] = pd.Series(values.astype(bool))
         elif known[name].words and (known[name].decimals is None or name == private.label):
-            problem = f"{rows.name!r} numbers the categories of {name}, but {private.name!r} names them"
-            if name == private.label:
-                raise DatasetCorrupt(f"{problem}; save both alike")
-            warn_misread(f"{problem}; they are matched by position ({numbered(known[name].words)})")
+            raise DatasetCorrupt(
+                f"{rows.name!r} numbers the categories of {name}, but {private.name!r} names them; save both alike"
+            )
         else:
             cells[name] = pd.Series(values).mask(missing)
-    parts |= table_like(private, Table(rows.name, pd.DataFrame(cells)), options or {})
+    parts |= table_like(private, Table(rows.name, pd.DataFrame(cells)), options or {}, chosen)
     return with_parts(replace(rows, columns=tuple((known | own).values())), parts, private.batch.space)
 
 

@@ -1,5 +1,6 @@
 """The fitted preprocessor of one source, which transforms further rows like those of the source."""
 
+from collections.abc import Container
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,7 @@ from ...metadata.inferences import Inference
 from ...metadata.same_encoders import require_same_encoders
 from ...variables.variable import is_text
 from ..dataset import Dataset, values_by_name
-from ..errors import abridged, warn_misread
+from ..errors import DatasetCorrupt, abridged
 from ..readers.arrays.conversion import dataset_of_arrays
 from ..readers.groups import column_keys
 from ..readers.media import variables
@@ -24,7 +25,7 @@ from ..values import Values
 from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, restricted, separate_rows_like
 from .agreement.pixel_scales import scaled_like
 from .chosen_categories import with_chosen
-from .columns.columns import OTHER, Table, key_of
+from .columns.columns import Table, key_of
 from .columns.known_columns import table_like
 from .conversion import converted
 from .inferences import inferences_of
@@ -65,10 +66,10 @@ class Preprocessor:
         inferred = inferences_of(dataset, self.source, spec)
         return Preprocessor(self.source, spec, dataset.select(np.arange(0)), self.sheet, inferred, self)
 
-    def transform(self, raw: RawData) -> Dataset:
+    def transform(self, raw: RawData, optional: Container[str] = ()) -> Dataset:
         """Returns test rows, or rows to predict, with the variables, categories and scales of the source.
 
-        The rows of a separate source may lack some variables. A warning names those that a table or an archive lacks.
+        A table or an archive may lack only the `optional` variables. Any other separate source may lack any variable.
 
         Raises:
             DatasetError: the rows do not fit the variables.
@@ -80,11 +81,17 @@ class Preprocessor:
                 rows = self._known_table(raw.content, raw.source)
         else:
             rows = self._matched_rows(raw)
-        lacking = [v.name for v in self.template.batch.space if v.gap_of is None and v.name not in rows.batch.space]
-        if lacking and raw.source.kind in ("table", "npz"):
-            warn_misread(
-                f"{rows.name} lacks {abridged(lacking, 12)}, so its rows are predicted from the other variables, which "
-                "may be much less accurate; check the names of its columns or arrays"
+        columns = raw.content.frame.columns if isinstance(raw.content, Table) else ()  # They may be empty.
+        present = set(map(key_of, (*rows.batch.space.names, *columns)))
+        needed = [v.name for v in self.template.batch.space if v.gap_of is None and v.name not in optional]
+        lacking = [name for name in needed if key_of(name) not in present]
+        if lacking and raw.source.kind in (
+            "table",
+            "npz",
+        ):
+            raise DatasetCorrupt(
+                f"{rows.name} lacks {abridged(lacking, 12)}; name its columns or arrays like the private ones, and "
+                "give unknown values as empty cells or NaN"
             )
         return rows
 
@@ -99,7 +106,10 @@ class Preprocessor:
             threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize
             size = variable.shape[-1] if variable.shape[-1] == variable.shape[-2] else None
             raw = replace(raw, size=size, binarize=threshold, colour=len(variable.shape) == 3)
-        values, _, identity = variables.converted(name, raw, encoder, missing, length=variable.size)
+        normalises = self.spec.preprocessing.normal_texts
+        values, _, identity = variables.converted(
+            name, raw, encoder, missing, length=variable.size, normalises=normalises
+        )
         require_same_encoders({raw.place(0): ([name], identity), self.template.name: ([name], self.template.encoders)})
         return values
 
@@ -156,9 +166,8 @@ class Preprocessor:
         cells = replace(table, frame=frame, units={name: table.units.get(own, "") for name, own in columns.items()})
 
         media = [name for name in columns if space[name].shape or name in template.encoders]
-        merging = [name for name, words in self.spec.chosen.items() if OTHER in words and name != template.label]
         scalars = replace(cells, frame=frame.drop(columns=media))
-        parts = table_like(template, scalars, arguments_of(source, self.spec), merging)
+        parts = table_like(template, scalars, arguments_of(source, self.spec), self.spec.chosen)
         encoders = {v.name: None for v in space if is_text(v)} | encoders_of(source, self.spec)
         for name in media:
             if isinstance(frame[name].iloc[0], bytes):

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, fields, replace
+from dataclasses import asdict, astuple, fields, replace
 from typing import Any
 
 from ....topology._support.values.mappings import only
@@ -43,6 +43,7 @@ def from_json(stored: Mapping[str, Any], spec: DataSpec) -> list[Preprocessor]:
 
 def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
     template = preprocessor.template
+    scales = template.coding.scales if preprocessor.spec.preprocessing.compares_sources else {}
     return {
         "label": template.label,
         "target": template.target,
@@ -50,7 +51,7 @@ def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
         "columns": [column.as_json() for column in template.columns],
         "encoders": dict(template.encoders),
         "classes": dict(template.coding.classes),
-        "pixels": _brightness(preprocessor),
+        "scales": {name: astuple(scale.coarse()) for name, scale in scales.items()},
         "decimal": template.coding.decimal,
         "orders": template.coding.orders,
         "sheet": preprocessor.sheet,
@@ -58,21 +59,10 @@ def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
     }
 
 
-def _brightness(preprocessor: Preprocessor) -> dict[str, float]:
-    """Returns the typical value of each image variable, by which unscaled images are recognised, if that is allowed.
-
-    The rest of a `Scale` holds values of single rows, and is not stored.
-    """
-    if not preprocessor.spec.preprocessing.compares_sources:
-        return {}
-    scales = preprocessor.template.coding.scales
-    return {name: round(scale.typical, 2) for name, scale in scales.items() if scale.intensities}
-
-
 def _template(entry: Mapping[str, Any]) -> Dataset:
     space = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in entry["variables"]))
     columns = tuple(map(Column.from_json, entry["columns"]))
-    scales = {name: Scale(0.0, 1.0, typical, intensities=True) for name, typical in entry["pixels"].items()}
+    scales = {name: Scale(*values) for name, values in entry["scales"].items()}
     coding = Coding(entry["classes"], scales, entry["decimal"], entry["orders"])
     return Dataset(
         "the private rows",

@@ -5,7 +5,6 @@ import functools
 import importlib.metadata
 import re
 import sysconfig
-import unicodedata
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -22,7 +21,7 @@ from ....topology._support.extras import missing_extra
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
 from ....topology._support.values.blocks import blocks_of
-from ...metadata.texts import cut_bytes, encode_texts, text_variable
+from ...metadata.texts import cut_bytes, encode_texts, normalised, text_variable
 from ...space import Space
 from ...variables.variable import Variable
 from ..class_count import require_few_classes
@@ -102,7 +101,7 @@ def load_texts(
     if lacking := len(frame) - int(whole.sum()):
         needed = ", ".join(name for name in (column, label, player) if name is not None)
         notes = (*notes, f"{lacking:,} of {len(frame):,} texts were left out, as a cell is empty ({needed})")
-    texts = [_normalised(text) for text in frame[column][whole].astype(str)]
+    texts = [normalised(text) for text in frame[column][whole].astype(str)]
     dataset = _text_dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
     return replace(dataset, notes=(*dataset.notes, *notes))
 
@@ -129,13 +128,7 @@ def read_text(file: Path) -> str:
     texts, _ = _read_files(file, [file], None)
     if not texts.get(file, "").strip():
         raise DatasetCorrupt(f"{file} is empty, or is not text; save it as plain text in UTF-8")
-    return _normalised(texts[file]).strip()
-
-
-def _normalised(text: str) -> str:
-    """Normalises the line ends, accents and non-breaking spaces of a text."""
-    text = text if text.isascii() else unicodedata.normalize("NFC", text).replace("\u00a0", " ")
-    return text.replace("\r\n", "\n").replace("\r", "\n")
+    return normalised(texts[file]).strip()
 
 
 def _read_path(where: Path, encoding: str | None) -> Table:

@@ -18,7 +18,7 @@ def classify(
     directory: Directory,
     files: Annotated[list[Path], typer.Argument(help="Recordings, images, texts, folders, tables or .npz files.")],
     player: Annotated[str, typer.Option(help="Player whose model labels the files.")],
-    variable: Annotated[str | None, typer.Option(help="Variable that the files become, if several fit.")] = None,
+    variable: Annotated[str | None, typer.Option(help="Variable that the files become. Others may be missing.")] = None,
     out: Annotated[
         Path | None, typer.Option(help="CSV file to write, with predictions and class probabilities.")
     ] = None,

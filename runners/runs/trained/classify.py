@@ -4,7 +4,7 @@ import logging
 from collections import ChainMap
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import cache, partial
 from os import PathLike
 from pathlib import Path
 from typing import Any, get_args
@@ -18,8 +18,8 @@ from ....agents.models.protocol import HasValues, predicted_classes
 from ....agents.models.seeding import seeded_globals
 from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
-from ....games.data.errors import warn_misread
 from ....games.data.new_rows import NewRows, Rows
+from ....games.data.preprocessing.agreement.pixel_scales import require_scale
 from ....games.data.preprocessing.columns.source_types import categories_of, source_cells
 from ....games.data.preprocessing.encoders.encoder import load_encoder
 from ....games.data.preprocessing.imputation import (
@@ -28,6 +28,7 @@ from ....games.data.preprocessing.imputation import (
     cells_to_impute,
     imputation_notes,
 )
+from ....games.data.preprocessing.preprocessor import Preprocessor
 from ....games.data.python_data import has_columns, is_data
 from ....games.data.spec import Preprocessing
 from ....games.data.values import batch_with_gaps
@@ -70,8 +71,8 @@ def classify(
     """Labels new files with a player's personal model, or with its generative model if it has no personal one.
 
     The files are decoded, encoded and scaled like test rows, and the private rows are not needed. Labels in them are
-    ignored. A `DatasetWarning` names missing columns, new categories and unreadable cells. They count as missing
-    values, unless the schema replaces such cells. `predict` is another name of this function.
+    ignored. A missing column, an array on another scale, and a column in which more than a tenth of the cells are new
+    categories or unreadable are refused. `predict` is another name of this function.
 
     A workbook is read from the sheet that the run read, if it has one of that name. If the numbers of a table are
     ambiguous, the decimal separator of the private rows applies, with a warning. The probabilities of a confident model
@@ -84,6 +85,7 @@ def classify(
             takes a list of strings that name no files. They become the index of the result.
         player: the name of the player's site, or else of its node in the graph.
         variable: the variable that a recording, an image, a text file or a single array becomes, if several fit.
+            Tables and arrays may then lack the other variables.
         with_class: whether the result has a first column `class` with the predicted labels. They are the most probable
             classes, unless a scikit-learn classifier has another decision rule, such as a threshold.
             It has no effect on a numeric target.
@@ -103,7 +105,7 @@ def classify(
     Raises:
         UnknownNameError: the player or the variable is unknown.
         DatasetError: a file is missing or damaged, or does not fit the model.
-        ExperimentError: an encoder has changed since the run was played.
+        ExperimentError: the code of the model or of an encoder has changed since the run was played.
         ValueError: the run holds no model of this player that predicts the label, or none for this `population`.
     """
     import pandas as pd
@@ -113,7 +115,7 @@ def classify(
     inputs = _inputs_of(files)
     predictor = _predictor(run, player, variable, population)
     groups = predictor.reader.read(inputs)
-    _warn_of_scales(predictor.player, groups, predictor.reader.preprocessor.template)
+    _require_scales(predictor.player, groups, predictor.reader.preprocessor.template)
 
     predicted = _classified if predictor.target is None else _predicted_values
     with seeded_globals(0):  # A user's model may draw random numbers while it predicts.
@@ -174,7 +176,8 @@ def _predictor(run: Stored, player: Hashable, variable: str | None, population: 
     _require_recorded_encoders(identities, recorded)
     template = replace(template_of(inputs, None, columns, identities), coding=own.template.coding)
     impute = partial(_imputed, own.spec.preprocessing, chosen)
-    reader = NewRows(replace(own, source=source, template=template), encoders, variable, impute)
+    optional = _optional_variables(chosen, own, inputs) if variable is None else set(inputs.names) - {variable}
+    reader = NewRows(replace(own, source=source, template=template), encoders, variable, optional, impute)
     predictor = _Predictor(chosen, model, personal, label, target, reader)
     if (population or experiment.cares_about) == "own":
         return _own_predictor(directory, predictor, required=population is not None)
@@ -243,24 +246,26 @@ def _imputed(how: Preprocessing, player: StoredPlayer, rows: Dataset) -> Dataset
     return rows
 
 
-def _warn_of_scales(player: StoredPlayer, groups: Sequence[Rows], template: Dataset) -> None:
-    """Warns of arrays on another scale than the player's generated rows, which stand in for its private rows."""
+def _require_scales(player: StoredPlayer, groups: Sequence[Rows], template: Dataset) -> None:
+    """Refuses arrays on another scale than the private rows. If that is not stored, generated rows stand in."""
     arrays = [part for _, parts in groups for part in parts if part.variable.kind == "real" and part.variable.shape]
-    exempt = {*template.encoders, *template.coding.scales}  # The preprocessor compares the scales that it knows.
-    arrays = [part for part in arrays if part.variable.name not in exempt]
-    if not arrays or player.state is None:
-        return
-    generated = player.sample(_COMPARED_ROWS)
+    generated = cache(partial(player.sample, _COMPARED_ROWS))
     for variable, values, _ in arrays:
-        if variable.name not in generated.space:
+        name = variable.name
+        if name in template.encoders:
             continue
-        new = Scale.of(np.asarray(values))
-        learned = Scale.of(generated[variable.name])
-        if new.differs(learned):
-            warn_misread(
-                f"{variable.name} has {new} in the new files, but player {player.title} generates {learned}; if their "
-                "scales differ, rescale the new files (images of bytes are divided by 255, and floats are not)"
-            )
+        known = template.coding.scales.get(name)
+        if known is None and player.state is not None and name in generated().space:
+            known = replace(Scale.of(generated()[name]), faintest=0.0)
+        if known is not None:
+            require_scale(name, Scale.of(np.asarray(values)), known, len(values))
+
+
+def _optional_variables(player: StoredPlayer, own: Preprocessor, inputs: Space) -> set[str]:
+    """Returns the variables that the model has learned from other players, and that the player's own rows lack."""
+    held = set(own.template.batch.space.names).intersection(inputs.names) or set(inputs.names)
+    observed = own.spec.players[player.position].observed if own.spec.players else None
+    return set(inputs.names) - held.intersection(held if observed is None else observed)
 
 
 def _classified(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:

@@ -40,8 +40,9 @@ def read_preprocessors(run: RunPath, experiment: Experiment, players: Sequence[H
     if not file.is_file():
         return []
     spec = data_spec(experiment, players)
+    reads_texts = any(source.kind == "text" for source in spec.sources)
     try:
-        return from_json(current_preprocessors(load_json(file, dict)), spec)
+        return from_json(current_preprocessors(load_json(file, dict), reads_texts=reads_texts), spec)
     except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise _damaged(file, error) from None
 

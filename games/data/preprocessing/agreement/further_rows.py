@@ -24,7 +24,7 @@ def file_rows_like(tests: Dataset, private: Dataset, spec: DataSpec, options: Ma
 
 
 def loader_rows_like(tests: Dataset, private: Dataset, spec: DataSpec) -> Dataset:
-    """Returns test rows from a user's loader with the labels and pixel scale of the private rows, or warns."""
+    """Returns test rows from a user's loader with the labels and pixel scale of the private rows."""
     if not spec.preprocessing.has_schema:
         (tests,) = with_same_words([tests])
     # The players of several loaders share the union of their categories. Otherwise `named_like` matches the label.
@@ -52,7 +52,7 @@ def separate_rows_like(tests: Dataset, private: Dataset, spec: DataSpec, options
     title = f"the test rows of {tests.name}"
     require_same_encoders({title: (shared, tests.encoders), private.name: (shared, private.encoders)})
     like = restricted(private, shared)
-    tests = coded_like(tests, like, options)
+    tests = coded_like(tests, like, options, spec.chosen)
     require_agreement({title: Holding.of(tests), private.name: Holding.of(like)})
     return tests
 

@@ -1,4 +1,4 @@
-"""Brings the pixels of several sources to one scale, and warns of scales that still differ.
+"""Brings the pixels of several sources to one scale, and reports scales that still differ.
 
 Loaders divide images of bytes by 255, but keep other arrays as they are, even if these hold the same numbers.
 """
@@ -7,12 +7,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from .....topology._support.notes import Note, not_about
+from .....topology._support.values.mappings import only
 from ....space import Space
 from ....variables.pixels import WHITE
 from ....variables.variable import Variable
 from ...coding import INTENSITIES, Scale
 from ...dataset import Dataset
-from ...errors import warn_misread
+from ...errors import DatasetCorrupt, warn_misread
 from ...spec import DataSpec
 
 
@@ -27,25 +28,44 @@ def with_same_scales(datasets: Sequence[Dataset], spec: DataSpec) -> list[Datase
     for dataset in datasets:
         _warn_if_uncompared(dataset, spec)
         for name in dataset.coding.scales:
-            dataset = _matched(dataset, references[name], name, dataset.name, spec)
+            dataset = _matched(dataset, references[name], name, spec)
+            own = dataset.coding.scales[name]
+            wanted = references[name].coding.scales[name]
+            if own.differs(wanted):
+                warn_misread(
+                    f"{name} has {own} in {dataset.name}, but {wanted} in {references[name].name}; if their scales "
+                    "differ, save both alike, for example images as bytes (uint8)"
+                )
         matched.append(dataset)
     return matched
 
 
 def scaled_like(tests: Dataset, private: Dataset | None, spec: DataSpec) -> Dataset:
-    """Returns test rows with pixels on the scale of the private rows, which are None if they stay with the players."""
+    """Returns further rows with pixels on the scale of the private rows, which are None if they stay with the players.
+
+    Raises:
+        DatasetCorrupt: an array is on another scale, and cannot be converted.
+    """
     if private is None:
         _warn_if_uncompared(tests, spec)
         return tests
-    title = f"the test rows of {tests.name}" if tests.predicted else tests.name
-    for name in tests.coding.scales:
-        if name in private.coding.scales:
-            tests = _matched(tests, private, name, title, spec)
+    for name in only(private.coding.scales, tests.coding.scales):
+        tests = _matched(tests, private, name, spec)
+        require_scale(f"{name} in {tests.name}", tests.coding.scales[name], private.coding.scales[name], len(tests))
     return tests
 
 
-def _matched(dataset: Dataset, reference: Dataset, name: str, title: str, spec: DataSpec) -> Dataset:
-    """Returns a data set with the variable `name` on the scale of `reference`, or warns if that is not possible."""
+def require_scale(what: str, new: Scale, known: Scale, rows: int) -> None:
+    """Raises `DatasetCorrupt` unless the scale of a number of further rows can be that of the private rows."""
+    if not known.admits(new, rows):
+        raise DatasetCorrupt(
+            f"{what} has {new}, expected the scale of the private rows, which have {known.coarse()}; rescale it "
+            "(images of bytes are divided by 255, and floats are not)"
+        )
+
+
+def _matched(dataset: Dataset, reference: Dataset, name: str, spec: DataSpec) -> Dataset:
+    """Returns a data set with the variable `name` on the scale of `reference`, if one has bytes and the other not."""
     own = dataset.coding.scales[name]
     wanted = reference.coding.scales[name]
     how = spec.preprocessing
@@ -55,11 +75,6 @@ def _matched(dataset: Dataset, reference: Dataset, name: str, title: str, spec: 
             return _rescaled(dataset, name, to_intensities=True)
         if wanted.is_unscaled(own):
             return _rescaled(dataset, name, to_intensities=False)
-    if own.differs(wanted):
-        warn_misread(
-            f"{name} has {own} in {title}, but {wanted} in {reference.name}; if their scales differ, save both alike, "
-            "for example images as bytes (uint8)"
-        )
     return dataset
 
 

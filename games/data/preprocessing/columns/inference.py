@@ -17,7 +17,7 @@ from .identifiers import MOST_CATEGORIES, names_codes, why_numbers_identify, why
 from .number_cells import is_gap
 from .number_reader import Conventions, NumberReader, Numbers
 
-_FEW = 10
+FEW_INTEGERS = 10
 """The largest number of distinct integers for which a column is read as categorical."""
 
 _UNUSUAL = 4
@@ -103,7 +103,7 @@ class UndeclaredColumn:
         different = len(np.unique(numbers.present))
         if different > MOST_CATEGORIES:
             return False
-        named = names_codes(self.name) and (different > _FEW or numbers.decimals > 0)
+        named = names_codes(self.name) and (different > FEW_INTEGERS or numbers.decimals > 0)
         return named or self.reader.has_long_codes()
 
     def _with_date_format(self, numbers: Numbers) -> Numbers:
@@ -119,8 +119,8 @@ class UndeclaredColumn:
         different, counts = np.unique(numbers.present, return_counts=True)
         if why := self._why_integers_identify(numbers, len(different)):
             return self._as_identifier(why)
-        unusual = _UNUSUAL if self.robust and len(numbers.present) > _FEW * _UNUSUAL else 0
-        if np.sort(counts)[:-_FEW].sum() > unusual:
+        unusual = _UNUSUAL if self.robust and len(numbers.present) > FEW_INTEGERS * _UNUSUAL else 0
+        if np.sort(counts)[:-FEW_INTEGERS].sum() > unusual:
             has_unit = numbers.unit or self.name in self.table.units
             usual = np.sort(numbers.present)[unusual : len(numbers.present) - unusual]
             kind = "count" if _resembles_poisson(usual) and not has_unit else "real"

@@ -17,25 +17,31 @@ from ..schemas.schema import DeclaredColumn
 from .columns import OTHER, Table, clean, key_of, word_of
 from .dates import DAY_OR_MONTH_FIRST, compact_dates
 from .gap_variables import gap_states
+from .identifiers import names_codes
+from .inference import FEW_INTEGERS
 from .number_cells import is_gap, number_in
 from .number_reader import Conventions, NumberReader, Numbers, conventions_of
 
+_RARE = 0.1
+"""The largest share of a column's filled cells that may be unknown. If there are more, it is written in another way."""
+
 
 def table_like(
-    known: Dataset, table: Table, options: Mapping[str, Any], merging: Container[str] = ()
+    known: Dataset, table: Table, options: Mapping[str, Any], chosen: Mapping[str, Sequence[str]] | None = None
 ) -> dict[str, Values]:
     """Returns the scalar variables of `known` whose columns a table has, with their missing-value indicators.
 
-    A cell that its variable cannot hold, such as a new category, causes a warning. It becomes a missing value, unless
-    the schema replaces it.
+    A new whole number becomes the nearest one that its variable can hold. New categories and unreadable cells are
+    missing values, as long as they are rare. The schema and the `chosen` categories apply as in the private rows.
 
     Arguments:
         table: the cells. Its columns have the names of the variables, and others are skipped.
         options: those of `dataset_of`.
-        merging: the columns whose new categories become `OTHER`.
+        chosen: the categories that were chosen within a privacy budget; see `with_chosen`.
 
     Raises:
-        DatasetCorrupt: the table has another class or another unit, or a numeric column holds only texts.
+        DatasetCorrupt: the table has another class or another unit, a number outside the domain of its column, or a
+            column in which more than a tenth of the cells are new or unreadable.
     """
     how = reading_options(options)
     space = known.batch.space
@@ -65,13 +71,13 @@ def table_like(
             values = np.where(missing, np.nan, values)
         elif column.words:
             texts = _spelled_like(column.words, reader)
-            if name in merging:
-                texts = [text if text in ("", *column.words) else OTHER for text in texts]
+            if chosen and any(chosen.get(name, ())) and not is_label:
+                texts = _with_stand_ins(texts, column, [word for word in chosen[name] if word])
+            elif not is_label and _holds_amounts(column, options.get("kinds") or {}):
+                texts = _with_stand_ins(texts, column, column.words)
             values = _codes(table, column, texts, is_label=is_label)
         else:
             numbers = _numbers(table, column, reader, conventions, known.coding.decimal)
-            if column.kind == "count":
-                numbers = _whole(table, column, numbers)
             values = _scaled(table, column, numbers)
         missing = np.isnan(values)
         parts[name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
@@ -79,6 +85,15 @@ def table_like(
             states = gap_states(column.gap_texts, _texts(reader.column[missing]), missing)
             parts[gap] = Values(space[gap], states, np.zeros_like(missing))
     return parts
+
+
+def stand_in(word: str, known: Sequence[str], column: Column) -> str:
+    """Returns the category that replaces an unknown one: `OTHER`, the nearest number, or else the first category."""
+    if OTHER in known:
+        return OTHER
+    if column.decimals is None:
+        return known[0]
+    return min(known, key=lambda other: abs(float(other) - float(word)))
 
 
 def _in_known_zones(frame: Any, columns: Sequence[Column]) -> Any:
@@ -91,21 +106,43 @@ def _in_known_zones(frame: Any, columns: Sequence[Column]) -> Any:
     return frame.assign(**converted)
 
 
+def _holds_amounts(column: Column, declared: Container[str]) -> bool:
+    """Returns whether the categories of a column are integers that became categories only because they are few."""
+    are_codes = column.name in declared or column.source_dtype == "category" or names_codes(column.name)
+    return column.decimals == 0 and len(column.words) <= FEW_INTEGERS and not are_codes
+
+
+def _with_stand_ins(texts: Sequence[str], column: Column, words: Sequence[str]) -> list[str]:
+    """Replaces new categories by their `stand_in`. Among numbers, other texts and units are left to be reported."""
+    replaced = {}
+    for text in set(texts) - {"", *column.words}:
+        if column.decimals is None:
+            replaced[text] = stand_in(text, words, column)
+        elif (number := number_in(text)) and number.unit in ("", column.unit):
+            replaced[text] = stand_in(str(number.value), words, column)
+    return [replaced.get(text, text) for text in texts]
+
+
 def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool) -> NDArray[Any]:
     """Returns the category of each cell, or NaN if it has none."""
     numbering = by_position(column.words)
     for text in set(texts) - numbering.keys():
         if column.decimals is not None and (number := number_in(text)):  # 2.0 and 2 kg are the category 2.
             numbering[text] = numbering.get(word_of(number.value), -1)
-    unknown = sorted(text for text in set(texts) if text and numbering.get(text, -1) < 0 and not is_gap(text))
-    if unknown:
-        problem = f"{table.name} has {column.name} {abridged(unknown, 6)}, expected one of {abridged(column.words, 12)}"
+    if unknown := [text for text in texts if numbering.get(text, -1) < 0 and not is_gap(text)]:
+        found = abridged(sorted(set(unknown)), 6)
+        problem = f"{table.name} has {column.name} {found}, expected one of {abridged(column.words, 12)}"
         if is_label:
             raise DatasetCorrupt(f"{problem}; spell the classes alike, or list all of them in data.classes")
-        remedy = "" if column.decimals is None else "; if they are amounts, train with the kind real for this column"
-        warn_misread(f"{problem}; these cells are read as missing values{remedy}")
+        if not _are_rare(unknown, texts):
+            raise DatasetCorrupt(f"{problem}; spell the categories alike, or empty the cells of new ones")
+        warn_misread(f"{problem}; these cells are read as missing values")
     codes = np.array([numbering.get(text, -1) for text in texts])
     return np.where(codes < 0, np.nan, codes)
+
+
+def _are_rare(unknown: Sequence[str], texts: Sequence[str]) -> bool:
+    return len(unknown) <= _RARE * sum(map(bool, texts))
 
 
 def _numbers(
@@ -121,7 +158,8 @@ def _numbers(
     except DatasetCorrupt:
         if conventions.decimal is not None or usual_decimal is None:
             raise
-        numbers = reader.numbers(replace(conventions, decimal=usual_decimal), asked=True)
+        conventions = replace(conventions, decimal=usual_decimal)
+        numbers = reader.numbers(conventions, asked=True)
         warn_misread(
             f"the numbers in {where} are ambiguous, and are read with the decimal separator {usual_decimal!r} of the "
             "players' table; if that is wrong, write them like that table"
@@ -133,51 +171,45 @@ def _numbers(
         unscaled = DeclaredColumn(replace(column, kind="real", mean=0.0, deviation=1.0, offset=None))
         values, missing, _ = unscaled.encode(reader.column, conventions.decimal or usual_decimal)
         numbers = Numbers(np.where(missing, np.nan, values), 0, date=column.date)
-    _report_unreadable(where, column, reader.column, numbers)
+    _report_unreadable(where, column, reader, conventions, numbers)
     if not numbers.present.size:
         return numbers.values
     unit = numbers.unit or table.units.get(reader.column.name)
     if unit and column.unit and unit != column.unit:
         raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit}; convert it")
     if numbers.unit and not column.unit:
-        warn_misread(f"{where} has numbers with {numbers.unit!r}, which is ignored, as the players' table has no unit")
+        raise DatasetCorrupt(f"{where} has numbers with {numbers.unit!r}, expected no unit; convert them")
     if numbers.date and not column.date:
         raise DatasetCorrupt(f"{where} and of the players' table do not both hold dates; write both as in 2024-03-14")
     return numbers.values
 
 
-def _report_unreadable(where: str, column: Column, cells: Any, numbers: Numbers) -> None:
-    """Names the cells that are neither numbers nor marks of missing values."""
-    texts = set(_texts(cells[np.isnan(numbers.values)])).difference(column.gap_texts)
-    if unreadable := abridged([repr(text[:30]) for text in sorted(texts) if not is_gap(text)], 6):
-        if not numbers.present.size:
+def _report_unreadable(
+    where: str, column: Column, reader: NumberReader, conventions: Conventions, numbers: Numbers
+) -> None:
+    """Names the cells that are neither numbers nor marks of missing values, and refuses too many of them."""
+    texts = _texts(reader.column[np.isnan(numbers.values)])
+    if unreadable := [text for text in texts if not is_gap(text) and text not in column.gap_texts]:
+        found = abridged([repr(text[:30]) for text in sorted(set(unreadable))], 6)
+        if not _are_rare(unreadable, _texts(reader.column)) and reader.numbers(conventions) is None:
             problem = "no dates such as 2024-03-14" if column.date else "texts, expected numbers"
-            raise DatasetCorrupt(f"{where} holds {problem}; correct {unreadable}")
-        warn_misread(f"{where} has the unreadable cells {unreadable}, which are read as missing values")
-
-
-def _whole(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Rounds counts down, which loses less than reading a fraction as a missing value."""
-    whole = np.floor(numbers)
-    if (whole < numbers).any():
-        warn_misread(f"{column.name} holds counts, so its fractions in {table.name} are rounded down")
-    return whole
+            raise DatasetCorrupt(f"{where} holds {problem}; correct {found}")
+        warn_misread(f"{where} has the unreadable cells {found}, which are read as missing values")
 
 
 def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:
-    """Converts numbers to the values of a column's variable. Those outside its range become NaN."""
+    """Converts numbers to the values of a column's variable."""
     values = numbers if column.most is None else np.clip(numbers, column.least, column.most)
+    if column.kind in ("binary", "count"):
+        values = np.clip(values.round(), 0, 1 if column.kind == "binary" else None)
     with np.errstate(divide="ignore", invalid="ignore"):
         values = on_scale(column, values)
-    valid = np.isfinite(values)
-    if column.kind == "binary":
-        valid &= np.isin(values, (0, 1))
-    if column.kind == "count":
-        valid &= (values >= 0) & (values == values.round())
-    if count := np.count_nonzero(~valid & ~np.isnan(numbers)):
-        problem = f"{count:,} cells of {column.name} in {table.name} do not fit the column's kind"
-        warn_misread(f"{problem}, and are read as missing values; set its kind to real in the option kinds")
-    return np.where(valid, values, np.nan)
+    if (invalid := numbers[~np.isfinite(values) & ~np.isnan(numbers)]).size:
+        raise DatasetCorrupt(
+            f"{table.name} has {column.name} {invalid[0]:g}, which does not fit the column's kind; correct or empty "
+            "the cell, or train with the kind real"
+        )
+    return np.asarray(values)
 
 
 def _spelled_like(words: Sequence[str], reader: NumberReader) -> list[str]:

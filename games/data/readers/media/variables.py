@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from .....topology._support.notes import Note, not_about
 from ....metadata.same_encoders import EncoderError
-from ....metadata.texts import decode_texts, encode_texts, text_variable
+from ....metadata.texts import decode_texts, encode_texts, normalised, text_variable
 from ....variables.pixels import Pixels
 from ....variables.variable import Variable, is_text
 from ...dataset import Dataset, values_by_name, with_values
@@ -29,7 +29,13 @@ class Converted(NamedTuple):
 
 
 def converted(
-    name: str, raw: RawValues, encoder: Encoder | None, missing: NDArray[np.bool_] | None = None, *, length: int = 200
+    name: str,
+    raw: RawValues,
+    encoder: Encoder | None,
+    missing: NDArray[np.bool_] | None = None,
+    *,
+    length: int = 200,
+    normalises: bool = True,
 ) -> Converted:
     """Converts raw values to a variable.
 
@@ -37,7 +43,14 @@ def converted(
 
     Arguments:
         missing: a mask of the rows that have no value, `[n]`. `raw` holds the values of the other rows.
+        normalises: whether texts are `normalised` and stripped first.
     """
+    remark = ""
+    if raw.medium == "text" and normalises:
+        texts = [normalised(text).strip() for text in raw.items]
+        if texts != list(raw.items):
+            remark = Note("; letters, spaces or line ends were normalised", kind="normalised")
+        raw = replace(raw, items=texts)
     if encoder is None and raw.medium == "audio":
         encoder = load_encoder("log-mel")
     array: NDArray[Any] | Pixels
@@ -62,7 +75,8 @@ def converted(
     if missing.any():
         array = Pixels(_padded(array.levels, missing)) if isinstance(array, Pixels) else _padded(array, missing)
     identities = {} if encoder is None else {name: encoder.identity}
-    return Converted(Values(variable, array, missing), Note(note, missing_count(missing), about=name), identities)
+    note = Note(note, missing_count(missing), remark, about=name)
+    return Converted(Values(variable, array, missing), note, identities)
 
 
 def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> Dataset:
@@ -77,7 +91,8 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
             continue
         if name == dataset.predicted:
             raise EncoderError(f"{name} is the label of {dataset.name}, which cannot have an encoder; leave it out")
-        parts[name], note, identities = converted(name, _raw(dataset.name, variable, array, missing), encoder, missing)
+        raw = _raw(dataset.name, variable, array, missing)
+        parts[name], note, identities = converted(name, raw, encoder, missing, normalises=False)  # Their reader did.
         dataset = with_values(
             dataset,
             parts.values(),

@@ -1,11 +1,13 @@
-"""A file gives the same rows and warnings as test rows and as rows to predict."""
+"""Training rows, test rows and rows to predict are read alike."""
 
+import unicodedata
 import warnings
 from functools import cache
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 from PIL import Image
 
@@ -16,8 +18,6 @@ from nashgossip.runners import load_experiment, predict, run_experiment
 from nashgossip.runners.experiments.files.object_files import table_file
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
 from nashgossip.runners.runs.trained.classify import _predictor
-
-pytestmark = pytest.mark.slow
 
 N = 120
 RNG = np.random.default_rng(0)
@@ -35,7 +35,7 @@ HOUSES = pd.DataFrame(
     }
 )
 HOUSES["y"] = np.where(HOUSES["area"] > 110, "dear", "cheap")
-NEW = HOUSES[:6]
+NEW = HOUSES[:12]
 SCHEMA = {
     "columns": {
         "area": {"kind": "real", "bounds": [0, 250], "decimals": 1, "gaps": True},
@@ -65,14 +65,14 @@ TABLES = {
     "empty cell": (with_cell("area", None), None),
     "empty column": (NEW.assign(radon=np.nan), None),
     "bound": (with_cell("radon", "<5"), None),
-    "new number": (with_cell("bedrooms", 6), "bedrooms"),
+    "new number": (with_cell("bedrooms", 6), None),
     "new word": (with_cell("heating", "solar"), "heating"),
     "word among numbers": (with_cell("area", "large").astype(str), "area"),
     "word among dates": (with_cell("built", "soon"), "built"),
     "another unit": (with_cell("distance", "3.5 mi"), "distance"),
     "capitals": (NEW.assign(garden=NEW["garden"].astype(str).str.upper()), None),
     "one compact date": (NEW[:1].assign(built=20030314), None),
-    "unexpected unit": (with_cell("visits", "4 dozen").astype(str), "visits"),
+    "fraction of a count": (with_cell("visits", 20.6), None),
     "leading zero": (with_cell("visits", "021").astype(str), None),
 }
 
@@ -135,6 +135,78 @@ def assert_same_rows(run, data, given, named, **test):
     return tests
 
 
+def assert_read_as_in_training(run, data, forms, **sections):
+    with warnings.catch_warnings(action="ignore"):
+        (dataset,) = prepared_data(load_experiment(content(**data) | sections), [0, 1]).datasets
+    expected = {part.variable.name: part for part in values_of(dataset)}
+    reader = reader_of(played(run, data, **sections))
+    for form, given in forms.items():
+        with warnings.catch_warnings(action="ignore"):
+            ((_, parts),) = reader.read(given if isinstance(given, list) else [given])
+        assert tuple(part.variable.name for part in parts) == reader.space.names, form
+        for variable, values, missing in parts:
+            own = expected[variable.name]
+            np.testing.assert_array_equal(missing, own.missing, f"{form}: {variable.name}")
+            np.testing.assert_allclose(values, own.values, atol=1e-6, err_msg=f"{form}: {variable.name}")
+
+
+def forms_of(table):
+    """Returns a table in each container and each file format."""
+    table.to_csv("all.csv", index=False)
+    table.to_csv("all.tsv", index=False, sep="\t", encoding="utf-16")
+    table.to_excel("all.xlsx", index=False)
+    table.to_parquet("all.parquet")
+    table.to_json("all.jsonl", orient="records", lines=True)
+    files = {name: Path(name) for name in ("all.csv", "all.tsv", "all.xlsx", "all.parquet", "all.jsonl")}
+    containers = {"frame": table, "columns": table.to_dict("list"), "arrow": pa.Table.from_pandas(table)}
+    return files | containers | {"reordered": table.iloc[:, ::-1], "other index": table.set_axis(table.index[::-1])}
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("setting", ["plain", "schema", "classes", "separate with a schema", "budget"])
+def test_the_training_table_is_read_as_in_training(setting):
+    table = HOUSES.assign(area=[np.nan, *HOUSES["area"][1:]], heating=["solar", None, *HOUSES["heating"][2:]])
+    table.loc[2, "radon"] = "broken"
+    table.to_csv("untidy.csv", index=False)
+    data = houses("plain" if setting == "budget" else setting) | {"file": "untidy.csv"}
+    sections = {}
+    if setting == "budget":
+        categories = {"heating": ["gas", "oil", ""], "bedrooms": ["2", "3", "4"], "y": ["cheap", "dear"]}
+        sections["privacy"] = {"epsilon": 5, "secret": False, "categories": categories}
+    assert_read_as_in_training(f"untidy {setting}", data, forms_of(table), **sections)
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("dtype", ["uint8", "float32"])
+def test_the_training_images_are_read_as_in_training(dtype):
+    pixels = np.random.default_rng(1).integers(256, size=(N, 4, 4)).astype(dtype)
+    np.savez(f"{dtype}.npz", x=pixels, y=np.arange(N) % 2)
+    forms = {
+        "file": Path(f"{dtype}.npz"),
+        "array": pixels,
+        "mapping": {"x": pixels},
+        "pair": (pixels, np.arange(N) % 2),
+    }
+    forms |= {"bytes": pixels.astype(np.uint8), "floats": pixels.astype(float)}
+    assert_read_as_in_training(f"{dtype} run", {"source": "npz", "file": f"{dtype}.npz"}, forms)
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("source", ["table", "text"])
+def test_the_training_texts_are_read_as_in_training(source):
+    clean = [f"한국어 café {k}\nzwei Wörter" for k in range(40)]
+    texts = [unicodedata.normalize("NFD", text).replace(" ", "\u00a0").replace("\n", "\r\n") for text in clean]
+    table = pd.DataFrame({"text": texts, "y": ["a", "b"] * 20})
+    table.to_parquet("texts.parquet")
+    for k, text in enumerate(texts):
+        Path(f"{k}.txt").write_bytes(f"{text}\n".encode())
+    data = {"source": source, "file": "texts.parquet", **({"encoders": {"text": None}} if source == "table" else {})}
+    forms = {"strings": texts, "clean strings": clean, "files": [Path(f"{k}.txt") for k in range(40)]}
+    forms |= {"frame": table, "table": Path("texts.parquet"), "columns": {"text": texts}, "series": table["text"]}
+    assert_read_as_in_training(f"{source} run", data, forms)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("case", TABLES)
 @pytest.mark.parametrize("setting", SETTINGS)
 def test_a_table_gives_the_same_rows_for_tests_and_predictions(setting, case):
@@ -150,6 +222,7 @@ def test_a_table_gives_the_same_rows_for_tests_and_predictions(setting, case):
         assert [classes[k] for k in tests.labels] == NEW["y"].tolist()[: len(table)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["plain", "schema"])
 def test_arrays_are_read_like_the_columns_of_a_table(setting):
     table = with_cell("heating", "solar")
@@ -160,6 +233,7 @@ def test_arrays_are_read_like_the_columns_of_a_table(setting):
         np.testing.assert_array_equal(predict(setting, "new.npz", player=0), predict(setting, table, player=0))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoders", [{}, {"x": "patches"}])
 def test_an_archive_gives_the_same_rows_for_tests_and_predictions(encoders):
     pixels = np.random.default_rng(1).integers(256, size=(N, 16, 16), dtype=np.uint8)
@@ -171,12 +245,13 @@ def test_an_archive_gives_the_same_rows_for_tests_and_predictions(encoders):
         np.savez("new.npz", **arrays | change)
         assert_same_rows(run, data, "new.npz", None)
     np.testing.assert_array_equal(predict(run, arrays, player=0), predict(run, "houses.npz", player=0))
-    with pytest.warns(DatasetWarning, match="lacks area"):
+    with pytest.raises(DatasetError, match="lacks area"):
         predict(run, pixels, player=0)
     with pytest.raises(DatasetError, match="'area' has shape"):
         predict(run, arrays | {"area": np.ones((N, 2))}, player=0)
 
 
+@pytest.mark.slow
 def test_a_new_category_in_an_archive_is_a_missing_value():
     np.savez("words.npz", **HOUSES[["area", "heating", "y"]].to_dict("list"))
     data = {"source": "npz", "file": "words.npz"}
@@ -187,27 +262,82 @@ def test_a_new_category_in_an_archive_is_a_missing_value():
         assert assert_same_rows(run, data, given, "solar").gaps.sum() == 1
 
 
-def test_a_missing_column_is_named():
-    renamed = NEW.rename(columns={"area": "area_m2"})
-    assert_same_rows(played("classes"), houses("classes"), renamed, "lacks area")
-    with pytest.warns(DatasetWarning, match="lacks area"):
-        predict(played("plain"), renamed, player=0)
-    with pytest.raises(ValueError, match="'area'"):
-        as_test_rows(houses("plain"), file=renamed)
-    with pytest.raises(DatasetError, match="area, bedrooms"):
-        predict("plain", NEW[["y"]], player=0)
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("setting", ["plain", "classes"])
+@pytest.mark.parametrize(
+    ("table", "cause"),
+    [
+        (NEW.rename(columns={"area": "area_m2"}), "area"),
+        (NEW.drop(columns="heating"), "heating"),
+        (NEW.assign(heating=NEW["heating"].replace("gas", "natural gas")), "heating natural gas"),
+        (NEW.assign(area=["large"] * 4 + [50] * 8).astype(str), "'area' .* holds texts"),
+        (NEW.assign(area=NEW["area"].astype(str) + " %"), "'area' .* expected no unit"),
+    ],
+)
+def test_a_table_that_would_be_misread_is_refused(table, cause, setting):
+    with pytest.raises(DatasetError, match=cause):
+        predict(played(setting), table, player=0)
+    with pytest.raises(ValueError, match=cause):
+        as_test_rows(houses(setting), file=table)
 
 
+@pytest.mark.slow_after(2)
 @pytest.mark.parametrize(
     ("setting", "column", "value", "read_as"),
-    [("plain", "bedrooms", 6, None), ("schema", "heating", "solar", "other"), ("schema", "area", 900, 250)],
+    [
+        ("plain", "bedrooms", 7, 5),
+        ("plain", "bedrooms", 0, 1),
+        ("plain", "visits", 20.6, 21),
+        ("plain", "heating", "solar", None),
+        ("schema", "heating", "solar", "other"),
+        ("schema", "area", 900, 250),
+    ],
 )
-def test_a_new_value_is_missing_unless_the_schema_replaces_it(setting, column, value, read_as):
-    expected = predict(played(setting), with_cell(column, read_as), player=0)
-    with pytest.warns(DatasetWarning, match=column):
-        assert predict(setting, with_cell(column, value), player=0).equals(expected)
+@pytest.mark.filterwarnings("ignore:.*(solar|cells of)")
+def test_a_new_value_is_read_as_the_nearest_known_one(setting, column, value, read_as):
+    reader = reader_of(played(setting))
+    (_, found), (_, expected) = reader.read([with_cell(column, value), with_cell(column, read_as)])
+    for one, other in zip(found, expected, strict=True):
+        np.testing.assert_array_equal(one.values, other.values)
+        np.testing.assert_array_equal(one.missing, other.missing)
 
 
+@pytest.mark.slow
+def test_a_new_code_is_not_read_as_the_nearest_one():
+    run = played("codes", houses("plain") | {"options": {"kinds": {"bedrooms": "categorical"}}})
+    with pytest.raises(DatasetError, match="bedrooms 6"):
+        predict(run, NEW.assign(bedrooms=6), player=0)
+
+
+@pytest.mark.slow
+def test_a_player_needs_only_the_columns_that_it_observes():
+    data = houses("plain") | {"columns": ["area", "visits"], "drop": [], "observed": {"0": ["area", "y"]}}
+    run = played("observed", data)
+    assert len(predict(run, NEW[["area"]], player=0)) == len(NEW)
+    assert len(predict(run, NEW[["area"]], player=1, variable="area")) == len(NEW)
+    with pytest.raises(DatasetError, match="lacks visits"):
+        predict(run, NEW[["area"]], player=1)
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("is_stored", [True, False])
+def test_arrays_on_another_scale_are_refused(is_stored):
+    x, y = np.random.default_rng(1).random((N, 4, 4)), np.arange(N) % 2
+    data = {"source": (x, y), "label": "label"}
+    run = played(f"floats {is_stored}", data)
+    if not is_stored:  # As under a privacy budget.
+        file = Path(run, "preprocessor.json")
+        file.write_text(file.read_text().replace('"scales"', '"unused"'))
+    for few in (x[:1], x[x.max(axis=(1, 2)).argmin()][None], x * 0.7):
+        predict(run, few, player=0)
+    for other in (x * 255, x[:1] * 255, x * 16, x / 255, *([x / 16, 2 * x - 1] if is_stored else [])):
+        with pytest.raises(DatasetError, match="expected the scale of the private rows"):
+            predict(run, other, player=0)
+    with pytest.raises(DatasetError, match="expected the scale of the private rows"):
+        source_tests(prepared_data(load_experiment(content(**data, test=(x * 16, y))), [0, 1]))
+
+
+@pytest.mark.slow
 def test_the_predictions_for_a_frame_have_its_index():
     frame = HOUSES.iloc[[8, 3, 3]]
     found = predict(played("plain"), frame, player=0)
@@ -217,13 +347,14 @@ def test_the_predictions_for_a_frame_have_its_index():
         predict("plain", frame[:0], player=0)
 
 
+@pytest.mark.slow
 def test_a_frame_may_stand_for_one_array():
     x = HOUSES[["area", "visits"]]
     run = played("pair", {"source": (x, HOUSES["y"].to_numpy(str)), "label": "label"})
     np.testing.assert_array_equal(predict(run, x, player=0), predict(run, x.to_numpy(), player=0))
     for reordered in (x.iloc[:, ::-1], {"x": x.iloc[:, ::-1]}, (x.iloc[:, ::-1], HOUSES["y"])):
         np.testing.assert_array_equal(predict(run, reordered, player=0), predict(run, x, player=0))
-    with pytest.warns(DatasetWarning, match="but player 0 generates"):
+    with pytest.raises(DatasetError, match="expected the scale"):
         predict(run, 1000 * x, player=0)
 
 
@@ -233,15 +364,10 @@ def test_test_rows_without_gaps_get_the_indicator_of_missing_values():
     assert "radon (gap)" in as_test_rows(data, file="new.csv").batch.space
 
 
+@pytest.mark.slow
 def test_a_frame_that_names_variables_is_not_taken_for_an_array_of_its_width():
     rng = np.random.default_rng(0)
     np.savez("mixed.npz", x=rng.normal(size=(N, 2)), age=rng.normal(size=N), y=np.arange(N) % 2)
     reader = reader_of(played("mixed-arrays", {"source": "npz", "file": "mixed.npz"}))
-    with pytest.warns(DatasetWarning, match="lacks x"):
-        ((_, parts),) = reader.read([pd.DataFrame({"age": [0.5, -0.25], "y": [0, 1]})])
-    assert [part.variable.name for part in parts] == ["age"]
-
-
-def test_a_fraction_of_a_count_is_rounded_down():
-    tests = assert_same_rows(played("plain"), houses("plain"), with_cell("visits", 20.5), "visits")
-    assert tests.batch["visits"][0] == 20
+    with pytest.raises(DatasetError, match="lacks x"):
+        reader.read([pd.DataFrame({"age": [0.5, -0.25], "y": [0, 1]})])

@@ -187,7 +187,8 @@ def test_the_test_table_of_one_player_is_read_with_its_columns():
     for name, values in expected.batch.arrays.items():
         assert tests.batch[name] == pytest.approx(values)
     ROWS.to_csv("test.csv", index=False)
-    assert set(load_tests(experiment, [0])[0].batch.space.names) == set(ROWS)
+    with pytest.raises(ValueError, match="test.csv lacks visits"):
+        load_tests(experiment, [0])
 
 
 def test_cells_of_a_test_table_that_do_not_fit():
@@ -199,10 +200,8 @@ def test_cells_of_a_test_table_that_do_not_fit():
         rows.assign(**cells).to_csv("test.csv", index=False)
         return load_tests(plan(data | {"options": {"kinds": {"visits": "count"}}}), [0])[0]
 
-    for cells in ({"make": "other"}, {"visits": -1}):
-        with pytest.warns(DatasetWarning, match="are read as missing values"):
-            assert read(**cells).gaps.sum() == 24
     for cells, message in (
+        ({"make": "other"}, "has make other, expected one of"),
         ({"label": 5}, "has label 5, expected one of 0, 10, 20"),
         ({"heat": "warm"}, "holds texts, expected numbers"),
         ({"heat": "2024-03-14"}, "do not both hold dates"),

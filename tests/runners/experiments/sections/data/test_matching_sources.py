@@ -160,7 +160,7 @@ def test_pixels_that_must_not_be_rescaled_give_a_warning(keys, sections):
     np.testing.assert_allclose(flat(floats.batch["x"]), flat(PIXELS))
 
 
-def test_other_differences_of_scale_give_a_warning():
+def test_test_rows_on_any_other_scale_are_refused():
     np.savez("parts.npz", x_train=flat(PIXELS) / 255, y_train=LABELS, x_test=flat(PIXELS) / 1, y_test=LABELS)
     outlier = np.concatenate([PIXELS[:-1] / 255, PIXELS[-1:]])
     for data in (
@@ -168,7 +168,7 @@ def test_other_differences_of_scale_give_a_warning():
         {"source": (PIXELS, LABELS), "test": (PIXELS / 127.5 - 1, LABELS)},
         {"source": (PIXELS, LABELS), "test": (outlier, LABELS)},
     ):
-        with pytest.warns(DatasetWarning, match="in the test rows of .* if their scales differ, save both alike"):
+        with pytest.raises(ValueError, match="expected the scale of the private rows"):
             evaluation_set(data)
 
 
@@ -290,22 +290,18 @@ def test_a_table_of_paths_gives_a_warning_whose_advice_works():
     assert run.summary["accuracy"]["mean"] == 1
 
 
-def test_new_files_on_another_scale_are_rescaled_or_give_a_warning(tmp_path):
+def test_new_files_on_another_scale_are_rescaled_or_refused(tmp_path):
     run = run_experiment(plan(two_files("uint8.npz", "float32.npz")), out=tmp_path / "run")
     assert classify(run, "uint8.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
     assert classify(run, "float32.npz", player=1).to_numpy().argmax(axis=1).tolist() == LABELS.tolist()
     np.savez(tmp_path / "deep.npz", x=10.0 * PIXELS)
-    with pytest.warns(DatasetWarning, match=r"x has values from 20 to .* in deep\.npz, but pixels"):
+    with pytest.raises(ValueError, match=r"x in deep\.npz has values from 20 to .* pixels"):
         classify(run, tmp_path / "deep.npz", player=1)
 
 
-@pytest.mark.parametrize(
-    ("x", "label", "message"),
-    [(PIXELS, LABELS, "the labels 0, which no private row has"), (PIXELS / 15, LABELS + 1, "if their scales differ")],
-)
-def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path, x, label, message):
+def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path):
     np.savez(tmp_path / "a.npz", x=PIXELS, label=LABELS + 1.0)
-    np.savez(tmp_path / "b.npz", x=x, label=label)
+    np.savez(tmp_path / "b.npz", x=PIXELS, label=LABELS)
     data = {
         "source": "npz",
         "file": str(tmp_path / "a.npz"),
@@ -313,5 +309,5 @@ def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path, x, label, me
         "test": {"file": str(tmp_path / "b.npz")},
     }
     experiment = experiment_of({"name": "e", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data})
-    with pytest.warns(DatasetWarning, match=message):
+    with pytest.warns(DatasetWarning, match="the labels 0, which no private row has"):
         load_tests(experiment, range(3))

@@ -20,6 +20,7 @@ from .formats.edge_lists import read_adjacency_list, read_edge_table
 from .formats.graphml_writer import graphml_of
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
 from .graph import AnyGraph, GraphFileError, name_some
+from .outputs import writing_outputs
 
 _MOST_BYTES, _MOST_LINES = 1 << 30, 20_000_000
 
@@ -152,6 +153,7 @@ def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
     Raises:
         GraphFileError: the suffix is wrong, the folder does not exist, two players have the same name as strings, or a
             name has characters that XML forbids.
+        ValueError: the file exists, and is not as this function wrote it.
 
     >>> import tempfile
     >>> from nashgossip.topology import attach_alpha
@@ -177,8 +179,9 @@ def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
     data = _graphml(where.name, G)
     draft = where.with_name(f".{where.name}.{os.getpid()}.tmp")
     try:
-        draft.write_bytes(gzip.compress(data, mtime=0) if _is_packed(where) else data)
-        draft.replace(where)
+        with writing_outputs("graph", [where]):
+            draft.write_bytes(gzip.compress(data, mtime=0) if _is_packed(where) else data)
+            draft.replace(where)
     except OSError as reason:
         raise GraphFileError(f"cannot write {where}: {reason.strerror}; check that its folder exists") from reason
     finally:

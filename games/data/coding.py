@@ -60,7 +60,7 @@ class Scale:
 
     def coarse(self) -> "Scale":
         """Returns the scale with its extremes rounded outwards to powers of two, so that it holds no value of a row."""
-        low = -_power_of_two(-self.low, np.ceil)
+        low = -_power_of_two(-self.low, np.ceil) if self.low < 0 else 0.0
         high = _power_of_two(self.high, np.ceil)
         return Scale(low, high, float(f"{self.typical:.2g}"), self.intensities, _power_of_two(self.faintest, np.floor))
 

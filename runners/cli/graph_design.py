@@ -20,7 +20,7 @@ from ..convergence.forecast.simulating import NoForecastError
 from ..experiments.drafting.file_kinds import names_data
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.overrides import with_settings
-from ..experiments.files.overwriting import check_outputs
+from ..experiments.files.overwriting import replacing_own
 from ..experiments.forecasting import linear_game_of, omissions
 from ..experiments.prepare import Prepared, prepare, reading, remote_deployment
 from .output.cells import MOST_LISTED, bare_table, one_line
@@ -45,8 +45,9 @@ def optimise_topology(
         is_black_box = game is not ready.game
         has_derived_moves = "moves" in ready.derived.play  # They suffice for classes to arrive, but not to converge.
         options = {"objective": "pooled" if is_black_box else "own", **options}
-        design = optimise_graph(game, **options)
-        write_graph(design.graph, file)
+        with replacing_own("graph", [file], inputs=inputs_of(experiment).paths):
+            design = optimise_graph(game, **options)
+            write_graph(design.graph, file)
     summary = {
         "objective": options["objective"],
         "max_neighbours": options.get("max_neighbours"),
@@ -93,7 +94,6 @@ def _output_file(experiment: Experiment, out: Path | None) -> Path:
         raise ExperimentError(
             f"cannot write {file}, expected a file ending in .graphml in an existing folder; change --out"
         )
-    check_outputs([file], inputs=inputs_of(experiment).paths)
     return file
 
 

@@ -5,21 +5,17 @@ from dataclasses import replace
 from pathlib import Path
 
 from ..experiments.drafting.draft import Draft
-from ..experiments.files.input_record import record_unchecked
 from ..experiments.prepare import Prepared
-from ..runs.run import Run
 from .terminal import Terminal
 
 
-def save_draft(draft: Draft, run: Run, term: Terminal) -> str | None:
+def save_draft(draft: Draft, term: Terminal) -> str | None:
     """Writes the experiment file of a run to the working directory, and returns its path, or None if that fails."""
     try:
         file = draft.save(Path())
     except OSError as error:  # With --out, a run needs no writable working directory.
         term.say(f"warning: no experiment file was written ({error.strerror}); the run keeps all settings", "yellow")
         return None
-    with term.request():
-        record_unchecked(run.folder, [str(file.absolute())])
     term.say(f"experiment file: edit {file}, and play it with: nashgossip run {shlex.quote(str(file))}")
     return str(file)
 

@@ -7,7 +7,7 @@ from typing import Any
 from ..answers.columns import PLAYER_COLUMNS
 from ..answers.pictures import Picture
 from ..engines.clocks import Axis
-from ..experiments.files.overwriting import check_outputs
+from ..experiments.files.overwriting import replacing_own
 from ..reports.figures import save_figure
 from ..reports.plots.consensus import draw_consensus
 from ..reports.plots.curves import draw_convergence, draw_measurements
@@ -71,7 +71,7 @@ def save_for_paper(source: Stored, folder: RunPath | str, *, axis: Axis | None =
         The paths of the written files.
 
     Raises:
-        ValueError: `source` is not the directory of a run or a study, or a file would replace one of its inputs.
+        ValueError: `source` is not the directory of a run or a study, or a file exists that is no earlier export.
             Nothing is written then.
     """
     found = run_or_study(source)
@@ -83,21 +83,22 @@ def save_for_paper(source: Stored, folder: RunPath | str, *, axis: Axis | None =
     names += [f"{name}.{kind}" for name in tables for kind in ("csv", "tex")]
     if has_captions:
         names.append("captions.txt")
-    check_outputs([where / name for name in names], found.path)
+    own = [f"{name}.{kind}" for name in drawn for kind in ("png", "svg")]
 
-    where.mkdir(parents=True, exist_ok=True)
-    for name, figure in drawn.items():
-        fit_for_print(figure)
-        written += save_figure(figure, where, name, _FIGURE_KINDS, dpi=300)
-    if has_captions:
-        captions = [f"{name}: {figure.axes[0].get_label()}\n" for name, figure in drawn.items()]
-        written.append(where / "captions.txt")
-        write_whole(written[-1], "".join(captions).encode("utf-8", "replace"))
-    for name, (everything, excerpt, comment) in tables.items():
-        csv, latex = where / f"{name}.csv", where / f"{name}.tex"
-        write_table(csv, [everything.dropna(axis="columns", how="all")])
-        write_latex(latex, excerpt, comment)
-        written += [csv, latex]
+    with replacing_own("export", [where / name for name in names], found.path, own=own):
+        where.mkdir(parents=True, exist_ok=True)
+        for name, figure in drawn.items():
+            fit_for_print(figure)
+            written += save_figure(figure, where, name, _FIGURE_KINDS, dpi=300)
+        if has_captions:
+            captions = [f"{name}: {figure.axes[0].get_label()}\n" for name, figure in drawn.items()]
+            written.append(where / "captions.txt")
+            write_whole(written[-1], "".join(captions).encode("utf-8", "replace"))
+        for name, (everything, excerpt, comment) in tables.items():
+            csv, latex = where / f"{name}.csv", where / f"{name}.tex"
+            write_table(csv, [everything.dropna(axis="columns", how="all")])
+            write_latex(latex, excerpt, comment)
+            written += [csv, latex]
     return written
 
 

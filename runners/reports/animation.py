@@ -7,7 +7,7 @@ from PIL import Image, ImageDraw, ImageFont
 
 from ...topology._support.values.mappings import by_position
 from ..answers.pictures import COLOURS
-from ..experiments.files.overwriting import check_outputs
+from ..experiments.files.overwriting import replacing_own
 from ..runs.run import Run, as_run
 from ..runs.samples import read_story
 from ..storage.atomic import write_whole
@@ -50,14 +50,13 @@ def animate(run: Stored, out: RunPath | str | None = None) -> RunPath:
     Raises:
         RunDirectoryError: `run` is not a run directory.
         NoStoryError: the players generate neither images nor classes, or there are more than 60 players.
-        ValueError: `out` has another suffix, or is an input of the run.
+        ValueError: `out` has another suffix, or exists and is no earlier animation.
     """
     view = as_run(run, 2)
     out = view.path / "story.gif" if out is None else run_path(out)
     kind = out.suffix.lower().removeprefix(".")
     if kind not in ("gif", "webp"):
         raise ValueError(f"the animation file is {out.name}, expected a name that ends in .gif or .webp")
-    check_outputs([out], view.path)
     frames = list(_frames(view))
     if not frames:
         raise NoStoryError(
@@ -67,7 +66,8 @@ def animate(run: Stored, out: RunPath | str | None = None) -> RunPath:
     times = [_FIRST, *[step] * (len(frames) - 2), _LAST][-len(frames) :]
     buffer = io.BytesIO()
     frames[0].save(buffer, kind.upper(), save_all=True, append_images=frames[1:], duration=times, loop=0)
-    write_whole(out, buffer.getvalue())
+    with replacing_own("animation", [out], view.path, own=["story.gif"]):
+        write_whole(out, buffer.getvalue())
     return out
 
 

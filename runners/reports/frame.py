@@ -17,7 +17,7 @@ from matplotlib import rc_context
 
 from ...topology._support.characters import NOT_PRINTED, escaped
 from ..answers.pictures import Picture
-from ..experiments.files.overwriting import check_outputs
+from ..experiments.files.overwriting import replacing_own
 from ..runs.run import RunDirectoryError
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
@@ -101,13 +101,13 @@ def write_page(page: str, directory: RunPath, out: RunPath | str | None) -> RunP
     """Writes an HTML page atomically to `out`, by default to `report.html` in `directory`, and returns the path.
 
     Raises:
-        OverwriteError: the file is an input or a stored file of the run or study.
+        OverwriteError: the file exists, and is no earlier report.
         RunDirectoryError: the file cannot be written.
     """
     file = directory / "report.html" if out is None else run_path(out)
-    check_outputs([file], directory)
     try:
-        write_whole(file, page.encode("utf-8", "replace"))
+        with replacing_own("report", [file], directory, own=["report.html"]):
+            write_whole(file, page.encode("utf-8", "replace"))
     except OSError as error:
         why = error.strerror or error
         raise RunDirectoryError(f"{file} cannot be written: {why}; choose another --out") from None

@@ -29,11 +29,11 @@ from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.code_record import record_code
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.hub_record import record_revisions
-from ..experiments.files.input_record import record_inputs, record_unchecked
+from ..experiments.files.input_record import record_inputs
 from ..experiments.files.loading import (
     dump_experiment,
 )
-from ..experiments.files.overwriting import check_directory, module_files
+from ..experiments.files.overwriting import check_directory
 from ..experiments.parallel.threads import threads_as_in_actors
 from ..experiments.prepare import Prepared
 from ..experiments.sections.model.devices import require_devices
@@ -514,7 +514,6 @@ def _record_inputs(run: Run, experiment: Experiment) -> None:
     remote = ("data.", "model.") if experiment.data.where == "players" else ()
     entries = inputs_of(experiment).entries
     record_inputs(run.folder, [replace(e, role="unchecked") if e.key.startswith(remote) else e for e in entries])
-    record_unchecked(run.folder, [*inputs_of(experiment).search.definitions, *module_files()])
 
 
 def _record_line(record: Record, clock: Clock) -> str:

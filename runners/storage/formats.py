@@ -138,15 +138,6 @@ def current_code_entry(entry: Any, run: RunPath, *, has_state: bool) -> Mapping[
     return {"digest": entry["digest"], "source": source, "versions": {} if has_state else versions}
 
 
-def files_of_command(folder: RunPath) -> list[str]:
-    """Returns the definition and the modules that the command of a run or study names, before format 7 listed them."""
-    if version_of(folder) not in ("0.1.0", "0.5.0", "0.6.0"):
-        return []
-    command = " ".join(load_json(folder / "about.json", dict).get("command", ()))
-    modules = re.findall(r"--trust[= ](\S+)", command)
-    return [*re.findall(r"\S+\.ya?ml\b", command), *(f"{module.replace('.', '/')}.py" for module in modules)]
-
-
 def version_of(folder: RunPath) -> str | None:
     """Returns the version that began a run or study. The releases of the formats 1 to 4 were all called 0.1.0."""
     try:

@@ -17,10 +17,8 @@ from ...topology.graph import first_names
 from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.derived.training_time import training_times
 from ..experiments.experiment import DESCRIPTIVE_KEYS, with_sites
-from ..experiments.files.input_record import record_unchecked
 from ..experiments.files.loading import dump_experiment
 from ..experiments.files.overrides import dotted_settings
-from ..experiments.files.overwriting import input_paths
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
 from ..runs.provenance import LEFT_OUT
@@ -29,7 +27,7 @@ from ..runs.trained.personal import personal_at, sites_of
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
-from ..storage.stored import Stored, holds_run
+from ..storage.stored import Stored
 from .columns.alone import alone_columns
 from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
 from .columns.method_columns import RUN_NAME, method_columns
@@ -117,8 +115,6 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     )
     warn(*fairness_notes(file, results))
     with open_study(out, file) as where:
-        stored = [run.path for run in finished if holds_run(run.path)]  # A loaded run outlives its directory.
-        record_unchecked(where, [path for directory in stored for path in input_paths(directory)])
         for result in results:
             write_trial(where, result)
         return write_tables(where, file, results)

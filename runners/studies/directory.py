@@ -22,7 +22,7 @@ from ..storage.directory import is_vacant, only_writer, write_format
 from ..storage.file_names import readable
 from ..storage.formats import current_trial, may_be_mislabelled
 from ..storage.paths import RunPath, listing, new_folder, run_path
-from ..storage.stored import Stored, directory_of, holds_study
+from ..storage.stored import STUDY_FILES, Stored, directory_of, holds_study
 from .columns.trial_results import FAILED, Result, tabulate
 from .definition.overwrites import applying_order
 from .definition.study_file import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
@@ -30,7 +30,7 @@ from .ranking.budgets import budgets_of
 from .ranking.defaults import default_caveats
 from .ranking.fairness import fairness_notes
 from .ranking.unlike import row_notes
-from .results import Study
+from .results import MAIN_FIGURES, Study
 from .tuning.record import Candidate, Tuning
 
 METRIC_CODE = "metric_code"
@@ -274,14 +274,23 @@ def require_place(where: RunPath) -> None:
 
 
 def _keep_handwritten_definition(where: RunPath) -> None:
-    """Copies a `study.yaml` that the user has written, because a study replaces it by its complete definition."""
+    """Copies a `study.yaml` that the user has written, because a study replaces it by its complete definition.
+
+    Raises:
+        StudyError: the study would replace another file beside it.
+    """
     file = where / "study.yaml"
     has_begun = any((where / name).exists() for name in ("about.json", _PLAYED, "trials"))
     if has_begun or not file.is_file():
         return
     content = file.read_bytes()
-    if content == dump_study(load_study(file)).encode():  # The study was killed right after it had written the file.
+    study = load_study(file)
+    if content == dump_study(study).encode():  # The study was killed right after it had written the file.
         return
+    figures = [f"{name}.{kind}" for name in study.figures or (*MAIN_FIGURES, "objective") for kind in ("png", "svg")]
+    for name in sorted({*STUDY_FILES, *figures, "report.html"} - {file.name, ".lock", ".lease"}):
+        if (where / name).exists():
+            raise StudyError(f"{where / name} exists already, and the study would replace it; choose another --out")
     copies = (where / f"study-original-{number}.yaml" for number in count(1))
     copy = next(one for one in copies if not one.exists() or one.read_bytes() == content)
     write_file(copy, content)

@@ -95,7 +95,7 @@ _PLAIN = ("trial", "point", "replicate", "seed")
 _MOST_SHOWN, _MOST_RESULTS = 30, 5
 """The largest numbers of settings and of results that a notebook displays."""
 
-_MAIN_FIGURES: dict[str, tuple[str, ...]] = {
+MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
     "r2": ("r2_mean",),
     "error": ("equilibrium_error_rms", "predicted_noise_floor_rms"),
@@ -279,7 +279,7 @@ class Study:
         shape: dict[str, Any] = {"kind": "dots"}
         if self.file.mode == "grid":
             shape = {"by": next(iter(others), None), "where": {key: rows[0][key] for key in others[1:]}}
-        wanted = {} if self.file.budget else dict(_MAIN_FIGURES)  # Final values may exceed the budget.
+        wanted = {} if self.file.budget else dict(MAIN_FIGURES)  # Final values may exceed the budget.
         if (objective := objective_of(self)) and all(objective.column != first for first, *_ in wanted.values()):
             wanted = {"objective": (objective.column,), **wanted}
         figures = {

@@ -8,8 +8,7 @@ from typing import Any, TypeAlias
 
 from ...topology._support.plugins import Reference
 from ..experiments.derived.notice import tell_caller
-from ..experiments.files.input_record import record_unchecked
-from ..experiments.files.overwriting import check_directory, module_files
+from ..experiments.files.overwriting import check_directory
 from ..experiments.files.python_values import Settings
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
@@ -122,7 +121,6 @@ def play_request(
     with lock_study(request.out, plan.file.name) as where:
         check_directory(where, plan.inputs)
         stored = reconcile(where, plan)
-        record_unchecked(where, [*plan.files, *module_files()])
         write_warnings(where, checks.setting_warnings)
         session = Session(stored, request.measures, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial)
         try:

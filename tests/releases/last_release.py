@@ -30,6 +30,9 @@ BREAKS = {
         ),
     ],
     "Functions on messages get rows in the names and units of the user's data.": ["games.Batch.unscaled"],
+    "Rows that would be misread are refused.": ["predict and data.test with a missing column or on another scale"],
+    "Changed code gives other rows than were scored.": ["generate and predict after an edit"],
+    "An output could replace any file of the user's.": ["outputs at the path of another file"],
     "The benchmark has one suite.": ["bench --suite"],
 }
 """The reason for each deliberate break, and what it breaks."""

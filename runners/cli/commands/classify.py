@@ -1,5 +1,6 @@
 """The command `nashgossip classify`, which is also called `predict`."""
 
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Annotated, Any, cast
 
@@ -36,18 +37,17 @@ def classify(
 
     A personal model is used if the player has one.
     """
-    from ...experiments.files.overwriting import check_outputs
+    from ...experiments.files.overwriting import replacing_own
     from ...runs.trained.classify import classify as predictions_of
     from ...storage.export import write_table
     from ...storage.paths import run_path
 
     with terminal() as term:
-        with term.request():
+        with term.request(), ExitStack() as stack:
             if out is not None:
                 if out.suffix.lower() != ".csv":
                     raise ValueError(f"--out is {out}, expected a .csv file that is not among the inputs")
-                # Tables in a folder are not classified.
-                check_outputs([out], run_path(directory), [file for file in files if not file.is_dir()])
+                stack.enter_context(replacing_own("table of predictions", [out], run_path(directory), inputs=files))
             frame = predictions_of(
                 directory, files, player=player, variable=variable, with_class=True, population=cast("Any", population)
             )

@@ -99,7 +99,7 @@ def run(
             ready, directory, draft, without_budget = start_run(stack, source, out, added)
         file: str | None = experiment
         if draft:
-            file = save_draft(draft, directory, term)
+            file = save_draft(draft, term)
             changes = []  # The file has them.
             ready = with_schema_file(ready, draft, term)
         if without_budget and file:

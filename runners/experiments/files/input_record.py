@@ -2,8 +2,7 @@
 
 The file contains checksums and relative folders, but no data and no absolute paths. The absolute paths of the folders
 are kept in the user's cache. If a run or study is moved without its input files, it can therefore still find them on
-the same machine. Inputs without a checksum, such as the experiment file, are located in the same two ways, so that no
-output replaces them.
+the same machine.
 """
 
 import hashlib
@@ -20,7 +19,6 @@ from ....topology._support.json_text import load_json
 from ...storage.atomic import write_json, write_whole
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.paths import RunPath
-from ...storage.stored import stored_files
 from ..experiment import ExperimentError
 from .inputs import Input, Search, exists, is_absolute, normalised, places_text
 
@@ -35,7 +33,6 @@ def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
     found = [one for one in inputs if one.folder is not None]
     if not found:
         return
-    record_unchecked(directory, [str(one.location) for one in found if one.role == "unchecked"])
     before = _read(directory)
     files = dict(before["files"])
     for one in found:
@@ -47,34 +44,6 @@ def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
     record = before | {"files": files, "folders": _relative(folders, directory), "cache": _cached(folders)}
     if record != before:
         _write(directory, record)
-
-
-def record_unchecked(directory: RunPath, paths: Iterable[str]) -> None:
-    """Adds absolute paths without checksums to a directory's `inputs.json`, so that no output replaces these files."""
-    # Even a relative path to a saved object would reveal the folder of the cache.
-    new = [path for path in paths if with_cache_references(path) == path]
-    if not new:
-        return
-    before = _read(directory)
-    known = list(dict.fromkeys([*filter(os.path.exists, _unchecked_paths(directory, before)), *new]))
-    record = before | {"unchecked": _relative(known, directory), "unchecked_cache": _cached(known)}
-    if record != before:
-        _write(directory, record)
-
-
-def unchecked_paths(directory: RunPath) -> list[str]:
-    """Returns the absolute paths at which the files of `record_unchecked` may be now."""
-    return _unchecked_paths(directory, _read(directory))
-
-
-def recorded_checksums(directory: RunPath) -> dict[str, str]:
-    """Returns the checksum of each recorded input, by its `normalised` path."""
-    return {name: entry["sha256"] for name, entry in _read(directory)["files"].items()}
-
-
-def recorded_folders(directory: RunPath) -> list[str]:
-    """Returns the absolute paths of the folders in which inputs were found, before and after moving the project."""
-    return _recorded_folders(directory, _read(directory))
 
 
 def forget_checksums(directory: RunPath) -> None:
@@ -91,12 +60,10 @@ def search_beside(file: RunPath) -> Search:
     """
     directory = file.parent
     own = [os.path.abspath(directory)] if isinstance(directory, Path) else []
-    definitions = [os.path.join(folder, file.name) for folder in own]
     if not (directory / "about.json").is_file():
-        return Search(own, definitions=definitions)
+        return Search(own)
     project = [str(Path(folder).parents[1]) for folder in own if Path(folder).parent.name == "runs"]
-    folders = list(dict.fromkeys([*own, *recorded_folders(directory), *project]))
-    return Search(folders, definitions=() if file.name in stored_files(directory) else definitions)
+    return Search(list(dict.fromkeys([*own, *_recorded_folders(directory, _read(directory)), *project])))
 
 
 def verified_search(
@@ -122,7 +89,7 @@ def verified_search(
             continue
         places = search.places(name)
         present = [folder for folder in places if exists(folder, name, "file")]
-        same = next((folder for folder in present if has_checksum(folder, name, entry["sha256"])), None)
+        same = next((folder for folder in present if _has_checksum(folder, name, entry["sha256"])), None)
         if same is not None:
             pinned[name] = os.path.abspath(same)
         elif present:
@@ -158,11 +125,7 @@ def _read(directory: RunPath) -> dict[str, Any]:
             with_cache_paths(name): {key: str(one[key]) for key in ("key", "sha256")}
             for name, one in record["files"].items()
         }
-        content = {"files": files, "folders": list(map(str, record["folders"])), "cache": str(record["cache"])}
-        if "unchecked" in record:
-            content["unchecked"] = list(map(str, record["unchecked"]))
-            content["unchecked_cache"] = str(record["unchecked_cache"])
-        return content
+        return {"files": files, "folders": list(map(str, record["folders"])), "cache": str(record["cache"])}
     except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise ExperimentError(
             f"{file} is damaged ({error}); delete it to continue without checking the inputs"
@@ -175,7 +138,7 @@ def _write(directory: RunPath, record: dict[str, Any]) -> None:
 
 
 def _cached(paths: list[str]) -> str:
-    """Saves absolute paths in the user's cache, and returns the key under which `_absolute` finds them."""
+    """Saves absolute paths in the user's cache, and returns the key under which `_recorded_folders` finds them."""
     text = json.dumps(paths).encode()
     key = hashlib.sha256(text).hexdigest()[:32]
     if paths:
@@ -187,24 +150,13 @@ def _cached(paths: list[str]) -> str:
 
 
 def _recorded_folders(directory: RunPath, record: dict[str, Any]) -> list[str]:
-    return _absolute(directory, record["folders"], record["cache"])
-
-
-def _unchecked_paths(directory: RunPath, record: dict[str, Any]) -> list[str]:
-    return _absolute(directory, record.get("unchecked", ()), record.get("unchecked_cache", ""))
-
-
-def _absolute(directory: RunPath, relative: Iterable[str], key: str) -> list[str]:
-    """Returns the absolute paths for those that are relative to a directory, and those that are `_cached`.
-
-    The list covers both inputs that were moved together with the directory and inputs that stayed in place.
-    """
+    """Returns the absolute paths of the folders of inputs, whether these were moved with the directory or not."""
     paths = []
     if isinstance(directory, Path):
-        paths += [os.path.normpath(directory.resolve() / path) for path in relative]
-    if key.isalnum():
+        paths += [os.path.normpath(directory.resolve() / path) for path in record["folders"]]
+    if record["cache"].isalnum():
         with suppress(OSError, ValueError):
-            paths += load_json(cache_folder("inputs") / key, list)
+            paths += load_json(cache_folder("inputs") / record["cache"], list)
     return paths
 
 
@@ -220,10 +172,9 @@ def _relative(folders: Iterable[str], directory: RunPath) -> list[str]:
     return list(dict.fromkeys(os.path.relpath(folder, here) for folder in near))
 
 
-def has_checksum(folder: str, name: str, checksum: str, without: Collection[Path] = ()) -> bool:
-    """Returns whether an input is readable and has a checksum. `without` holds files of a folder that do not count."""
+def _has_checksum(folder: str, name: str, checksum: str) -> bool:
     try:
-        return _checksum(folder, name, without) == checksum
+        return _checksum(folder, name) == checksum
     except OSError:
         return False
 
@@ -238,7 +189,7 @@ def have_same_content(folder: str, other: str, name: str) -> bool:
         return True
 
 
-def _checksum(folder: str, name: str, without: Collection[Path] = ()) -> str:
+def _checksum(folder: str, name: str) -> str:
     """Returns the SHA-256 of a file, or of the names and contents of the files in a folder.
 
     Raises:
@@ -246,7 +197,7 @@ def _checksum(folder: str, name: str, without: Collection[Path] = ()) -> str:
     """
     path = Path(folder, os.path.expanduser(name))
     if path.is_dir():
-        files = (file for file in input_files_in(path) if file not in without)
+        files = input_files_in(path)
         lines = sorted(f"{file.relative_to(path).as_posix()} {_checksum('', str(file))}" for file in files)
         return hashlib.sha256(json.dumps(lines).encode()).hexdigest()
     if not path.is_file():

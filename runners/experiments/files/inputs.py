@@ -66,13 +66,11 @@ class Search:
         folders: the absolute folders that are tried after the working directory, in this order.
         pinned: maps a `normalised` input path to a folder that is searched first for this path, even before the working
             directory.
-        definitions: the absolute paths of the experiment and study files that name the inputs.
         snapshots: the local folder that stands for each name of a model on the hub.
     """
 
     folders: Sequence[str] = ()
     pinned: Mapping[str, str] = field(default_factory=dict)
-    definitions: Sequence[str] = ()
     snapshots: Mapping[str, str] = field(default_factory=dict)
 
     def places(self, name: str) -> list[str]:
@@ -120,8 +118,8 @@ class Inputs:
 
     @property
     def paths(self) -> list[str]:
-        """The absolute paths of the inputs that were found, and of the files that name them."""
-        return [*filter(None, (one.location for one in self.entries)), *self.search.definitions]
+        """The absolute paths of the inputs that were found."""
+        return [one.location for one in self.entries if one.location is not None]
 
     def as_written(self, value: Any) -> Any:
         """Converts a resolved input path back to the path that the user wrote. Other values are returned unchanged."""

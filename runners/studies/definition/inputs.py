@@ -48,7 +48,6 @@ def study_search(
     """
     given = {} if isinstance(experiment, str) else experiment.get(SEARCH, {})
     folders = list(given.get("folders", ()))
-    definitions = list(given.get("definitions", ()))
     pinned = dict(given.get("pinned", {}))
     for named in (experiment, source, out):
         if named is not None and not isinstance(named, Mapping):
@@ -56,9 +55,8 @@ def study_search(
             file = path / "study.yaml" if path.is_dir() else path
             beside = search_beside(file) if file.is_file() else Search()
             folders += beside.folders
-            definitions += beside.definitions
             pinned |= pinned_inputs(file)
-    search = Search(list(dict.fromkeys(folders)), pinned, definitions)
+    search = Search(list(dict.fromkeys(folders)), pinned)
     return (search, None) if out is None else verified_search(run_path(out), search)
 
 

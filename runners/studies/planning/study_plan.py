@@ -1,10 +1,8 @@
 """Plans both stages of a study: the trials of `tune` on validation rows, and the trials on test rows."""
 
-import os
 from dataclasses import dataclass, replace
 from itertools import chain
 
-from ...experiments.experiment import inputs_of
 from ...experiments.files.inputs import SEARCH, Input
 from ...storage.paths import RunPath, run_path
 from ..columns.column_checks import require_figures
@@ -51,14 +49,6 @@ class StudyPlan:
     def inputs(self) -> set[Input]:
         """The inputs of all trials."""
         return set(chain(*self.main.inputs.values(), *self.candidates.inputs.values()))
-
-    @property
-    def files(self) -> list[str]:
-        """The absolute paths of the files that define the study, and of those that any of its trials would read."""
-        # The trials lack the inputs that are copied into their experiment, such as a schema.
-        written = inputs_of(self.request.file._loaded()).paths
-        locations = {*written, *(one.location for one in self.inputs if one.location is not None)}
-        return [*self.main.base[SEARCH]["definitions"], *sorted(filter(os.path.isfile, locations))]
 
     @property
     def pending(self) -> int:

@@ -1,10 +1,8 @@
-"""No command or function replaces an input of a run or a study, however the output is named."""
+"""No command or function replaces a file that it did not write, however the output is named."""
 
 import inspect
-import json
 import os
 import shutil
-import sys
 import tarfile
 from pathlib import Path
 
@@ -13,13 +11,12 @@ import numpy as np
 import pytest
 import typer
 import yaml
-from PIL import Image
 from typer.testing import CliRunner
 
 from nashgossip import runners
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.files.overwriting import OverwriteError, check_outputs
-from nashgossip.topology._support import names
+from nashgossip.runners.experiments.files.overwriting import OverwriteError, replacing_own
+from nashgossip.topology import write_graph
 
 from ...releases.recorded import RECORDED
 from .pictures import no_layout as no_layout
@@ -38,7 +35,6 @@ EXPERIMENT = {
     "play": {"moves": 1, "samples": 30, "measure": 30},
 }
 SCHEMA = "columns: {x: {kind: real, bounds: [-9, 9], decimals: 2}, label: {kind: categorical, categories: [a, b]}}"
-INPUTS = ("train.csv", "test.csv", "schema.yaml", "net.graphml", "experiment.yaml", "own_code.py")
 
 # Each way to name an output, with the name of a file that it writes. {out} is that file, and {folder} is its folder.
 COMMANDS = {
@@ -57,6 +53,7 @@ COMMANDS = {
     "bench --out": ("bench --task two-classes --out {folder}", "table.csv"),
 }
 FUNCTIONS = {
+    "write_graph": (lambda home, out: write_graph(nx.path_graph(2), out), "net.graphml"),
     "animate": (lambda home, out: runners.animate(home / "run", out), "story.gif"),
     "write_report": (lambda home, out: runners.write_report(runners.read_run(home / "run"), out), "page.html"),
     "save_for_paper": (lambda home, out: runners.save_for_paper(home / "run", out.parent), "players.tex"),
@@ -88,24 +85,20 @@ def write_table(file, rows):
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory):
-    """A project with a finished run. Afterwards, its module is neither trusted nor imported."""
+    """A project with a finished run."""
     folder = tmp_path_factory.mktemp("project")
     with pytest.MonkeyPatch.context() as patched:
         patched.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("cache")))
         with pytest.MonkeyPatch.context() as playing:
             playing.chdir(folder)
-            playing.setattr(names, "_TRUSTED", [])
-            playing.setattr(sys, "path", [*sys.path])
             for name, rows in (("train.csv", 60), ("test.csv", 20), ("new.csv", 4), ("other.csv", 50)):
                 write_table(name, rows)
             Path("schema.yaml").write_text(SCHEMA)
             nx.write_graphml(nx.path_graph(2), "net.graphml")
-            Path("own_code.py").write_text("SIZE = 1\n")
             Path("experiment.yaml").write_text(yaml.safe_dump(EXPERIMENT))
             Path("sweep.yaml").write_text("{experiment: experiment.yaml, seeds: 1, vary: {data.file: [other.csv]}}")
-            result = call("run experiment.yaml --trust own_code --out run")
+            result = call("run experiment.yaml --out run")
             assert result.exit_code == 0, result.output
-            del sys.modules["own_code"]
         yield folder
 
 
@@ -123,110 +116,83 @@ def test_every_command_and_function_that_writes_is_listed():
     public = {name: getattr(runners, name) for name in dir(runners) if f"runners.{name}" in listed}
     functions = {name: one for name, one in public.items() if inspect.isfunction(one)}
     writing = {name for name, one in functions.items() if {"out", "folder"} & inspect.signature(one).parameters.keys()}
-    assert writing | {"generate"} == FUNCTIONS.keys()
+    assert writing | {"generate", "write_graph"} == FUNCTIONS.keys()
 
 
-def linked(target, name, link):
-    Path("out").mkdir()
-    link(target, Path("out", name))
-    return Path("out", name)
+def attempt(way, home, out):
+    """Writes an output, and returns the message of its refusal, or None."""
+    action, _ = (COMMANDS | FUNCTIONS)[way]
+    if way in COMMANDS:
+        result = call(action, home=home, out=out, folder=out.parent)
+        assert result.exit_code in (0, 2), result.output
+        return " ".join(result.stderr.split()) if result.exit_code else None
+    try:
+        action(home, out)
+    except ValueError as error:
+        return str(error)
+    return None
 
 
 @pytest.mark.slow_after(2)
 @pytest.mark.parametrize("way", [*COMMANDS, *FUNCTIONS])
-def test_a_writer_refuses_a_path_that_leads_to_an_input(way, home):
-    action, name = (COMMANDS | FUNCTIONS)[way]
-    out = linked(home / "net.graphml", name, os.link)
-    if way.split()[0] not in ("topology", "slurm"):  # These two need an existing folder.
+def test_no_writer_replaces_a_file_that_it_did_not_write(way, home):
+    out = Path("out", (COMMANDS | FUNCTIONS)[way][1])
+    out.parent.mkdir()
+    out.write_text("last year's patients")
+    if way.split()[0] not in ("topology", "slurm", "write_graph"):  # These need an existing folder.
         out = "missing/.." / out
     before = contents(home), contents(Path("out"))
-    if way in COMMANDS:
-        result = call(action, home=home, out=out, folder=out.parent)
-        assert result.exit_code == 2
-        assert "would replace" in result.stderr or "exists already" in result.stderr
-    else:
-        with pytest.raises(ValueError, match="would replace|exists already"):
-            action(home, out)
+    assert "exists already" in attempt(way, home, out)
     assert (contents(home), contents(Path("out"))) == before
 
 
 @pytest.mark.parametrize("link", [os.link, os.symlink])
-@pytest.mark.parametrize("name", [*INPUTS, "new.csv", "run/summary.json", "run/records/run.parquet"])
-def test_each_kind_of_input_is_kept(name, link, home):
-    out = linked(home / name, "labels.csv", link)
-    result = call(COMMANDS["classify --out"][0], home=home, out=out)
-    assert result.exit_code == 2
-    assert "choose another path" in result.stderr
-    assert out.samefile(home / name)
-
-
-@pytest.mark.parametrize("moved", ["project", "run"])
-def test_inputs_are_kept_after_a_move(moved, home):
-    if moved == "project":
-        project = shutil.copytree(home, Path("project"))
-        run = project / "run"
-    else:
-        project = home
-        run = shutil.copytree(home / "run", Path("deeper/run"))
-    for name in INPUTS:
-        with pytest.raises(OverwriteError, match=name):
-            check_outputs([Path(os.path.relpath(project / name))], run)
-
-
-def test_an_edited_input_and_the_inputs_of_a_run_without_their_record_are_kept(home):
-    project = shutil.copytree(home, Path("project"))
-    write_table(project / "train.csv", 7)
-    with pytest.raises(OverwriteError, match="train.csv"):
-        check_outputs([project / "train.csv"], project / "run")
-    (project / "run/inputs.json").unlink()
-    os.chdir(project)
-    with pytest.raises(OverwriteError, match="test.csv"):
-        check_outputs([Path("test.csv")], Path("run"))
+@pytest.mark.parametrize("name", ["train.csv", "new.csv", "run/summary.json"])
+def test_a_link_does_not_lead_past_the_check(name, link, home):
+    link(home / name, "labels.csv")
+    assert "choose another path" in attempt("classify --out", home, Path("labels.csv"))
+    assert Path("labels.csv").samefile(home / name)
 
 
 def test_the_graph_is_not_replaced_by_its_optimised_version():
     nx.write_graphml(nx.cycle_graph(3), "net.graphml")
     words = ["topology", "ring", "--set", "topology={file: net.graphml}", "--optimise", "--out"]
-    assert "would replace the input" in CliRunner().invoke(app, [*words, "net.graphml"]).stderr
+    assert "would replace an input" in CliRunner().invoke(app, [*words, "net.graphml"]).stderr
     for _ in range(2):
         assert CliRunner().invoke(app, [*words, "best.graphml"]).exit_code == 0
 
 
 @pytest.mark.slow_after(2)
-@pytest.mark.exhaustive_after(3)
-@pytest.mark.parametrize(
-    ("way", "out"),
-    [
-        ("classify --out", "run/train.csv"),  # It shares only its name with an input.
-        ("classify --out", "labels.csv"),
-        ("report --out", "run/page.html"),
-        ("report --animate", "run/story.gif"),
-        ("report --save", "run/players.csv"),
-    ],
-)
-def test_an_earlier_output_is_replaced(way, out, home):
-    shutil.copytree(home / "run", "run")
-    shutil.copy(home / "new.csv", "new.csv")
-    Path(out).write_text("earlier")
-    result = call(COMMANDS[way][0], home=".", out=out, folder="run")
-    assert result.exit_code == 0, result.output
-    assert Path(out).read_bytes() != b"earlier"
+@pytest.mark.parametrize("way", ["predict --out", "write_graph", "report --out", "report --animate", "report --save"])
+def test_an_earlier_output_is_replaced_until_the_user_edits_it(way, home):
+    out = Path((COMMANDS | FUNCTIONS)[way][1])
+    assert attempt(way, home, out) is None
+    assert attempt(way, home, out) is None
+    out.write_bytes(out.read_bytes() + b" ")
+    assert "exists already" in attempt(way, home, out)
 
 
 @pytest.mark.slow
-def test_the_files_of_an_input_folder_are_kept_but_a_later_output_among_them_is_not():
-    for k in range(16):
-        Path(f"images/{k % 2}").mkdir(parents=True, exist_ok=True)
-        Image.fromarray(np.full((2, 2), 15 * k, np.uint8)).save(f"images/{k % 2}/{k}.png")
-    Path("images/0/0.png").rename("outside.png")
-    Path("images/0/0.png").symlink_to(Path("outside.png").absolute())
-    experiment = {"topology": nx.path_graph(2), "data": {"source": "images", "file": "images"}}
-    runners.run_experiment(experiment, {"play": {"moves": 1, "samples": 8}}, out="run")
-    Path("images/labels.csv").write_text("earlier")
-    check_outputs([Path("images/labels.csv")], Path("run"))
-    for name in ("images/1/1.png", "outside.png"):
-        with pytest.raises(OverwriteError, match="would replace the input .*images"):
-            check_outputs([Path(name)], Path("run"))
+def test_an_output_of_another_kind_is_kept(home):
+    assert attempt("report --save", home, Path("players.csv")) is None
+    assert "exists already" in attempt("predict --out", home, Path("players.csv"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["report run", "report run --animate", "report run --save run"])
+def test_a_run_that_was_moved_replaces_its_own_pictures_and_report(line, home):
+    shutil.copytree(home / "run", "run")
+    for name in ("report.html", "story.gif", "convergence.png"):
+        Path("run", name).write_text("earlier")
+    assert call(line).exit_code == 0
+
+
+@pytest.mark.parametrize("name", ["table.parquet", "report.html", "objective.png"])
+def test_a_new_study_replaces_no_file_beside_its_definition(name):
+    Path("study.yaml").write_text("{name: own, experiment: ring, set: {play.moves: 2}, seeds: 1}")
+    Path(name).write_text("mine")
+    assert f"{name} exists already" in " ".join(call("study . --jobs 1").stderr.split())
+    assert Path(name).read_text() == "mine"
 
 
 def test_everything_that_runs_and_studies_store_is_kept(home):
@@ -238,31 +204,9 @@ def test_everything_that_runs_and_studies_store_is_kept(home):
         for path in directory.iterdir():
             if path.suffix not in (".png", ".svg", ".html"):
                 with pytest.raises(OverwriteError):
-                    check_outputs([path], directory)
+                    replacing_own("report", [path], directory)
     with pytest.raises(OverwriteError, match="among the files"):  # of another run, and not written yet
-        check_outputs([home / "run/quality.json"], directories[1])
-
-
-def test_the_files_in_the_command_of_a_run_in_format_6_are_kept(home):
-    project = shutil.copytree(home, Path("project"))
-    command = ["nashgossip", "run", "experiment.yaml", "--trust", "own_code", "--out", "run"]
-    (project / "run/about.json").write_text(json.dumps({"versions": {"nashgossip": "0.6.0"}, "command": command}))
-    record = json.loads((project / "run/inputs.json").read_text())
-    del record["unchecked"]
-    (project / "run/inputs.json").write_text(json.dumps(record))
-    for name in ("experiment.yaml", "own_code.py"):
-        with pytest.raises(OverwriteError, match=name):
-            check_outputs([project / name], project / "run")
-
-
-@pytest.mark.slow
-def test_the_inputs_of_a_study_and_of_a_comparison_are_kept(home):
-    runners.study(home / "sweep.yaml", out="study", jobs=1)
-    runners.compare([home / "run"] * 2, out="comparison")
-    for directory, inputs in (("study", ("sweep.yaml", "other.csv", *INPUTS[1:5])), ("comparison", INPUTS)):
-        for name in inputs:
-            with pytest.raises(OverwriteError, match=name):
-                check_outputs([home / name], Path(directory))
+        replacing_own("report", [home / "run/quality.json"], directories[1])
 
 
 @pytest.mark.slow_after(1)

@@ -10,7 +10,7 @@ from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
-from nashgossip.runners.experiments.files.input_record import recorded_folders
+from nashgossip.runners.experiments.files.input_record import search_beside
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.studies.run import study
 
@@ -87,6 +87,6 @@ def test_run_names_the_file_and_finds_it_again(file):
 def test_study_plays_the_data_beside_the_file(file, source):
     file.with_name("sweep.yaml").write_text("experiment: plan.yaml")
     study(file.with_name(source), settings=["seeds=1"], out="study", jobs=1)
-    assert {Path(folder).name for folder in recorded_folders(Path("study"))} == {"january"}
+    assert {Path(folder).name for folder in search_beside(Path("study/study.yaml")).folders} == {"study", "january"}
     study("study", settings=["seeds=2"], jobs=1)
-    assert {Path(folder).name for folder in recorded_folders(Path("study"))} == {"january"}
+    assert {Path(folder).name for folder in search_beside(Path("study/study.yaml")).folders} == {"study", "january"}

@@ -72,7 +72,7 @@ def reconcile(where: RunPath, plan: StudyPlan) -> Reconciled:
         _reconcile_budget(where, plan)
     write_definition(where, plans.file)
 
-    finished, code, metric_notes = _measured_alike(where, plans, current_code)
+    finished, code, metric_notes = _measured_alike(where, plans, current_code, resumed=plan.request.resumed)
     notes = [*source_notes, *metric_notes]
     warn(*notes)
     if len(finished) < len(plans.trials):
@@ -131,12 +131,13 @@ def _with_earlier_seeds(plans: Plans, earlier: EarlierTrials) -> Plans:
 
 
 def _measured_alike(
-    where: RunPath, plans: Plans, current_code: dict[str, str]
+    where: RunPath, plans: Plans, current_code: dict[str, str], *, resumed: bool
 ) -> tuple[list[Result], dict[str, str], list[str]]:
     """Selects the finished trials that can be kept without mixing two versions of a metric in one column.
 
     Arguments:
         current_code: the digests of the metrics that can be loaded now.
+        resumed: whether the study was given by its directory. If it has ended, it then keeps all its trials.
 
     Returns:
         The trials to keep, the digests of their metrics, and warnings.
@@ -148,10 +149,11 @@ def _measured_alike(
     notes = []
 
     has_ended = len(finished) == len(plans.trials) and not edited_metrics(finished, stored_code)
-    if has_ended:
+    if has_ended and resumed:
         if edited:
             notes.append(
-                f"{edited} changed after the study ended, and the table holds the old values; choose another --out"
+                f"{edited} changed after the study ended, and the table holds the old values; to update them, run: "
+                f"nashgossip study {where / 'study.yaml'} --out {where}"
             )
         return finished, stored_code, notes
 

@@ -52,11 +52,15 @@ def test_resuming_after_an_edit_plays_all_trials_again(define, keys, column, tmp
 
 
 @pytest.mark.slow
-def test_a_finished_study_keeps_its_values_and_reports_the_edit(tmp_path):
-    assert study(TINY, measure={"f": lambda _: 1}, out=tmp_path, jobs=1).notes == ()
-    found = study(TINY, measure={"f": lambda _: 2}, out=tmp_path, jobs=1)
+def test_a_finished_study_is_played_again_unless_only_its_directory_is_given(define, tmp_path):
+    definition = TINY | {"measure": "edited:f"}
+    define("def f(_): return 1")
+    assert study(definition, out=tmp_path, jobs=1).notes == ()
+    define("def f(_): return 2")
+    found = study(tmp_path, jobs=1)
     assert found.table["f"].to_pylist() == read_study(tmp_path).table["f"].to_pylist() == [1, 1, 1]
-    assert "the metric 'f' changed after the study ended, and the table holds the old values" in found.notes[0]
+    assert "the metric 'edited:f' changed after the study ended, and the table holds the old values" in found.notes[0]
+    assert study(definition, out=tmp_path, jobs=1).table["f"].to_pylist() == [2, 2, 2]
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from nashgossip.games.data.dataset import values_of
 from nashgossip.games.data.errors import DatasetError, DatasetWarning
 from nashgossip.games.data.evaluation_rows import source_tests
 from nashgossip.runners import load_experiment, predict, run_experiment
+from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.files.object_files import table_file
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
 from nashgossip.runners.runs.trained.classify import _predictor
@@ -136,10 +137,10 @@ def assert_same_rows(run, data, given, named, **test):
 
 
 def assert_read_as_in_training(run, data, forms, **sections):
-    with warnings.catch_warnings(action="ignore"):
-        (dataset,) = prepared_data(load_experiment(content(**data) | sections), [0, 1]).datasets
-    expected = {part.variable.name: part for part in values_of(dataset)}
     reader = reader_of(played(run, data, **sections))
+    with warnings.catch_warnings(action="ignore"):
+        (dataset,) = prepared_data(load_stored(Path(run)), [0, 1]).datasets
+    expected = {part.variable.name: part for part in values_of(dataset)}
     for form, given in forms.items():
         with warnings.catch_warnings(action="ignore"):
             ((_, parts),) = reader.read(given if isinstance(given, list) else [given])
@@ -169,10 +170,7 @@ def test_the_training_table_is_read_as_in_training(setting):
     table.loc[2, "radon"] = "broken"
     table.to_csv("untidy.csv", index=False)
     data = houses("plain" if setting == "budget" else setting) | {"file": "untidy.csv"}
-    sections = {}
-    if setting == "budget":
-        categories = {"heating": ["gas", "oil", ""], "bedrooms": ["2", "3", "4"], "y": ["cheap", "dear"]}
-        sections["privacy"] = {"epsilon": 5, "secret": False, "categories": categories}
+    sections = {"privacy": {"epsilon": 5, "secret": False}} if setting == "budget" else {}
     assert_read_as_in_training(f"untidy {setting}", data, forms_of(table), **sections)
 
 

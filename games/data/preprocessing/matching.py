@@ -97,7 +97,7 @@ def coded_like(
             cells[name] = pd.to_datetime(pd.Series(values).mask(missing), unit="D")
         elif variable.kind == "binary" and "True" in known[name].words:
             cells[name] = pd.Series(values.astype(bool))
-        elif known[name].words and (known[name].decimals is None or name == private.label):
+        elif known[name].words and (name == private.label or not any(map(_is_numeral, known[name].words))):
             raise DatasetCorrupt(
                 f"{rows.name!r} numbers the categories of {name}, but {private.name!r} names them; save both alike"
             )

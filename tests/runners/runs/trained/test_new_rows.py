@@ -160,6 +160,7 @@ def forms_of(table):
     table.to_json("all.jsonl", orient="records", lines=True)
     files = {name: Path(name) for name in ("all.csv", "all.tsv", "all.xlsx", "all.parquet", "all.jsonl")}
     containers = {"frame": table, "columns": table.to_dict("list"), "arrow": pa.Table.from_pandas(table)}
+    containers["series"] = dict(table.items())
     return files | containers | {"reordered": table.iloc[:, ::-1], "other index": table.set_axis(table.index[::-1])}
 
 

@@ -9,6 +9,8 @@ from os.path import exists
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
 from ...topology import require_name
 from ...topology._support.values.mappings import only, without
 from ..space import Space
@@ -138,19 +140,25 @@ class NewRows:
         own = self.preprocessor
         is_tabular = own.source.kind == "table"
         to_table = partial(as_table, name="the frame", detailed_kinds=own.spec.preprocessing.detailed_kinds)
-        has_texts = self._takes_texts and isinstance(item, Mapping) and any(map(strings_in, item.values()))
-        if isinstance(item, Mapping) and not (is_tabular or has_texts):
+        are_columns = isinstance(item, Mapping) and any(self._is_column(part) for part in item.values())
+        if isinstance(item, Mapping) and not (is_tabular or are_columns):
             return self._arrays(named_parts(only(item, self.space.names), own.spec.label), place)
         if is_hugging_face(item) and self._knows_class_numbers(item):
             item = to_table(item).frame
         parts = named_parts(item, own.spec.label, name=name, tabular=is_tabular or is_table(item))
         if any(has_rows(part) and not len(part) for part in parts.values()):
             raise DatasetCorrupt("the input holds no row, expected at least one")
-        if not has_texts and all(starmap(self._is_array, frames_in(parts).items())):
+        if not are_columns and all(starmap(self._is_array, frames_in(parts).items())):
             return self._arrays(parts, place)
         arrays = only(split_arrays(parts, own.spec.label)[1], [v.name for v in self.space if v.shape])
         table = to_table(table_of_parts(without(parts, *arrays), own.spec.label))
         return replace(table, arrays=arrays_of_parts(arrays))
+
+    def _is_column(self, part: Any) -> bool:
+        """Returns whether a value of a dictionary holds cells, which are read like those of a table."""
+        if strings_in(part) and self._takes_texts:
+            return True
+        return self.preprocessor.source.kind == "table" and np.ndim(part) == 1
 
     def _default_name(self, item: Any) -> str:
         """Returns the variable that an array without a name stands for."""

@@ -16,7 +16,7 @@ from ...topology._support.values.mappings import without
 from .coding import ColumnOrders
 from .dataset import has_items
 from .errors import DataSpecError, abridged
-from .free_texts import is_texts, require_enough_texts
+from .free_texts import is_texts, require_enough_texts, strings_in
 from .readers.arrays.items import arrays_of_items
 from .readers.strings import array_of_cells
 from .readers.tables import hugging_face
@@ -157,7 +157,7 @@ def table_of_parts(parts: Parts, label: str) -> Any:
                 raise DataSpecError(f"several frames have the columns {abridged(shared, 6)}, expected one; {_SEVERAL}")
             table = pd.concat([table, part.reset_index(drop=True)], axis=1)
             continue
-        if isinstance(part, list) and is_texts(part):  # An array would pad all texts to the longest.
+        if isinstance(part, list) and strings_in(part):  # An array would pad all texts, and turn NaN into one.
             part = pd.Series(part)
         cells = part.array if isinstance(part, pd.Series) and (name != label or _holds_codes(part)) else as_array(part)
         if not _is_column(cells):

@@ -455,6 +455,7 @@ def as_table(frame: Any, name: str, *, detailed_kinds: bool) -> Table:
     return with_types(table, from_file=False) if detailed_kinds else table
 
 
-def keys_of_rows(dataset: Dataset, name: str) -> NDArray[np.object_]:
-    """Returns one of the `row_keys` of a data set, or an empty string for each row if it lacks them."""
-    return dataset.row_keys.get(name, np.full(len(dataset), "")).astype(object)
+def keys_of_rows(dataset: Dataset, name: str, rows: NDArray[np.int64] | None = None) -> NDArray[np.object_]:
+    """Returns one of the `row_keys` of a data set or of some `rows`, or an empty string for each if it lacks them."""
+    keys = dataset.row_keys.get(name, np.full(len(dataset), ""))
+    return (keys if rows is None else keys[rows]).astype(object)

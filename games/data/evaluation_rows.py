@@ -9,9 +9,12 @@ import numpy as np
 from .dataset import Dataset
 from .errors import DataSpecError
 from .partition.common_tests import common_tests
+from .partition.parts import training_rows
+from .partition.repeats import Selection, new_rows
 from .pipeline import PreparedData
 from .preprocessing.agreement.further_rows import unmatched_rows
 from .preprocessing.conversion import converted
+from .preprocessing.equal_rows import with_digests
 from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
 from .preprocessing.preprocessor import Preprocessor
 from .readers.sources import read
@@ -39,6 +42,8 @@ def source_tests(prepared: PreparedData) -> list[Dataset | None]:
         key = _key_of(preprocessor)
         if key not in transformed:
             transformed[key] = _scorable(preprocessor.transform(read(test, spec)))
+            if spec.finds_repeats(preprocessor.source):
+                transformed[key] = _without_repeats(transformed[key], prepared)
         others_may_have_rows = len(found) > 1 and not spec.preprocessing.separate
         found[k] = _or_none(transformed[key]) if others_may_have_rows else transformed[key]
 
@@ -68,6 +73,17 @@ def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
         found.append(None if rows is None else _scorable(unmatched_rows(rows, spec)))
     _log_imputation(found, ROW_MEAN)
     return _by_player(found, spec)
+
+
+def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
+    """Returns the rows of a given test set that repeat no player's training rows; see `new_rows`."""
+    spec = prepared.spec
+    training = training_rows(part for part in prepared.parts.values() if spec.finds_repeats(part.source))
+    scored = Selection(with_digests(tests, spec), np.arange(len(tests)))
+    (rows,), notes = new_rows(training, [scored], f"test rows of {tests.name}")
+    for note in notes:
+        _LOG.warning(note)
+    return scored.dataset.select(rows) if notes else scored.dataset
 
 
 def _key_of(preprocessor: Preprocessor) -> Hashable:

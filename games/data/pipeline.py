@@ -78,7 +78,7 @@ def _prepared(spec: DataSpec, wanted: Collection[int]) -> PreparedData:
         spec, preprocessors, datasets = preprocess(spec, numbers)
         if len(numbers) == len(spec.sources):
             _require_repeated_classes(datasets, spec)
-    parts, test_shares = partition(dict(zip(numbers, datasets, strict=True)), preprocessors, spec, wanted)
+    datasets, parts, test_shares = partition(dict(zip(numbers, datasets, strict=True)), preprocessors, spec, wanted)
     return PreparedData(spec, preprocessors, datasets, test_shares, parts, unrestricted)
 
 

@@ -12,6 +12,9 @@ OWN_FILES = ("audio", "images", "npz", "table", "text")
 FOLDER = "folder"
 """The name that stands for a folder where a table has a column, such as the group in `CLASS/GROUP/FILE`."""
 
+DOCUMENT = "document"
+"""The group of the rows into which one text was split."""
+
 ALL_FEATURES = "*"
 """The group of the rows that are equal in all variables but the label."""
 
@@ -133,7 +136,9 @@ class Partitioning:
             of its rows, and these rows are also the test rows.
         stratified: whether test rows and held-out rows are drawn from each class in turn.
         common_tests: whether the players of all sources are tested on the test rows of all sources.
-        group: the column or array whose equal values keep rows together, or `FOLDER` or `ALL_FEATURES`.
+        group: the column or array whose equal values keep rows together, or `FOLDER`, `DOCUMENT` or
+            `ALL_FEATURES`. With None, it is chosen among the row keys of each source.
+        plain_split: whether `group` alone keeps rows together, and all test rows and held-out rows are scored.
         ordered_sites: whether the players 0, 1, … get their owners in order, and not by their numbers.
         given: the fields that the user has set, although a source with owners or published parts may not use them.
     """
@@ -145,6 +150,7 @@ class Partitioning:
     stratified: bool = True
     common_tests: bool = False
     group: str | None = None
+    plain_split: bool = False
     ordered_sites: bool = False
     given: tuple[str, ...] = ()
 
@@ -194,6 +200,10 @@ class DataSpec:
     preprocessing: Preprocessing = Preprocessing()
     partitioning: Partitioning = Partitioning()
     encoder_kinds: Mapping[str, Callable[..., Any]] = field(default_factory=dict, repr=False, compare=False)
+
+    def finds_repeats(self, source: Source) -> bool:
+        """Returns whether the rows of a source are searched for repeats. Built-in data sets keep their rows."""
+        return not (source.is_public or self.partitioning.plain_split)
 
     def switches(self) -> dict[str, Any]:
         """Returns the fields of `preprocessing` and `partitioning` as plain values, as they are printed and stored."""

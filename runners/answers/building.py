@@ -30,7 +30,6 @@ _FEW_ROWS: Final = 20
 """With fewer rows than this, a single row changes a player's accuracy by more than five points."""
 
 _ROW_NAMES: Final[Mapping[Rows, str]] = {"test": "test row", "held_out": "own held-out row"}
-_GROUP_NAMES: Final[Mapping[Rows, str]] = {"test": "test group", "held_out": "own held-out group"}
 
 
 def final_answer(
@@ -41,7 +40,6 @@ def final_answer(
     clock: Clock,
     *,
     exchange: object,
-    grouped: bool,
     black_boxes: bool,
 ) -> Answer:
     """Returns the answer of a finished run.
@@ -51,7 +49,6 @@ def final_answer(
         diagnosis: the content of `diagnosis.json`. Only its `status` is required.
         scores: the result of `counted_scores`.
         exchange: the value of `play.exchange` or `Game.exchange`.
-        grouped: whether the gains count groups and not rows, which needs `data.group` and the rows in the driver.
         black_boxes: whether the players have other models than exponential families.
     """
     figures = flat(summary)
@@ -67,7 +64,7 @@ def final_answer(
     attack = honesty_sentence({titles[one["player"]]: one["conduct"] for one in players}, summary.get("honest_error"))
     if attack and attack not in status:  # The status of a baseline, such as FedAvg, does not describe the attack.
         details["attack"] = attack
-    gain_notes = [gain["note"], *_few_rows_notes(_counted(players), _GROUP_NAMES if grouped else _ROW_NAMES)]
+    gain_notes = [gain["note"], *_few_rows_notes(_counted(players))]
     metrics = summary.get("metrics") or {}
     facts = {
         "edges": diagnosis.get("flow"),
@@ -230,16 +227,16 @@ def _with_uniform_rows(comparison: MetricComparison, scores: Sequence[PlayerScor
     return uniform & {score.player for score in on_rows if score.training == "played"}
 
 
-def _few_rows_notes(players: Players, nouns: Mapping[Rows, str]) -> Iterator[str]:
+def _few_rows_notes(players: Players) -> Iterator[str]:
     """Names the player with the fewest rows of each kind if it has few, because a mean weights all players equally."""
     titles = titles_in(players)
-    for rows, noun in nouns.items():
+    for rows, noun in _ROW_NAMES.items():
         counts = [(count, player["player"]) for player in players for count in _scored_rows(player, rows)]
         if not counts:
             continue
         fewest, name = min(counts)
         if fewest < _FEW_ROWS:
-            yield f"player {titles[name]} has only {counted(fewest, noun)}, so its score there is noisy"
+            yield f"player {titles[name]} has the equivalent of only {counted(fewest, noun)}, so its score there is noisy"
 
 
 def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:

@@ -96,7 +96,6 @@ class Presentation:
             counted_scores(self.run._player_rows, self.run.measurements, driver_scores),
             self.run.clock,
             exchange=examiner and examiner.game.exchange,
-            grouped=examiner is not None and examiner._design_effects is not None,
             black_boxes=examiner is not None and any(spec.traits for spec in examiner.game.specs.values()),
         )
 

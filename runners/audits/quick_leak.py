@@ -65,7 +65,7 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
     with limited_threads(1):
         scores = _attack_players(victims, sent)
     estimates = strongest_attack(list(scores.values()))
-    what = "rows" if experiment.data.group is None else "groups"
+    what = "groups" if any(one.spec.groups for one in victims) else "rows"
     if estimates is None:
         return unmeasured(
             f"the test needs {FEWEST_ROWS} training {what} and {FEWEST_ROWS} held-out {what} (data.holdout)"

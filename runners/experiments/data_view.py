@@ -14,10 +14,10 @@ from ...games.data.checks.findings import findings_of
 from ...games.data.errors import PICKLE_SUFFIXES, warn_misread
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
+from ...games.data.partition.repeats import noun_of
 from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import classes_of
 from ...games.data.preprocessing.columns.columns import left_out, listed
-from ...games.data.preprocessing.columns.identifiers import MOST_CATEGORIES, how_to_keep
 from ...games.data.preprocessing.conversion import are_joined
 from ...games.data.preprocessing.schemas.rules import find_rules
 from ...games.data.readers.media.images import media_type
@@ -27,7 +27,7 @@ from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
-from ...topology._support.notes import Note, Remedy, as_note, has_kind
+from ...topology._support.notes import Note, as_note, has_kind
 from ...topology._support.phrases import Detail, counted
 from .conditions import require_game
 from .default_models import DATA_ONLY
@@ -241,14 +241,16 @@ def data_notes(prepared: PreparedData) -> tuple[str, ...]:
 
 
 def _group_notes(prepared: PreparedData) -> list[str]:
+    notes = []
+    for group in dict.fromkeys(filter(None, (part.group for part in prepared.parts.values()))):
+        keys = {key for dataset in prepared.datasets for key in dataset.row_keys.get(group, ())} - {""}
+        notes.append(
+            f"{len(keys):,} groups of rows share their {noun_of(group)}: no split separates a group, and a test of "
+            "gains counts it as one row"
+        )
     group = prepared.spec.partitioning.group
-    if group is None:
-        return []
-    keys = {key for dataset in prepared.datasets for key in dataset.row_keys.get(group, ())} - {""}
-    notes = [f"{len(keys):,} groups of rows ({group}): a test of gains counts the rows of a group as one"]
     if any(column.name == group for dataset in prepared.datasets for column in dataset.columns):
-        remedy = Note(how_to_keep(group), " and ", Remedy("data.group", None)) if len(keys) <= MOST_CATEGORIES else ""
-        notes.append(left_out(group, "dropped", "it names the groups", remedy).note)
+        notes.append(left_out(str(group), "dropped", "it names the groups").note)
     return notes
 
 

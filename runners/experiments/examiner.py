@@ -43,16 +43,15 @@ def build_examiner(experiment: Experiment, game: Game, dataset: Dataset | None =
 
 def with_groups(examiner: Examiner, data: PreparedData, tests: Sequence[Dataset | None] | None) -> Examiner:
     """Returns an examiner that allows for the groups among the evaluation rows when it tests gains."""
-    group = data.spec.partitioning.group
-    if group is None:
+    if all(part.group is None for part in data.parts.values()):
         return examiner
-    held_out = [keys_of_rows(part.dataset, group)[part.held_out_rows] for part in data.parts.values()]
+    held_out = [keys_of_rows(part.dataset, str(part.group), part.held_out_rows) for part in data.parts.values()]
     pooled = design_effect(np.concatenate(held_out).tolist())
     effects: dict[str, dict[Rows, float]] = {}
     for k, part in data.parts.items():
         own = effects[part.player.name] = {"held_out": design_effect(held_out[k].tolist()), "pooled": pooled}
         if tests is not None and (rows := tests[k]) is not None:
-            own["test"] = design_effect(keys_of_rows(rows, group).tolist())
+            own["test"] = design_effect(keys_of_rows(rows, str(part.group)).tolist())
     return replace(examiner, _design_effects=effects)
 
 

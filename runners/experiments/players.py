@@ -86,7 +86,7 @@ def specs_and_data(
     personal = personal_sections(experiment, players)
     for k in wanted:
         player = players[k]
-        if prepared is not None and experiment.data.group is not None:
+        if prepared is not None and parts[k].group is not None:
             groups = row_groups(parts[k], k, specs[player].variables, prepared.spec)
             specs[player] = replace(specs[player], groups=groups)
         if k in parts and parts[k].pixels:

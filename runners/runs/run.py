@@ -122,7 +122,6 @@ class Run:
         if self.summary is None:
             return None
         players = self.players or ()
-        data = self.experiment.data
         return final_answer(
             {**self.summary, "privacy": self._privacy(self.summary), "undelivered": self._undelivered},
             {"status": status_in(self.headline), **(self.diagnosis or {})},
@@ -130,7 +129,6 @@ class Run:
             counted_scores(players, self.measurements, self._driver_scores),
             self.clock,
             exchange=self.experiment.play.exchange,
-            grouped=data.group is not None and data.where == "driver",
             black_boxes=self.experiment.model.family is None,
         )
 

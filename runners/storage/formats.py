@@ -15,6 +15,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...games.data.spec import OWN_FILES
 from ...topology._support.json_text import load_json
 from ...topology._support.values.mappings import without
 from .paths import RunPath
@@ -51,7 +52,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     """Returns the mapping of an experiment with the current keys.
 
     `run` is the folder that stores it, if any, and `study` is the text of the settings that a study applies to it.
-    Only a stored run keeps its unprotected generators. Its file plays a new run with protected ones.
+    Only a stored run keeps its unprotected generators and its plain split. Its file plays a new run without them.
     """
     if not is_outdated(content):
         return content
@@ -62,6 +63,8 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     data["options"] = without(data["options"], *_RULE_KEYS)
     if data["source"] != "synthetic":  # Before these keys, a privacy budget did not change how rows were prepared.
         data = {"declared": False, "blind": False, **data}
+    if (run is not None or study) and _has_own_data(data):  # Only `group` kept rows together.
+        data["plain_split"] = True
     model = without(content["model"], "all_variables", *_RULE_KEYS)
     if "module_training" not in rules:
         model = _without_clusters(model)
@@ -198,6 +201,11 @@ def _with_stored_noise(privacy: dict[str, Any], study: str) -> dict[str, Any]:
     if not _has_budget(privacy) and "epsilon" not in study:
         return without(privacy, "secret")
     return {"secret": False, "selection": 0.0, **privacy}
+
+
+def _has_own_data(data: Mapping[str, Any]) -> bool:
+    entries = [data, data["options"], *data.get("players", {}).values()]
+    return any(one.get("file") or one.get("source") in OWN_FILES or ":" in one.get("source", "") for one in entries)
 
 
 def _has_budget(privacy: Mapping[str, Any]) -> bool:

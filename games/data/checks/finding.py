@@ -9,10 +9,8 @@ class Finding:
 
     Arguments:
         message: one sentence with the remedy.
-        group: the value of `Partitioning.group` that avoids the fault, if there is one.
         is_certain: whether no score of the data can be meaningful.
     """
 
     message: str
-    group: str | None = None
     is_certain: bool = False

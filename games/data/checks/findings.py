@@ -11,7 +11,6 @@ from ..readers.parsed_files import parsed
 from .finding import Finding
 from .identifiers import identifier_arrays, site_columns
 from .labels import differing_codes, label_alone, revealing_columns, single_class, untrained_classes
-from .overlap import overlap_of_files, overlap_of_split
 from .targets import amounts_as_classes, constant_target, copies_of_target, extreme_targets, extreme_test_targets
 
 _Checks: TypeAlias = Mapping[Callable[..., Iterable[Finding]], Kind]
@@ -28,7 +27,6 @@ _OF_ALL_SOURCES: _Checks = {
 """The checks that need the rows of all players. One site may well have a single class."""
 
 _OF_ANY_SOURCES: _Checks = {
-    overlap_of_split: "overlap",
     revealing_columns: "revealing column",
     copies_of_target: "revealing column",
     extreme_targets: "extreme targets",
@@ -37,7 +35,6 @@ _OF_ANY_SOURCES: _Checks = {
 
 _OF_TEST_FILES: _Checks = {
     untrained_classes: "untrained classes",
-    overlap_of_files: "overlap",
     extreme_test_targets: "extreme targets",
 }
 

@@ -5,7 +5,8 @@ from pathlib import Path
 
 from ...metadata.inferences import Inference
 from ..dataset import Dataset
-from ..spec import FOLDER, DataSpec, Source
+from ..spec import DataSpec, Source
+from .repeats import noun_of, repeated_persons
 from .shards import Shard
 
 BLIND_SPLITS = ("iid", "indices", "quantity")
@@ -30,20 +31,14 @@ def split_inferences(
             f"the split {how.split!r}, in which one row can affect several players",
             "set data.split.kind=iid, or name the owner of each row in data.player",
         )
-    if how.group is not None:
+    if how.group is not None and how.plain_split:
+        yield Inference("the group of a row, which decides where other rows go", "leave data.plain_split out")
+    for name in repeated_persons(dataset):
         yield Inference(
-            "the group of a row, which decides where other rows go, and it holds for one row and not for a whole group",
-            "keep one row for each group, and leave data.group out",
+            f"a person or other group with several rows: rows share their {noun_of(name)}, but ε holds for one row, "
+            "and is at least m times as large for m rows",
+            f"keep one row for each {noun_of(name)}",
         )
-    for name, keys in dataset.row_keys.items():
-        known = keys[keys != ""] if name != how.group else ()
-        if len(set(known)) < len(known):
-            noun = "subfolder" if name == FOLDER else name
-            yield Inference(
-                f"a person or other group with several rows: rows share their {noun}, but ε holds for one row, and "
-                "is at least m times as large for m rows",
-                f"keep one row for each {noun}",
-            )
     file = source.options.get("file")
     if file is not None and Path(str(file)).is_dir() and len(shard.train) < len(dataset):
         yield Inference(

@@ -1,7 +1,9 @@
 """Divides the rows of each source among its players, and into training, held-out and test rows."""
 
 import logging
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import math
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from hashlib import blake2b
@@ -10,6 +12,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.notes import Note
 from ...metadata.inferences import Inference
 from ...space import Batch, with_groups
 from ...variables.variable import Variable
@@ -24,8 +27,17 @@ from .dividing import split_dataset, unowned_notes
 from .groups import Groups
 from .inferences import BLIND_SPLITS, split_inferences
 from .owners import in_order_of_owners, split_by_owner
-from .shards import Shard, holdout, limit_training_rows, shard_of
-from .splits import Rows, SplitError
+from .repeats import (
+    PLAIN_SPLIT,
+    Selection,
+    coarsest_keys,
+    large_groups,
+    new_rows,
+    with_linking_keys,
+    with_single_rows,
+)
+from .shards import Shard, holdout, limit_training_rows, shard_of, with_fewer_held_out
+from .splits import Rows, SplitError, counts_rows
 
 _LOG = logging.getLogger(__name__)
 
@@ -39,6 +51,7 @@ class Part:
         notes: sentences on the rows of the data set that the split gave to no player, and on imputed cells.
         pool: the rows of `dataset` that the indices of `shard` refer to, which exclude test rows that were set aside.
         missing_cells: the masks of `Dataset.missing_cells` for these rows.
+        group: the row key whose groups the splits have kept together, or None.
         lacks_labels: whether the game has a label that the data set lacks.
         inferred: what was inferred from several rows on the way to this share.
     """
@@ -49,6 +62,7 @@ class Part:
     player: PlayerData
     pool: Rows
     notes: Sequence[str] = ()
+    group: str | None = None
     lacks_labels: bool = False
     inferred: tuple[Inference, ...] = ()
     missing_cells: Masks = field(default_factory=dict)
@@ -87,101 +101,157 @@ class Part:
 
 def partition(
     datasets: Mapping[int, Dataset], preprocessors: Sequence[Preprocessor], spec: DataSpec, wanted: Collection[int]
-) -> tuple[dict[int, Part], list[Rows]]:
-    """Returns the `Part` of each wanted player by position, and the indices of the test rows of each data set.
+) -> tuple[list[Dataset], dict[int, Part], list[Rows]]:
+    """Returns the data sets, the `Part` of each wanted player by position, and the indices of each set's test rows.
 
-    `datasets` is keyed by the positions of their sources in the specification.
+    `datasets` is keyed by the positions of their sources in the specification. They are returned with the row keys that
+    link their rows. If the split is blind, they keep one row of each group.
     """
-    splitter = _Splitter(spec)
+    by_number = dict(zip(datasets, preprocessors, strict=True))
+    # A player that reads only its own file must get the same rows as a process that reads all.
+    together = [[number] for number in datasets] if spec.preprocessing.at_players else [list(datasets)]
+    keyed: dict[int, Dataset] = {}
     parts: dict[int, Part] = {}
-    test_shares = []
-    # A source without labels gives no test rows, but must give up the groups that the others test on.
-    labelled_first = sorted(datasets, key=lambda number: _lacks_labels(datasets[number], spec))
-    set_aside = {number: splitter.set_aside(datasets[number]) for number in labelled_first}
-    for (number, dataset), preprocessor in zip(datasets.items(), preprocessors, strict=True):
-        source = spec.sources[number]
-        kept, tests = set_aside[number]
-        pool = dataset.select(kept) if len(kept) < len(dataset) else dataset
-        if spec.classes and source.kind != "table":  # A table also infers the spelling and the gaps.
-            pool = _with_public_classes(pool)
-        shards = splitter.shards(pool, number)
-        if spec.partitioning.ordered_sites and pool.owners is not None:
-            shards = in_order_of_owners(shards, [spec.players[k].name for k in source.players])
-        if spec.partitioning.holdout == "test":
-            tests = _held_out(shards)
-        test_shares.append(tests)
-
-        notes = unowned_notes(pool, shards) if pool.owners is None else []
-        notes += _imputation_notes(dataset, spec)
-        common: dict[str, Any] = {
-            "notes": notes,
-            "lacks_labels": _lacks_labels(dataset, spec),
-            "inferred": preprocessor.inferred,
-            "missing_cells": cells_to_impute(pool),
-        }
-        for k, shard in zip(source.players, shards, strict=True):
-            parts[k] = Part(dataset, shard, source, spec.players[k], kept, **common)
-    return {k: _finished(parts[k], k, spec) for k in wanted}, test_shares
+    test_shares: dict[int, Rows] = {}
+    for numbers in together:
+        splitter = _Splitter({number: datasets[number] for number in numbers}, spec)
+        own_parts, own_tests = splitter.divide(by_number)
+        keyed |= splitter.datasets
+        parts |= own_parts
+        test_shares |= own_tests
+    finished = {k: _finished(parts[k], k, spec) for k in wanted}
+    return [keyed[number] for number in datasets], finished, [test_shares[number] for number in datasets]
 
 
 def without_tests(dataset: Dataset, spec: DataSpec) -> Dataset:
-    """Returns the rows that remain if test rows are set aside from this data set alone."""
-    return dataset.select(_Splitter(spec).set_aside(dataset)[0])
+    """Returns the rows that remain if test rows are set aside from the only source alone."""
+    splitter = _Splitter({0: dataset}, spec)
+    return splitter.datasets[0].select(splitter.set_aside(0)[0])
+
+
+def training_rows(parts: Iterable[Part]) -> list[Selection]:
+    """Returns the rows of each data set on which any of these players trains."""
+    by_dataset: dict[int, list[Part]] = defaultdict(list)
+    for part in parts:
+        by_dataset[id(part.dataset)].append(part)
+    return [
+        Selection(own[0].dataset, np.unique(np.concatenate([part.training_rows for part in own])))
+        for own in by_dataset.values()
+    ]
 
 
 @final
 class _Splitter:
-    """Divides data sets in turn, and keeps a group on one side in all of them."""
+    """Divides data sets in turn, and keeps a group on one side in all of them.
 
-    def __init__(self, spec: DataSpec) -> None:
+    Attributes:
+        datasets: the data sets by the positions of their sources, as `partition` returns them.
+    """
+
+    def __init__(self, datasets: Mapping[int, Dataset], spec: DataSpec) -> None:
         self._spec = spec
-        self._how = spec.partitioning
-        self._tested: dict[Any, bool] = {}
-        self._held_out: dict[Any, bool] = {}
+        self._how = how = spec.partitioning
+        own = {number: one for number, one in datasets.items() if spec.finds_repeats(spec.sources[number])}
+        if spec.preprocessing.blind:
+            own = {number: with_single_rows(one, how.group) for number, one in own.items()}
+        players = {number: len(spec.sources[number].players) or 1 for number in own}
+        keyed = with_linking_keys(list(own.values()), sum(players.values()), spec)
+        self._searched = dict(zip(own, keyed, strict=True))
+        self.datasets = {**datasets, **self._searched}
 
-    def set_aside(self, dataset: Dataset) -> tuple[Rows, Rows]:
+        self._group = dict.fromkeys(datasets, how.group)
+        if own and how.group is None and not spec.preprocessing.blind and not counts_rows(how.split, how.split_options):
+            for (number, one), name in zip(own.items(), coarsest_keys(keyed), strict=True):
+                self._group[number] = name if one.held_out is None else None
+
+        self._tested: dict[Any, bool] = {}
+        for number, one in self._searched.items():
+            if (keys := one.row_keys.get(str(self._group[number]))) is not None:
+                self._tested |= dict.fromkeys(large_groups(keys, players[number]), False)
+        self._held_out = dict(self._tested)
+
+    def divide(self, preprocessors: Mapping[int, Preprocessor]) -> tuple[dict[int, Part], dict[int, Rows]]:
+        """Returns the part of each player by position, and the test rows of each data set."""
+        spec = self._spec
+        parts: dict[int, Part] = {}
+        tests: dict[int, Rows] = {}
+        # A source without labels gives no test rows, but must give up the groups that the others test on.
+        labelled_first = sorted(self.datasets, key=lambda number: _lacks_labels(self.datasets[number], spec))
+        set_aside = {number: self.set_aside(number) for number in labelled_first}
+        for number, dataset in self.datasets.items():
+            source = spec.sources[number]
+            kept, tests[number] = set_aside[number]
+            pool = dataset.select(kept) if len(kept) < len(dataset) else dataset
+            if spec.classes and source.kind != "table":  # A table also infers the spelling and the gaps.
+                pool = _with_public_classes(pool)
+            shards = self._shards(pool, number)
+            if self._how.ordered_sites and pool.owners is not None:
+                shards = in_order_of_owners(shards, [spec.players[k].name for k in source.players])
+            if self._how.holdout == "test":
+                tests[number] = _held_out(shards)
+
+            notes = unowned_notes(pool, shards) if pool.owners is None else []
+            notes += _imputation_notes(dataset, spec)
+            common: dict[str, Any] = {
+                "notes": notes,
+                "group": self._group[number],
+                "lacks_labels": _lacks_labels(dataset, spec),
+                "inferred": preprocessors[number].inferred,
+                "missing_cells": cells_to_impute(pool),
+            }
+            for k, shard in zip(source.players, shards, strict=True):
+                parts[k] = _limited(Part(dataset, shard, source, spec.players[k], kept, **common), k, spec)
+        return self._without_repeats(parts, tests) if self._searched else (parts, tests)
+
+    def set_aside(self, number: int) -> tuple[Rows, Rows]:
         """Returns the rows for the players, and the test rows that are taken before the split among players."""
         how = self._how
+        dataset = self.datasets[number]
+        group = self._group[number]
         if how.test_share == 0 or how.holdout == "test":
             return np.arange(len(dataset)), np.arange(0)
         if _lacks_labels(dataset, self._spec):
-            keys = keys_of_rows(dataset, str(how.group))
+            keys = keys_of_rows(dataset, str(group))
             return np.flatnonzero([not self._tested.get(key) for key in keys.tolist()]), np.arange(0)
         rng = spawned_rng(self._spec.seed, Purpose.TESTS)
-        groups = self._groups(replace(dataset, owners=None), self._tested, rng)  # The test rows have no owners.
-        if groups is None:
+        if group is None:
             return holdout(np.arange(len(dataset)), how.test_share, rng, self._unstratified(dataset).strata)
-        with _counting(groups):
+        # The test rows have no owners.
+        groups = Groups(replace(dataset, owners=None), dataset.row_keys.get(group), self._tested, rng)
+        with self._counting(groups, group):
             everything = np.arange(len(groups.representatives))
             return groups.divided(everything, how.test_share, rng, stratified=how.stratified)
 
-    def shards(self, dataset: Dataset, number: int) -> list[Shard]:
+    def _shards(self, dataset: Dataset, number: int) -> list[Shard]:
         """Splits the data set of a source among its players, and holds out some rows of each."""
         spec = self._spec
+        how = self._how
+        group = self._group[number]
         names = [spec.players[k].name for k in spec.sources[number].players]
         rng = spawned_rng(spec.seed, Purpose.SPLIT, number) if number else spawned_rng(spec.seed, Purpose.SPLIT)
         self._require_applicable(dataset)
-        # A player that reads only its own file must get the same rows as a process that reads all.
-        groups = self._groups(dataset, {} if spec.preprocessing.at_players else self._held_out, rng)
-        how = self._how
         fraction = how.test_share if how.holdout == "test" else how.holdout
-        if groups is None:
-            return self._split(dataset, names, fraction, rng)
+        options = dict(how.split_options)
+        if group is None:
+            return self._split(dataset, names, fraction, rng, options)
 
+        groups = Groups(dataset, dataset.row_keys.get(group), self._held_out, rng)
+        if how.group is None and isinstance(rows := options.get("minimum"), int):  # It was meant to count rows.
+            options["minimum"] = max(min(rows, 2), math.ceil(rows * len(groups.representatives) / len(dataset)))
         shards = []
-        with _counting(groups):
-            for own in self._split(groups.representatives, names, 0.0, rng):
+        with self._counting(groups, group):
+            for own in self._split(groups.representatives, names, 0.0, rng, options):
                 train, held = groups.divided(np.asarray(own.indices), fraction, rng, stratified=how.stratified)
                 shards.append(shard_of(dataset, train, held, own.owner))
         return shards
 
-    def _split(self, dataset: Dataset, names: Sequence[str], fraction: float, rng: np.random.Generator) -> list[Shard]:
-        how = self._how
+    def _split(
+        self, dataset: Dataset, names: Sequence[str], fraction: float, rng: np.random.Generator, options: dict[str, Any]
+    ) -> list[Shard]:
         if dataset.owners is not None:
             return split_by_owner(self._unstratified(dataset), names, rng, holdout_fraction=fraction)
 
-        kind = how.split
-        options = how.split_options
+        kind = self._how.split
         if kind == "indices":
             options = {"names": names, **options}
         stays_stratified = kind == "indices" and not self._spec.preprocessing.blind
@@ -194,6 +264,24 @@ class _Splitter:
             return split_dataset(
                 dataset, len(names), rng, kind=kind, holdout_fraction=fraction, holdout_gaps=True, **options
             )
+
+    def _without_repeats(
+        self, parts: dict[int, Part], tests: dict[int, Rows]
+    ) -> tuple[dict[int, Part], dict[int, Rows]]:
+        """Leaves out the test rows and held-out rows that repeat training rows. No training row changes."""
+        searched = {k: part for k, part in parts.items() if self._spec.finds_repeats(part.source)}
+        training = training_rows(searched.values())
+        scored = [Selection(dataset, tests[number]) for number, dataset in self._searched.items()]
+        new_tests, notes = new_rows(training, scored, "test rows")
+        held_out = [part.held_out_rows for part in searched.values()]
+        if self._how.split != "whole":  # Its players train on each other's held-out rows by design.
+            scored = [Selection(part.dataset, part.held_out_rows) for part in searched.values()]
+            held_out, of_held_out = new_rows(training, scored, "held-out rows")
+            notes = notes or of_held_out
+        for (k, part), rows in zip(searched.items(), held_out, strict=True):
+            shard = with_fewer_held_out(part.shard, np.isin(part.held_out_rows, rows))
+            searched[k] = replace(part, shard=shard, notes=[*part.notes, *notes])
+        return parts | searched, tests | dict(zip(self._searched, new_tests, strict=True))
 
     def _require_applicable(self, dataset: Dataset) -> None:
         how = self._how
@@ -210,23 +298,18 @@ class _Splitter:
         if dataset.owners is not None and "split" in how.given:
             raise DataSpecError("option 'split' means nothing with data.player; leave it out")
 
-    def _groups(self, dataset: Dataset, sides: dict[Any, bool], rng: np.random.Generator) -> Groups | None:
-        group = self._how.group
-        return None if group is None else Groups(dataset, dataset.row_keys.get(group), sides, rng)
-
     def _unstratified(self, dataset: Dataset) -> Dataset:
         """Returns the data set without its label if its splits must not be stratified."""
         return dataset if self._how.stratified else replace(dataset, label=None, target=None)
 
-
-@contextmanager
-def _counting(groups: Groups) -> Iterator[None]:
-    """Explains the numbers in a `SplitError`, which are those of groups."""
-    try:
-        yield
-    except SplitError as error:
-        count = len(groups.representatives)
-        raise SplitError(f"with data.group, each of the {count:,} groups counts as one row: {error}") from error
+    @contextmanager
+    def _counting(self, groups: Groups, name: str) -> Iterator[None]:
+        """Explains the numbers in a `SplitError`, which are those of groups."""
+        try:
+            yield
+        except SplitError as error:
+            counted = f"with data.group={name}, each of the {len(groups.representatives):,} groups counts as one row"
+            raise SplitError(Note(f"{counted}: {error}", "" if self._how.group else Note("; ", PLAIN_SPLIT))) from error
 
 
 def _held_out(shards: Sequence[Shard]) -> Rows:
@@ -249,13 +332,11 @@ def _with_public_classes(dataset: Dataset) -> Dataset:
 
 
 def _finished(part: Part, position: int, spec: DataSpec) -> Part:
-    """Limits a player's training rows, imputes their missing cells, and records their groups and the inferences."""
-    if part.player.train_rows is not None:
-        part = _limited(part, part.player.train_rows, spawned_rng(spec.seed, Purpose.TRAIN_ROWS, position), spec)
+    """Imputes the missing cells of a player's rows, and records their groups and the inferences."""
     imputes = bool(part.missing_cells) and spec.preprocessing.imputation == "median"
     if imputes:
         part = _with_medians(part)
-    if (keys := part.dataset.row_keys.get(str(spec.partitioning.group))) is not None:
+    if (keys := part.dataset.row_keys.get(str(part.group))) is not None:
         train = _grouped(part.shard.train, part.training_rows, keys, position)
         held_out = _grouped(part.shard.holdout, part.held_out_rows, keys, position)
         part = replace(part, shard=replace(part.shard, train=train, holdout=held_out))
@@ -270,13 +351,16 @@ def _grouped(batch: Batch, rows: Rows, keys: NDArray[Any], position: int) -> Bat
     return with_groups(batch, np.frombuffer(numbers, np.int64))
 
 
-def _limited(part: Part, rows: int, rng: np.random.Generator, spec: DataSpec) -> Part:
+def _limited(part: Part, position: int, spec: DataSpec) -> Part:
     """Limits the number of a player's training rows.
 
     The surplus rows are held out, unless the data set defines its own held-out rows or they belong to groups.
     """
-    shard = limit_training_rows(part.shard, rows, rng)
-    if part.dataset.held_out is not None or spec.partitioning.group is not None:
+    if part.player.train_rows is None:
+        return part
+    rng = spawned_rng(spec.seed, Purpose.TRAIN_ROWS, position)
+    shard = limit_training_rows(part.shard, part.player.train_rows, rng)
+    if part.dataset.held_out is not None or part.group is not None:
         shard = replace(part.shard, train=shard.train, gaps=shard.gaps, train_indices=shard.train_indices)
     return replace(part, shard=shard)
 

@@ -70,7 +70,7 @@ def holdouts_with_gaps(
 
 
 def row_groups(part: Part, position: int, space: Space, spec: DataSpec) -> RowGroups | None:
-    """Returns the groups of a player's rows in the order of their batches, or None without `data.group`.
+    """Returns the groups of a player's rows in the order of their batches, or None if they have none.
 
     `space` holds the variables of the player's model.
     """

@@ -51,6 +51,20 @@ def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Sh
     return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
 
 
+def with_fewer_held_out(shard: Shard, kept: NDArray[np.bool_]) -> Shard:
+    """Returns a player's rows with only those held-out rows that the mask `kept` selects."""
+    if kept.all():
+        return shard
+    held = np.asarray(shard.holdout_indices)
+    return replace(
+        shard,
+        holdout=shard.holdout.select(np.flatnonzero(kept)),
+        holdout_gaps=None if shard.holdout_gaps is None else shard.holdout_gaps[kept],
+        holdout_indices=held[kept],
+        indices=np.setdiff1d(np.asarray(shard.indices), held[~kept]),
+    )
+
+
 def random_shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generator, player: object) -> Shard:
     """Holds out a fraction of a player's rows, or those that the data set holds out; see `split_dataset`."""
     if dataset.held_out is not None:

@@ -27,6 +27,11 @@ class SplitError(ValueError):
     """
 
 
+def counts_rows(kind: str, options: Mapping[str, Any]) -> bool:
+    """Returns whether a split gives numbers or lists of rows, so that it cannot divide whole groups."""
+    return kind in ("few", "sizes", "indices") or "rows" in options
+
+
 def split_by_label(
     labels: ArrayLike,
     players: int,

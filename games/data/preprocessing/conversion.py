@@ -104,8 +104,7 @@ def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: D
     group = spec.partitioning.group
     names = [] if group in (None, ALL_FEATURES) else [str(group)]
     for dataset, table in zip(datasets, tables, strict=True):
-        # One person with several rows is enough to limit a privacy budget.
-        repeated = repeated_identifiers(table, dataset, any_repeat=spec.preprocessing.blind)
+        repeated = repeated_identifiers(table, dataset, declared=spec.preprocessing.blind)
         names += [name for name in repeated if key_of(name) not in map(key_of, names)]
     keyed = [replace(one, row_keys=column_keys(table, names)) for one, table in zip(datasets, tables, strict=True)]
     return keyed if group is None else [_with_group_note(dataset, group) for dataset in keyed]

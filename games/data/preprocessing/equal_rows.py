@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from ...variables.variable import Variable
 from ..dataset import Dataset
-from ..spec import ALL_FEATURES
+from ..spec import ALL_FEATURES, DataSpec
 
 _CELLS_AT_ONCE = 2_000_000
 """The number of values that are converted at a time, which keeps images of bytes from becoming floats together."""
@@ -32,25 +32,11 @@ def features_of(dataset: Dataset) -> list[Variable]:
     return sorted(features, key=lambda variable: variable.name)
 
 
-def row_digests(dataset: Dataset, rows: NDArray[np.int64]) -> NDArray[np.uint64]:
-    """Returns a number for each of some rows, which is equal if their features are equal in single precision."""
-    width = sum(variable.size for variable in features_of(dataset))
-    digests = np.zeros(len(rows), np.uint64)
-    if not width:
-        return digests
-    # Two different rows of 32-bit values have the same random linear form modulo 2^64 with a probability below 2^-32.
-    weights = np.random.default_rng(0).integers(2**64, size=width, dtype=np.uint64)
-    step = max(1, _CELLS_AT_ONCE // width)
-    for start in range(0, len(rows), step):
-        chunk = slice(start, start + step)
-        digests[chunk] = _cells(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
-    return digests
-
-
-def with_digests(dataset: Dataset) -> Dataset:
-    """Returns a data set with the row key `ALL_FEATURES`."""
-    digests = row_digests(dataset, np.arange(len(dataset)))
-    return replace(dataset, row_keys={**dataset.row_keys, ALL_FEATURES: digests})
+def with_digests(dataset: Dataset, spec: DataSpec) -> Dataset:
+    """Returns a data set with the row key `ALL_FEATURES`, which is equal if features are equal in single precision."""
+    if spec.preprocessing.noise and ALL_FEATURES in dataset.row_keys:  # They were taken before the noise.
+        return dataset
+    return replace(dataset, row_keys={**dataset.row_keys, ALL_FEATURES: _digests(dataset)})
 
 
 def improbable_share(dataset: Dataset, repeated: NDArray[np.int64]) -> float:
@@ -75,6 +61,21 @@ def improbable_share(dataset: Dataset, repeated: NDArray[np.int64]) -> float:
         similar = sample[(distances > 0) & (distances <= radius)]
         improbable += bool((similar == similar[:1]).all())
     return improbable / len(inspected)
+
+
+def _digests(dataset: Dataset) -> NDArray[np.uint64]:
+    width = sum(variable.size for variable in features_of(dataset))
+    rows = np.arange(len(dataset))
+    digests = np.zeros(len(rows), np.uint64)
+    if not width:
+        return digests
+    # Two different rows of 32-bit values have the same random linear form modulo 2^64 with a probability below 2^-32.
+    weights = np.random.default_rng(0).integers(2**64, size=width, dtype=np.uint64)
+    step = max(1, _CELLS_AT_ONCE // width)
+    for start in range(0, len(rows), step):
+        chunk = slice(start, start + step)
+        digests[chunk] = _cells(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
+    return digests
 
 
 def _cells(dataset: Dataset, rows: NDArray[Any]) -> NDArray[np.float32]:

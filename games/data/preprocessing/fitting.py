@@ -22,8 +22,8 @@ def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preproce
     datasets = in_agreement(datasets, [one.source for one in raw], spec, _test_files(raw, spec))
     if len(raw) == len(spec.sources) or spec.preprocessing.at_players:
         _require_group(datasets, spec.partitioning.group)
-    if spec.partitioning.group == ALL_FEATURES and not spec.preprocessing.noise:  # See `with_noise`.
-        datasets = [with_digests(dataset) for dataset in datasets]
+    if spec.partitioning.group == ALL_FEATURES:
+        datasets = [with_digests(dataset, spec) for dataset in datasets]
     preprocessors = [Preprocessor.of(one, dataset, spec) for one, dataset in zip(raw, datasets, strict=True)]
     return preprocessors, datasets
 

@@ -15,8 +15,8 @@ def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
     sigma = spec.preprocessing.noise
     if sigma == 0:
         return dataset
-    if spec.partitioning.group == ALL_FEATURES:  # Equal rows can be recognised only before the noise.
-        dataset = with_digests(dataset)
+    if spec.partitioning.group == ALL_FEATURES or spec.finds_repeats(source):
+        dataset = with_digests(dataset, spec)  # Equal rows can be recognised only before the noise.
     rng = spawned_rng(spec.seed, Purpose.NOISE, *source.noise_stream)
     space = Space(tuple(replace(v, units=None) if holds_integers(v) else v for v in unbounded(dataset.batch.space)))
     arrays = dict(dataset.batch.arrays)

@@ -16,34 +16,37 @@ from ..preprocessing.columns.identifiers import names_individuals
 from ..spec import ALL_FEATURES, DataSpec, Source
 from .arrays.npz import array_named, read_archive
 from .media.parquet_images import read_parquet_table
-from .options import PARQUET_IMAGES, arguments_of, loader_of
-from .texts import text_columns
+from .options import PARQUET_IMAGES, loader_of
 
 FEWEST_GROUPS = 6
 """The number of keys from which they are taken for individuals, and not for parts of the data set."""
 
-_REPEATED_SHARE = 0.1
-"""The share of the rows that must have the identifier of another row. Fewer are usually namesakes or typing errors."""
 
-
-def with_group(load: Callable[[Source], Dataset], source: Source, spec: DataSpec) -> Dataset:
-    """Loads a source other than a table. If it has the variable `Partitioning.group`, that becomes a row key."""
-    group = spec.partitioning.group
-    if group is None or group == ALL_FEATURES:
-        return load(source)
+def with_row_keys(load: Callable[[Source], Dataset], source: Source, spec: DataSpec) -> Dataset:
+    """Loads a source other than a table. `Partitioning.group` and the identifiers of individuals become row keys."""
+    group = None if spec.partitioning.group == ALL_FEATURES else spec.partitioning.group
     if source.kind == "text":
-        has_group = key_of(group) in map(key_of, text_columns(arguments_of(source, spec)))
-        return _texts_with_group(load, source, group) if has_group else load(source)
-    if loader_of(source) == PARQUET_IMAGES:
-        return _images_with_group(load(source), Path(source.options["file"]), group)
+        return load(source)
+    if group is not None and loader_of(source) != PARQUET_IMAGES:
+        return _with_variable_as_key(load, source, group)
 
-    options = dict(source.options)
-    if source.kind == "npz" and group in options.get("drop", ()):
-        options["drop"] = [name for name in options["drop"] if name != group]
-    if source.kind == "npz" and options.get("columns") is not None:
-        has_group = array_named(read_archive(Path(options["file"])), group) is not None
-        options["columns"] = [*options["columns"], *[group] * has_group]
-    return _variable_as_key(load(replace(source, options=options)), group)
+    dataset = load(source)
+    columns = {name: cells for name, cells in _stored_columns(source).items() if len(cells) == len(dataset)}
+    if not columns:
+        return dataset
+    import pandas as pd
+
+    table = Table(dataset.name, pd.DataFrame(columns))
+    roles = [source.options.get("label") or dataset.predicted, source.options.get("player")]
+    return replace(dataset, row_keys=person_keys(table, group, roles))
+
+
+def person_keys(table: Table, group: str | None, taken: Iterable[str | None]) -> dict[str, NDArray[Any]]:
+    """Returns the keys in the column `group`, or else in all columns but those `taken` that identify individuals."""
+    if group is not None:
+        return column_keys(table, [group])
+    others = table.frame.drop(columns=[name for name in table.frame if key_of(name) in map(key_of, map(str, taken))])
+    return column_keys(table, [name for name, cells in others.items() if _is_identifier(name, cells)])
 
 
 def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
@@ -57,29 +60,58 @@ def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
     return keys
 
 
-def repeated_identifiers(table: Table, dataset: Dataset, *, any_repeat: bool) -> list[str]:
-    """Returns the columns that `dataset` omits and that identify individuals, of which many have several rows.
+def repeated_identifiers(table: Table, dataset: Dataset, *, declared: bool) -> list[str]:
+    """Returns the columns that `dataset` omits and that identify individuals, of which one has several rows.
 
-    Only the rows of one owner count, because sites often number their patients independently. With `any_repeat`, one
-    such individual suffices, also in a column that only a schema declares to be an identifier.
+    With `declared`, a column also counts if only a schema calls it an identifier.
     """
     omitted = {column.name: column for column in dataset.columns if column.kind in ("identifier", "dropped")}
-    fewest = 1 if any_repeat else _REPEATED_SHARE * len(table.frame)
     names = []
     for name, cells in table.frame.items():
-        if name not in omitted or any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100)):
+        if name not in omitted or first_of_groups(cells.astype(str).where(cells.notna(), ""), dataset.owners).all():
             continue
-        pairs = cells.astype(str).to_frame("key").assign(owner="" if dataset.owners is None else dataset.owners)
-        if pairs[cells.notna()].duplicated(keep=False).sum() < fewest:
-            continue
-        is_declared = any_repeat and omitted[name].public and omitted[name].kind == "identifier"
+        is_declared = declared and omitted[name].public and omitted[name].kind == "identifier"
         # Schemas also use this kind to leave out an ordinary category.
-        if (is_declared and cells.nunique() >= FEWEST_GROUPS) or names_individuals(name, words_of(cells)):
+        if (is_declared and cells.astype(str).nunique() >= FEWEST_GROUPS) or _is_identifier(name, cells):
             names.append(name)
     return names
 
 
-def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
+def first_of_groups(keys: Any, owners: NDArray[Any] | None) -> NDArray[np.bool_]:
+    """Returns a mask of the first row of each key at each owner. A row with an empty key is a group of its own."""
+    import pandas as pd
+
+    rows = pd.DataFrame({"key": keys, "owner": "" if owners is None else owners})
+    return np.asarray(~rows.duplicated() | (rows["key"] == ""))
+
+
+def _is_identifier(name: str, cells: Any) -> bool:
+    is_nested = any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100))
+    return not is_nested and names_individuals(name, words_of(cells))
+
+
+def _stored_columns(source: Source) -> dict[str, Any]:
+    """Returns the arrays of an archive, or the columns of a file of images, that have a scalar for each row."""
+    if source.kind == "npz":
+        return {name: one for name, one in read_archive(Path(source.options["file"])).items() if one.ndim == 1}
+    if loader_of(source) != PARQUET_IMAGES:
+        return {}
+    import pyarrow as pa
+
+    table = read_parquet_table(Path(source.options["file"]))
+    images = (pa.types.is_nested, pa.types.is_binary, pa.types.is_large_binary)
+    return {one.name: table[one.name].to_pandas() for one in table.schema if not any(has(one.type) for has in images)}
+
+
+def _with_variable_as_key(load: Callable[[Source], Dataset], source: Source, group: str) -> Dataset:
+    options = dict(source.options)
+    if source.kind == "npz" and group in options.get("drop", ()):
+        options["drop"] = [name for name in options["drop"] if name != group]
+    if source.kind == "npz" and options.get("columns") is not None:
+        has_group = array_named(read_archive(Path(options["file"])), group) is not None
+        options["columns"] = [*options["columns"], *[group] * has_group]
+    dataset = load(replace(source, options=options))
+
     parts = values_by_name(dataset) if group in dataset.batch.space else {}
     if not parts:
         return dataset
@@ -96,24 +128,3 @@ def _variable_as_key(dataset: Dataset, group: str) -> Dataset:
     notes = not_about(group, dataset.notes)
     columns = tuple(column for column in dataset.columns if column.variable != group)
     return with_values(dataset, kept, notes=notes, columns=columns, row_keys={group: keys})
-
-
-def _images_with_group(dataset: Dataset, file: Path, group: str) -> Dataset:
-    table = read_parquet_table(file)
-    if group not in table.column_names:
-        return dataset
-    keys = ["" if cell is None else word_of(cell) for cell in table[group].to_pylist()]
-    return replace(dataset, row_keys={group: np.array(keys, object)})
-
-
-def _texts_with_group(load: Callable[[Source], Dataset], source: Source, group: str) -> Dataset:
-    """Reads the groups as if they were owners, because the loader gives these to all pieces of a text."""
-    grouped = load(replace(source, options={**source.options, "player": group}))
-    assert grouped.owners is not None
-    keys = {group: grouped.owners.astype(object)}
-    if source.options.get("player") is None:
-        return replace(grouped, owners=None, row_keys=keys)
-    owned = load(source)
-    if len(owned) != len(grouped):
-        raise DataSpecError(f"some texts of {owned.name} lack their {group} or their owner; fill in these cells")
-    return replace(owned, row_keys=keys)

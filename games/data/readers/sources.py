@@ -15,7 +15,7 @@ from ..preprocessing.columns.columns import Table
 from ..sets.registry import DATA_SETS, DECLARABLE, load_dataset
 from ..spec import ALL_FEATURES, OWN_FILES, DataSpec, Source
 from .arrays.npz import load_npz
-from .groups import with_group
+from .groups import with_row_keys
 from .media.folders import load_folder
 from .media.images import load_images
 from .media.parquet_images import load_parquet_images
@@ -89,17 +89,19 @@ def _content_of(source: Source, spec: DataSpec) -> Table | Dataset:
     if source.kind == "table":
         return cells_of(arguments_of(source, spec))
     if source.kind not in OWN_FILES:
-        return with_group(partial(_data_set, spec=spec), source, spec)
+        return with_row_keys(partial(_data_set, spec=spec), source, spec)
     # Neither the players nor the test source affect the rows, and a group only if it is a column or an array.
     group = spec.partitioning.group
     column = None if group == ALL_FEATURES or loader_of(source) in ("audio", "images") else group
     key = repr((replace(source, players=(), test=None), spec.preprocessing, spec.label, spec.classes, column))
-    return parsed(key, partial(with_group, partial(_file, spec=spec), source, spec))
+    return parsed(key, partial(with_row_keys, partial(_file, spec=spec), source, spec))
 
 
 def _file(source: Source, spec: DataSpec) -> Dataset:
     loader = loader_of(source)
     arguments = arguments_of(source, spec)
+    if loader == "text" and spec.partitioning.group != ALL_FEATURES:
+        arguments["group"] = spec.partitioning.group
     if not spec.preprocessing.separate:
         return _LOADERS[loader](**arguments)
 

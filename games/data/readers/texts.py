@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
@@ -28,7 +29,9 @@ from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from ..preprocessing.columns.columns import Table, words_of
+from ..spec import DOCUMENT
 from .folder_parts import warn_of_parts
+from .groups import person_keys
 from .media.images import check_media, media_type, name_files
 from .parsed_files import parsed
 from .strings import array_of_cells
@@ -53,6 +56,7 @@ def load_texts(
     long: str = "split",
     encoding: str | None = None,
     no_class: str | None = None,
+    group: str | None = None,
 ) -> Dataset:
     """Loads texts and splits them into rows of the variable `text`. `Dataset.notes` lists what was skipped or guessed.
 
@@ -73,6 +77,8 @@ def load_texts(
             `cut` truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
         no_class: the class that texts without a label get; None to skip them.
+        group: the column of the persons or other groups in `Dataset.row_keys`, if there is such a column; None to find
+            it by its name and values. The rows of one text also have a common key.
 
     Raises:
         DatasetNotFound: the file is missing or unreadable, or `datasets` is not installed.
@@ -95,15 +101,22 @@ def load_texts(
     if no_class is not None and (classes := words[0]) is not None:
         rows = np.where(classes.rows < 0, len(classes.words), classes.rows)
         words[0] = replace(classes, rows=rows, words=(*classes.words, no_class))
+    keys = person_keys(table, group, (column, label, player))
     whole = np.logical_and.reduce([frame[column].notna(), *(w.rows >= 0 for w in words if w is not None)])
+    if group in keys:
+        whole &= keys[group] != ""
     kinds, owners = (None if w is None else [w.words[k] for k in w.rows[whole]] for w in words)
     notes = table.notes
     if lacking := len(frame) - int(whole.sum()):
-        needed = ", ".join(name for name in (column, label, player) if name is not None)
+        needed = ", ".join(name for name in (column, label, player, group) if name is not None)
         notes = (*notes, f"{lacking:,} of {len(frame):,} texts were left out, as a cell is empty ({needed})")
     texts = [normalised(text) for text in frame[column][whole].astype(str)]
-    dataset = _text_dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
-    return replace(dataset, notes=(*dataset.notes, *notes))
+    dataset, sources = _text_dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
+    keys = {name: own[whole][sources] for name, own in keys.items()}
+    if len(set(sources)) < len(sources):
+        digests = [sha256(text.encode(errors="replace")).hexdigest() for text in texts]
+        keys[DOCUMENT] = np.array(digests, object)[sources]
+    return replace(dataset, notes=(*dataset.notes, *notes), row_keys=keys)
 
 
 def text_columns(arguments: Mapping[str, Any]) -> list[str]:
@@ -290,7 +303,7 @@ def load_python_texts(
         spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
         chosen += [pieces[k] for k in spread]
         labels += [kind] * len(spread)
-    dataset = _text_dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
+    dataset, _ = _text_dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
     return replace(dataset, columns=tuple(replace(column, public=True) for column in dataset.columns))
 
 
@@ -354,10 +367,10 @@ _KINDS: Mapping[str, Callable[[slice], list[str]]] = {
 
 def _text_dataset(
     name: str, texts: list[str], kinds: list[str] | None, owners: list[str] | None, *, by: str, length: int, long: str
-) -> Dataset:
+) -> tuple[Dataset, list[int]]:
     """Builds a data set by splitting texts into rows, as `load_texts` describes.
 
-    Each row gets the class and the owner of the text that it comes from.
+    Each row gets the class and the owner of the text that it comes from, whose position is also returned.
     """
     rows, sources, longer = [], [], 0
     for number, text in enumerate(texts):
@@ -381,12 +394,12 @@ def _text_dataset(
     variable, encoded = text_variable(length), encode_texts(rows, length)
     row_owners = None if owners is None else array_of_cells([owners[k] for k in sources], f"an owner in {name}")
     if kinds is None:
-        return Dataset(name, Space((variable,)).batch({"text": encoded}), owners=row_owners, notes=(note,))
+        return Dataset(name, Space((variable,)).batch({"text": encoded}), owners=row_owners, notes=(note,)), sources
     words, labels = np.unique(np.array(kinds, object), return_inverse=True)
     column = label_column(words.tolist(), "kinds")
     space = Space((Variable("label", "categorical", categories=max(len(words), 2)), variable))
     batch = space.batch({"label": labels[sources], "text": encoded})
-    return Dataset(name, batch, "label", owners=row_owners, notes=(note, column.note), columns=(column,))
+    return Dataset(name, batch, "label", owners=row_owners, notes=(note, column.note), columns=(column,)), sources
 
 
 def _require_length(length: int) -> None:

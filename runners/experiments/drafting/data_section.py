@@ -139,7 +139,7 @@ class DataDraft:
         return entry if site.test is None else {**entry, "test": {"file": str(site.test)}}
 
     def _use_class_folders(self) -> None:
-        for role in ("label", "player", "group"):
+        for role in ("label", "player") if self._layout.kind is Kind.TEXT else ("label", "player", "group"):
             if self._given.get(role) not in (None, FOLDER, ALL_FEATURES):
                 raise ExperimentError(
                     f"--{role} is {self._given[role]!r}, but folders of {self._layout.kind} have no columns; leave it "

@@ -145,7 +145,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft
     content.setdefault("after_play", ["plots", "leak", "report"])
     if layout.separate:
         content = with_table_models(content, numeric_too=True)
-    content, assumptions = with_checked_data(content, given_data)
+    content, assumptions = with_checked_data(content)
     return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
 
 

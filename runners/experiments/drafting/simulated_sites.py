@@ -13,7 +13,7 @@ _CONCENTRATION = 0.5
 """The parameter of the label skew, as in NIID-Bench."""
 
 _FEWEST_ROWS = 5
-FEWEST_GROUPS = 2
+_FEWEST_GROUPS = 2
 """The smallest numbers of rows and of groups that leave each site some to train on and some to hold out."""
 
 
@@ -22,7 +22,7 @@ def simulate_sites(data: dict[str, Any], layout: Layout, *, has_label: bool) -> 
     split = data.get("split", {})
     method = "by data.split" if split else "at random into equal parts (IID), which differ only by chance"
     if has_label and split.get("kind", "dirichlet") == "dirichlet":
-        minimum = FEWEST_GROUPS if data.get("group") else _FEWEST_ROWS
+        minimum = _FEWEST_GROUPS if data.get("group") else _FEWEST_ROWS
         options = {"concentration": _CONCENTRATION, "minimum": minimum, **split.get("options", {})}
         data["split"] = {"kind": "dirichlet", **split, "options": options}
         method = f"at random, with label skew (Dirichlet {options['concentration']})"

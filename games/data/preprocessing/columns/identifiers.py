@@ -78,7 +78,7 @@ _ABOUT_THINGS = re.compile(
     r"position|title|industr|sector|education|degree|major|course|language|ethnic|race|religion|species|breed|"
     r"diagnos|disease|condition|symptom|drug|medic|treatment|procedure|categor|type|class|group|genre|station|"
     r"airport|neighbo|stadt|beruf|pays|ville|cause|reason|outcome|complaint|allerg|therapy|specialt|status|service|"
-    r"icd|atc\b|snomed|loinc|(?:clinics?|land)\b)"
+    r"zip|post ?code|postal|plz\b|fips|icd|atc\b|snomed|loinc|(?:clinics?|land)\b)"
 )
 """Matches the names of categorical columns whose values may resemble personal names or personal codes."""
 

@@ -4,26 +4,16 @@ from pathlib import Path
 from typing import Any
 
 from .....games.data.spec import OWN_FILES
-from .....topology._support.ignored import warn_caller
 from .....topology._support.values.mappings import only, without
 from ...experiment import Experiment, ExperimentError
 from .entries import is_table, options_of, reads_separately, source_of
 
-_OVERLAPPING_PARTS = [
-    pair for piece in ("fit", "validation") for pair in (("train", piece), (piece, "train"), (piece, "all"))
-]
-"""The pairs of the players' part and the test part that share rows, because `fit` and `validation` divide `train`."""
-
-_TOLERATED_OVERLAPS = [
-    ("train", "all"),
-    ("train", "train+val"),
-    ("val", "all"),
-    ("val", "train+val"),
-    ("train+val", "train"),
-    ("train+val", "val"),
-    ("train+val", "all"),
-]
-"""Further pairs that share rows. They cause only a warning."""
+_PIECES = {
+    "train": {"fit", "validation"},
+    "train+val": {"fit", "validation", "val"},
+    "all": {"fit", "validation", "val", "test"},
+}
+"""The parts of built-in data sets that consist of other parts."""
 
 
 def entry_of_tests(experiment: Experiment, own: dict[str, Any]) -> dict[str, Any] | None:
@@ -77,10 +67,10 @@ def _require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[
     section = experiment.data
     source = own.get("source", section.source)
     private = options_of(experiment, own)
-    overlapping = _OVERLAPPING_PARTS
+    pieces = _PIECES
     if source in OWN_FILES:
         private = {"file": section.file, "part": "train", **private}
-        overlapping = []
+        pieces = {}
         if any(key in private and test.get(key, private[key]) != private[key] for key in ("sheet", "hub")):
             return
         if "part" in test and (source != "npz" or is_table(experiment, own)):
@@ -90,18 +80,13 @@ def _require_other_rows(experiment: Experiment, own: dict[str, Any], test: dict[
             )
         test = without(test, "file")
     elif ":" in source or source == "sib200":  # their validation rows are not among the training rows
-        overlapping = []
+        pieces = {}
     part = private.get("part", "train" if source in ("fsdd", "sib200") else "all")
-    if "part" in test and (part in ("all", test["part"]) or (part, test["part"]) in overlapping):
+    tested = str(test.get("part"))
+    if "part" in test and (part == "all" or pieces.get(part, {part}) & pieces.get(tested, {tested})):
         raise ExperimentError(
             f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
             "set data.options.part"
-        )
-    if overlapping and (part, test.get("part")) in _TOLERATED_OVERLAPS:
-        warn_caller(
-            f"data.test is part {test['part']!r}, which shares rows with the private rows (part {part!r}), so the "
-            "scores are optimistic; choose another part",
-            UserWarning,
         )
     selectors = ("part", "file", "root", "seed")
     compared = test if ":" in source else selectors  # any option of a user's loader may select rows

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError, field_validator, model_validator
 
 from .....games import fleet
+from .....games.data.partition.splits import counts_rows
 from .....games.data.preprocessing.schemas.schema import Schema
 from .....games.data.sets.registry import DECLARABLE
 from .....games.data.spec import OWN_FILES
@@ -206,15 +207,21 @@ class DataSection(_WithSchema):
     group: str | None = key(
         None,
         "The column or array whose equal values [keep rows together](formats.md#groups-of-rows) in every split, such "
-        "as "
-        "a patient. `folder` is that of `CLASS/GROUP/FILE`, and `*` keeps equal rows together.",
+        "as a patient (found in your own data). `folder` is that of `CLASS/GROUP/FILE`, and `*` keeps equal rows "
+        "together. With a privacy budget, only the first row of each group is used.",
         _NOT_WITH_SYNTHETIC,
         _NEEDS_TABLE,
         Conflict(
-            lambda s, e: s.split.kind in ("few", "sizes", "indices") or "rows" in s.split.options,
+            lambda s, e: counts_rows(s.split.kind, s.split.options),
             "data.group divides whole groups, but data.split gives numbers or lists of rows; use another split, with "
             "data.train_rows to limit the rows",
         ),
+    )
+    plain_split: bool = key(
+        False,
+        "Whether only `group` keeps rows together, and test rows and held-out rows are scored even if they [repeat "
+        "training rows](formats.md#groups-of-rows).",
+        _NOT_WITH_SYNTHETIC,
     )
     holdout: Annotated[float, Field(ge=0, lt=1)] | Literal["test"] = key(
         0.2,

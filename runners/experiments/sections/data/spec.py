@@ -168,6 +168,7 @@ def _partitioning(experiment: Experiment, sources: Sequence[Source]) -> Partitio
         stratified=stratified,
         common_tests=section.sources.issubset(OWN_FILES) and _are_different_files(sources),
         group=section.group,
+        plain_split=section.plain_split,
         ordered_sites=experiment.topology._is_own,
         given=tuple(name for name in given(section) if name in ("split", "holdout")),
     )

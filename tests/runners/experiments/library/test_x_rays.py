@@ -47,9 +47,9 @@ def test_the_guarantee_excludes_the_split_and_an_inferred_number_of_classes(sett
     assert ("the number of classes" in text) == inferred
 
 
-def test_parts_that_overlap_cause_a_warning(settings):
+def test_parts_that_overlap_are_refused(settings):
     plan = load_experiment("x-rays", [*settings, "data.options.part=train+val", "data.test.part=val"])
-    with pytest.warns(UserWarning, match="shares rows with the private rows"):
+    with pytest.raises(ValueError, match="among the private rows"):
         prepare(plan)
 
 

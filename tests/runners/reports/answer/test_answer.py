@@ -130,26 +130,8 @@ def test_lead_adds_the_auc_if_accuracy_misses_a_difference(verdict):
 
 def test_answer_names_a_player_that_is_scored_on_few_rows(tested):
     run = run_experiment(TABLE, ["data.holdout=0.02"])
-    assert answer_of_run(run).facts["gain"] == "player 0 has only 3 own held-out rows, so its score there is noisy"
+    assert answer_of_run(run).facts["gain"].startswith("player 0 has the equivalent of only 3 own held-out rows")
     assert "gain" not in answer_of_run(tested).facts
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("where", "counted"), [("driver", "2 own held-out groups"), ("players", "12 own held-out rows")]
-)
-def test_few_rows_are_called_groups_only_where_groups_are_counted(tmp_path, where, counted):
-    files = {}
-    for site in range(2):
-        rows = [f"{10 * site + row // 6},{row % 7 / 10},{row // 6 % 2}" for row in range(60)]
-        (tmp_path / f"{site}.csv").write_text("\n".join(["who,a,y", *rows]))
-        files[str(site)] = {"file": str(tmp_path / f"{site}.csv")}
-    content = {
-        "topology": {"generator": "complete", "arguments": {"n": 2}},
-        "data": {"source": "table", "label": "y", "group": "who", "holdout": 0.2, "where": where, "players": files},
-        "play": {"runner": "ray", "moves": 1, "samples": 50, "measure": 0},
-    }
-    assert f"has only {counted}, so" in answer_of_run(run_experiment(content, progress=False)).facts["gain"]
 
 
 def test_printed_run_compares_its_accuracy_with_training_alone(tested):

@@ -3,7 +3,7 @@
     data_findings.py [EXPERIMENT_OR_DATA ...]
 
 Without arguments, it checks all built-in experiments. A table is checked as `nashgossip run` drafts it, with its last
-column as the label, but without groups, so that the findings which a draft avoids are printed too.
+column as the label.
 """
 
 import sys
@@ -33,7 +33,7 @@ def main() -> None:
 def experiment_for(name: str) -> Experiment:
     if not names_data(name):
         return load_experiment(name)
-    settings = ["data.group=null"]
+    settings = []
     if name.removesuffix(".gz").endswith(TABLE_SUFFIXES) and not name.endswith(".parquet"):
         settings.append(f"data.label='{read_cells(name).frame.columns[-1]}'")
     return draft_experiment(Path(name), settings).experiment()

@@ -236,7 +236,7 @@ def _few_rows_notes(players: Players) -> Iterator[str]:
             continue
         fewest, name = min(counts)
         if fewest < _FEW_ROWS:
-            yield f"player {titles[name]} has the equivalent of only {counted(fewest, noun)}, so its score there is noisy"
+            yield f"player {titles[name]} has the equivalent of only {counted(fewest, noun)}, so that score is noisy"
 
 
 def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:

@@ -142,5 +142,5 @@ DRAFTS = {
 }
 """The paths for `nashgossip run PATH`, with their settings."""
 
-FIXED_SPLIT = ["data.holdout=0.2", "data.group=null"]
+FIXED_SPLIT = ["data.holdout=0.2"]
 """The settings that keep the hashes of a draft independent of how it would divide its rows."""

@@ -10,7 +10,7 @@ from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..spec import ALL_FEATURES, DataSpec
 
-_CELLS_AT_ONCE = 2_000_000
+_CELLS_AT_ONCE = 200_000
 """The number of values that are converted at a time, which keeps images of bytes from becoming floats together."""
 
 _INSPECTED = 60

@@ -135,6 +135,7 @@ PROBES = {
     "data.test": ("{seed: 5}", *ZIPF),
     "data.test_share": ("0.25", *FAMILY),
     "data.group": ("g", "data={source: table, file: groups.csv, label: c, holdout: 0}", "model={kind: naive-bayes}"),
+    "data.plain_split": ("true", "data={source: table, file: twice.csv, label: c}", "model={kind: naive-bayes}"),
     "data.test_groups": (
         "g",
         "data={source: table, file: groups.csv, label: c, test_share: 0.3}",

@@ -101,7 +101,6 @@ class Case:
 
 
 PUBLIC = {"model.options.faithful": True}  # A protected mixture refuses an array of identifiers.
-UNGROUPED = {"data.group": None}
 CASES = {
     "clean table": Case(table()),
     "clean amounts": Case(amounts(), noted={"task"}),
@@ -112,7 +111,7 @@ CASES = {
     "clean texts": Case(texts()),
     "clean test texts": Case(texts(), test=texts(1)),
     "texts and identifiers": Case(texts() | {"code": codes(1)}),
-    "duplicate texts": Case(twice(texts()), {"overlap"}, settings=UNGROUPED),
+    "duplicate texts": Case(twice(texts())),
     "clean test rows": Case(table(), test=table(1)),
     "site column": Case(table() | {"ward": table()["origin"]}, {"site column"}),
     "site array": Case(images() | {"ward": table()["origin"], "y": table()["y"]}, {"site column"}),
@@ -135,19 +134,14 @@ CASES = {
     "revealing column": Case(table() | {"drug": np.resize(["none", "pill"], ROWS)}, {"revealing column"}),
     "copy of the target": Case(amounts() | {"tax": amounts()["y"] / 5}, {"revealing column"}, {"task"}),
     "extreme target": Case(with_outlier(amounts()), {"extreme targets"}, {"task"}),
-    "duplicates that are grouped": Case(twice(table())),
-    "duplicate rows": Case(twice(table()), {"overlap"}, settings=UNGROUPED),
-    "duplicate images": Case(twice(images()), {"overlap"}, settings=UNGROUPED),
+    "duplicate rows": Case(twice(table())),
+    "duplicate images": Case(twice(images())),
     "identifier": Case(table() | {"note": codes(1)}, noted={"left out"}, settings=PUBLIC, as_arrays={"identifier"}),
     "row number": Case(table() | {"id": np.arange(ROWS) + 1}, noted={"left out"}, as_arrays={"identifier"}),
     "repeated patients": Case(
-        table() | {"patient_id": codes(2)},
-        {"overlap"},
-        {"left out"},
-        settings=UNGROUPED | PUBLIC,
-        as_arrays={"identifier"},
+        table() | {"patient_id": codes(2)}, noted={"left out"}, settings=PUBLIC, as_arrays={"identifier"}
     ),
-    "test rows that are training rows": Case(table(), {"overlap"}, test=table()),
+    "test rows that are training rows": Case(table(), refusal="overlap", test=table()),
     "test images of another class": Case(
         images() | {"y": np.arange(ROWS) % 3 + 1}, {"untrained classes"}, test=images(1)
     ),

@@ -26,7 +26,9 @@ def sentences():
     """Returns a sentence for each row, from the words of its unit."""
     rng = np.random.default_rng(2)
     words = [["".join(rng.choice(list("abcdefghijklmnop"), 5)) for _ in range(4)] for _ in range(UNITS)]
-    return pd.DataFrame({"text": [" ".join(rng.choice(words[k], 6)) for k in UNIT], "y": COIN, "site": SITE})
+    return pd.DataFrame(
+        {"text": [" ".join(rng.choice(words[k], rng.integers(4, 9))) for k in UNIT], "y": COIN, "site": SITE}
+    )
 
 
 KINDS = {

@@ -8,12 +8,9 @@ import pytest
 
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
-from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology._support.notes import Remedy, in_python
-
-from ....notes import remedies
+from nashgossip.topology._support.notes import in_python
 
 
 @pytest.fixture(autouse=True)
@@ -109,46 +106,6 @@ def test_a_column_that_gives_the_label_away():
         (found,) = findings(frame.assign(**{name: column}))
         assert f"the column {name} alone" in found
     assert findings(frame.assign(marker=frame["a"] + 3 * sick)) == ()
-
-
-def test_patients_on_both_sides():
-    frame = table().assign(patient_id=np.arange(300) // 5 + 1001)
-    for data in ({}, {"test_share": 0}, {"drop": ["patient_id"]}):
-        (found,) = findings(frame, **data)
-        assert remedies(found) == [Remedy("data.group", "patient_id")]
-    assert findings(frame, group="patient_id") == ()
-    assert findings(frame.assign(patient_id=np.arange(300) + 1001)) == ()
-    numbered_by_site = frame.assign(site=np.arange(300) // 100, patient_id=np.arange(300) % 100 + 1001)
-    assert findings(numbered_by_site, player="site", n=3) == ()
-
-
-def test_duplicates_on_both_sides():
-    frame = pd.concat([table(100)] * 3)
-    (found,) = findings(frame)
-    assert "duplicates of training rows" in found
-    assert findings(frame, group="*") == ()
-    with pytest.warns(DatasetWarning, match="duplicates"):
-        build_game(plan(file="rows.csv"))
-
-
-def test_rows_with_few_values_repeat_by_chance():
-    rng = np.random.default_rng(0)
-    answers = pd.DataFrame(rng.integers(3, size=(600, 4)), columns=list("abcd"))
-    one_hot = pd.get_dummies(answers.astype(str))
-    hidden = rng.random(600) < 0.5
-    dependent = pd.DataFrame({f"q{k}": hidden ^ (rng.random(600) < 0.05) for k in range(24)})
-    for frame in (answers, one_hot, dependent):
-        assert findings(frame.assign(y=rng.choice(["B", "M"], 600))) == ()
-
-
-def test_a_test_file_is_compared_with_the_training_rows():
-    frame = table().assign(patient_id=np.arange(300) // 5 + 1001)
-    keys = {"test_share": 0, "test": {"file": "test.csv"}, "group": "patient_id"}
-    frame[:60].to_csv("test.csv", index=False)
-    patients, copies = findings(frame, **keys)
-    assert "test.csv share their patient_id" in patients
-    assert "test.csv are duplicates" in copies
-    assert findings(frame[60:], **keys) == ()
 
 
 REGRESSION = {"options": {"kinds": {"y": "real"}}}

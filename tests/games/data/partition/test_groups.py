@@ -148,11 +148,6 @@ def test_surplus_rows_of_a_group_are_not_held_out():
     assert not any(a & b for a, b in zip(*[iter(places(plan({"train_rows": 10}))[:-1])] * 2, strict=True))
 
 
-def test_groups_are_not_covered_by_a_budget():
-    spec = build_game(plan({}, privacy={"epsilon": 20.0, "secret": False})).specs[0]
-    assert any("the group of a row" in caveat for caveat in spec.privacy.exclusions)
-
-
 def test_unusable_groups_are_refused():
     with pytest.raises(UnknownNameError, match=r"data\.group.*'whom'"):
         build_game(plan({"group": "whom"}))

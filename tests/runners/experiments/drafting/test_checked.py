@@ -1,4 +1,4 @@
-"""A draft avoids the faults that the checks find, or refuses the data, and its command parses each file once."""
+"""A draft refuses data that can give no meaningful score, and its command parses each file once."""
 
 import cProfile
 
@@ -8,16 +8,12 @@ import pytest
 from PIL import Image
 from typer.testing import CliRunner
 
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.games.data.readers.parsed_files import parsing_once
 from nashgossip.games.data.readers.tables import cells
 from nashgossip.runners import ExperimentError
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology._support.notes import Remedy
-
-from ....notes import remedies
 
 RNG = np.random.default_rng(0)
 TABLE = pd.DataFrame(RNG.normal(size=(120, 3)).round(3), columns=list("abc")).assign(label=RNG.choice(["x", "y"], 120))
@@ -29,26 +25,13 @@ def draft(tmp_path, frame, *settings):
     return draft_experiment(tmp_path / "rows.csv", settings)
 
 
-@pytest.mark.parametrize(("frame", "group"), [(TABLE, None), (VISITS, "patient_id"), (pd.concat([TABLE] * 2), "*")])
-def test_a_draft_keeps_groups_together_and_holds_rows_out_once(tmp_path, frame, group):
+@pytest.mark.parametrize("frame", [TABLE, VISITS, pd.concat([TABLE] * 2)])
+def test_a_draft_holds_rows_out_once(tmp_path, frame):
     drafted = draft(tmp_path, frame)
-    assert drafted.content["data"].get("group") == group
     ready = prepare(drafted.experiment())
     assert ready.findings == ()
     tested = len(ready.measurements.test_of(0))
     assert sum(spec.rows for spec in ready.game.specs.values()) + tested == len(frame)
-
-
-@pytest.mark.parametrize(
-    "setting",
-    ["data.group=null", "privacy={epsilon: 1, selection: 0}", "data.split={kind: iid, options: {rows: 20}}"],
-)
-def test_a_draft_that_must_not_group_warns(tmp_path, setting):
-    drafted = draft(tmp_path, VISITS, setting)
-    assert drafted.content["data"].get("group") is None
-    with pytest.warns(DatasetWarning) as caught:
-        prepare(drafted.experiment())
-    assert remedies(caught[0].message) == [Remedy("data.group", "patient_id")]
 
 
 @pytest.mark.parametrize("setting", ["data.label=folder", "data.group=folder"])
@@ -58,8 +41,9 @@ def test_patients_within_class_folders_are_groups(tmp_path, setting):
         file.parent.mkdir(parents=True, exist_ok=True)
         Image.new("L", (3, 3), k).save(file)
     drafted = draft_experiment(tmp_path / "scans", [setting])
-    assert drafted.content["data"]["group"] == "folder"
-    assert prepare(drafted.experiment()).game.specs[0].columns[0].words == ("class0", "class1")
+    spec = prepare(drafted.experiment()).game.specs[0]
+    assert spec.columns[0].words == ("class0", "class1")
+    assert len(set(spec.groups.training)) == spec.rows / 4
 
 
 def test_data_without_a_meaningful_score_is_refused(tmp_path):

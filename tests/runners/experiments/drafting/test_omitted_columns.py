@@ -25,7 +25,7 @@ def described(folder, columns, settings=()):
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("name", "cells"),
-    [("zip", POSTCODES), ("owner's no. 1", POSTCODES), ("rank", range(200)), ("shop_id", np.arange(200) % 41)],
+    [("carrier", POSTCODES), ("owner's no. 1", POSTCODES), ("rank", range(200)), ("shop_id", np.arange(200) % 41)],
 )
 def test_the_printed_settings_keep_the_column(tmp_path, name, cells):
     lines, before = described(tmp_path, {name: cells})

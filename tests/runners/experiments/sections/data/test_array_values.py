@@ -16,7 +16,7 @@ EXPERIMENT = {
     "data": {"source": "npz", "file": "rows.npz", "label": "y"},
     "play": {"runner": "rounds", "moves": 1, "samples": 100, "measure": 20},
 }
-TESTED = {"data.test": {"file": "test.npz"}}
+TESTED = {"data.test": {"file": "test.npz"}, "data.plain_split": True}
 
 
 @pytest.fixture(autouse=True)

@@ -20,14 +20,12 @@ from nashgossip.runners.experiments.sections.data.entries import groups_of
 from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests, prepared_data
 from nashgossip.topology import trust
 
-pytestmark = pytest.mark.filterwarnings(
-    "error::nashgossip.games.data.errors.DatasetWarning",
-    "ignore:.* are duplicates of training rows",  # All containers hold the same images.
-)
+pytestmark = pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
 
 LABELS = np.repeat([0, 1, 2], 10)
 PIXELS = (80 * LABELS[:, None, None] + np.random.default_rng(0).integers(2, 60, (30, 4, 4))).astype(np.uint8)
 TREES = ["ash", "elm", "fir", "oak"]
+PLAIN = {"plain_split": True}  # All containers hold the same images.
 BUDGET = {"privacy": {"epsilon": 1, "secret": False}}
 
 CONTAINERS = {
@@ -113,7 +111,7 @@ def private_sets(data, **sections):
 
 
 def evaluation_set(data, **sections):
-    return load_tests(plan(data, **sections), [0, 1])[0]
+    return load_tests(plan(data | PLAIN, **sections), [0, 1])[0]
 
 
 def two_files(first, second):
@@ -308,6 +306,8 @@ def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path):
         "label": "label",
         "test": {"file": str(tmp_path / "b.npz")},
     }
-    experiment = experiment_of({"name": "e", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data})
+    experiment = experiment_of(
+        {"name": "e", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data | PLAIN}
+    )
     with pytest.warns(DatasetWarning, match="the labels 0, which no private row has"):
         load_tests(experiment, range(3))

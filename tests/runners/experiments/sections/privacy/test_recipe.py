@@ -176,10 +176,11 @@ def test_only_a_budget_on_own_data_without_the_recipe_names_the_option():
     assert recipe_notes(load_experiment("private")) == []
 
 
-@pytest.mark.filterwarnings("ignore:.*duplicates of training rows")
 def test_scores_of_an_unscaled_target_are_in_its_unit(rows):
     rows.drop(columns="site").to_csv("test.csv", index=False)
-    ready = prepared({**TABLE, "label": "pressure", "test": {"file": "test.csv"}}, {"play.samples": 30})
+    ready = prepared(
+        {**TABLE, "label": "pressure", "test": {"file": "test.csv"}, "plain_split": True}, {"play.samples": 30}
+    )
     steps = ready.playthrough()
     list(steps)
     outcome = steps.outcome()

@@ -80,7 +80,7 @@ def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
     spec = prepared.spec
     training = training_rows(part for part in prepared.parts.values() if spec.finds_repeats(part.source))
     scored = Selection(with_digests(tests, spec), np.arange(len(tests)))
-    (rows,), notes = new_rows(training, [scored], f"test rows of {tests.name}")
+    (rows,), notes = new_rows(training, [scored], f"test rows of {tests.name}", spec.partitioning.group)
     for note in notes:
         _LOG.warning(note)
     return scored.dataset.select(rows) if notes else scored.dataset

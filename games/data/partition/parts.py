@@ -272,11 +272,11 @@ class _Splitter:
         searched = {k: part for k, part in parts.items() if self._spec.finds_repeats(part.source)}
         training = training_rows(searched.values())
         scored = [Selection(dataset, tests[number]) for number, dataset in self._searched.items()]
-        new_tests, notes = new_rows(training, scored, "test rows")
+        new_tests, notes = new_rows(training, scored, "test rows", self._how.group)
         held_out = [part.held_out_rows for part in searched.values()]
         if self._how.split != "whole":  # Its players train on each other's held-out rows by design.
             scored = [Selection(part.dataset, part.held_out_rows) for part in searched.values()]
-            held_out, of_held_out = new_rows(training, scored, "held-out rows")
+            held_out, of_held_out = new_rows(training, scored, "held-out rows", self._how.group)
             notes = notes or of_held_out
         for (k, part), rows in zip(searched.items(), held_out, strict=True):
             shard = with_fewer_held_out(part.shard, np.isin(part.held_out_rows, rows))

@@ -102,10 +102,11 @@ def coarsest_keys(datasets: Sequence[Dataset]) -> list[str | None]:
     copies = counts[counts > 1].sum() * _copied_share(everything, values[counts > 1])
     has_copies = copies >= max(_FEWEST_REPEATS, _NOTABLE_SHARE * len(digests))
 
+    names = _shared_keys(datasets) + [ALL_FEATURES] * bool(has_copies)
+
     chosen = []
     for dataset in datasets:
-        names = [name for name in dataset.row_keys if name != ALL_FEATURES] + [ALL_FEATURES] * bool(has_copies)
-        groups = {name: first_of_groups(dataset.row_keys[name], None).sum() for name in names}
+        groups = {name: first_of_groups(keys, None).sum() for name, keys in only(dataset.row_keys, names).items()}
         chosen.append(min(groups, key=groups.__getitem__, default=None))
     return chosen
 
@@ -122,15 +123,21 @@ def large_groups(keys: NDArray[Any], players: int) -> list[Any]:
     return [key for key, size in sizes.items() if size > most]
 
 
-def new_rows(training: Sequence[Selection], scored: Sequence[Selection], title: str) -> tuple[list[Rows], list[str]]:
+def new_rows(
+    training: Sequence[Selection], scored: Sequence[Selection], title: str, group: str | None
+) -> tuple[list[Rows], list[str]]:
     """Returns the rows of each scored selection that share no row key with a training row, and notes on the others.
+
+    `group` is the key that the user has named.
 
     Raises:
         DataSpecError: most of the rows, which are called `title`, are not new.
     """
     is_new = np.ones(sum(len(one.rows) for one in scored), bool)
     notes = []
-    for name in dict.fromkeys(name for one in training for name in one.dataset.row_keys):
+    datasets = {id(one.dataset): one.dataset for one in (*training, *scored)}
+    names = _shared_keys(list(datasets.values())) if group in (None, ALL_FEATURES) else [str(group)]
+    for name in (*names, ALL_FEATURES):
         repeats = _repeats(training, scored, name)
         if (repeats & is_new).sum() < _FEWEST_REPEATS:
             continue
@@ -153,11 +160,8 @@ def new_rows(training: Sequence[Selection], scored: Sequence[Selection], title: 
 
 
 def _has_groups(datasets: Sequence[Dataset], name: str, players: int) -> bool:
-    """Returns whether a row key names groups, and not single rows, sites, classes or a few parts of the data."""
+    """Returns whether a row key may name groups, and not sites, classes or a few parts of the data."""
     keyed = [one for one in datasets if name in one.row_keys]
-    if all(first_of_groups(one.row_keys[name], one.owners).all() for one in keyed):
-        return False  # Sites and files often number their rows independently.
-
     rows = set()
     for k, one in enumerate(keyed):
         owners = np.full(len(one), "") if one.owners is None else one.owners
@@ -171,6 +175,36 @@ def _has_groups(datasets: Sequence[Dataset], name: str, players: int) -> bool:
     return len(rows) > len(classes) and len({key for _, _, key in rows}) >= fewest
 
 
+def _shared_keys(datasets: Sequence[Dataset]) -> list[str]:
+    """Returns the row keys but `ALL_FEATURES` whose equal values mean the same individual.
+
+    Sites and files often number their rows independently. A key that occurs only once at each therefore counts only if
+    its rows have the same label four standard errors more often than chance.
+    """
+    shared = []
+    for name in dict.fromkeys(name for one in datasets for name in one.row_keys if name != ALL_FEATURES):
+        keyed = [one for one in datasets if name in one.row_keys]
+        are_unique = all(first_of_groups(one.row_keys[name], one.owners).all() for one in keyed)
+        if not are_unique or _have_equal_labels([one for one in keyed if one.strata is not None], name):
+            shared.append(name)
+    return shared
+
+
+def _have_equal_labels(datasets: Sequence[Dataset], name: str) -> bool:
+    first: dict[Any, int] = {}
+    pairs = []
+    for dataset in datasets:
+        for key, label in zip(dataset.row_keys[name], np.asarray(dataset.strata).tolist(), strict=True):
+            if key in first and key != "":
+                pairs.append((first[key], label))
+            first.setdefault(key, label)
+    if not pairs:
+        return False
+    earlier, later = np.transpose(pairs)
+    chance = sum(np.mean(earlier == label) * np.mean(later == label) for label in np.unique(later))
+    return bool(np.mean(earlier == later) > chance + 4 * np.sqrt(chance * (1 - chance) / len(pairs)))
+
+
 def _repeats(training: Sequence[Selection], scored: Sequence[Selection], name: str) -> NDArray[np.bool_]:
     """Returns a mask of the scored rows that share a key with a training row, unless they are equal by chance."""
     known = Counter(key for one in training for key in one.keys(name) if key != "")
@@ -181,7 +215,9 @@ def _repeats(training: Sequence[Selection], scored: Sequence[Selection], name: s
     # New rows are unseen as often as training rows are unique (Good, 1953).
     expected = len(keys) * sum(count == 1 for count in known.values()) / known.total()
     lacks_new_rows = expected >= _FEWEST_NEW and (~repeats).sum() < expected / 2
-    are_copies = lacks_new_rows or _copied_share(training, keys[repeats].astype(np.uint64)) >= 0.5
+    copied = _copied_share(training, keys[repeats].astype(np.uint64))
+    # The more rows would be lost, the more of them must be copies.
+    are_copies = lacks_new_rows or copied >= min(0.5, repeats.mean())
     return repeats & are_copies
 
 

@@ -10,7 +10,7 @@ from ....topology._support.notes import Note
 from ....topology._support.values.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError
-from ..readers.groups import column_keys, repeated_identifiers
+from ..readers.groups import column_keys, omitted_identifiers
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders
 from ..readers.options import arguments_of, encoders_of, naming_options
@@ -100,12 +100,12 @@ def _without_group(arguments: Mapping[str, Any], tables: Sequence[Table], spec: 
 
 
 def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: DataSpec) -> list[Dataset]:
-    """Adds the column of groups, and the omitted identifiers that repeat in any table, to the data set of each."""
+    """Adds the column of groups, and the omitted identifiers of any table, to the data set of each."""
     group = spec.partitioning.group
     names = [] if group in (None, ALL_FEATURES) else [str(group)]
     for dataset, table in zip(datasets, tables, strict=True):
-        repeated = repeated_identifiers(table, dataset, declared=spec.preprocessing.blind)
-        names += [name for name in repeated if key_of(name) not in map(key_of, names)]
+        found = omitted_identifiers(table, dataset, declared=spec.preprocessing.blind)
+        names += [name for name in found if key_of(name) not in map(key_of, names)]
     keyed = [replace(one, row_keys=column_keys(table, names)) for one, table in zip(datasets, tables, strict=True)]
     return keyed if group is None else [_with_group_note(dataset, group) for dataset in keyed]
 

@@ -60,20 +60,20 @@ def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
     return keys
 
 
-def repeated_identifiers(table: Table, dataset: Dataset, *, declared: bool) -> list[str]:
-    """Returns the columns that `dataset` omits and that identify individuals, of which one has several rows.
+def omitted_identifiers(table: Table, dataset: Dataset, *, declared: bool) -> list[str]:
+    """Returns the columns that `dataset` omits and that identify individuals.
 
     With `declared`, a column also counts if only a schema calls it an identifier.
     """
-    omitted = {column.name: column for column in dataset.columns if column.kind in ("identifier", "dropped")}
     names = []
-    for name, cells in table.frame.items():
-        if name not in omitted or first_of_groups(cells.astype(str).where(cells.notna(), ""), dataset.owners).all():
+    for column in dataset.columns:
+        if column.kind not in ("identifier", "dropped") or column.name not in table.frame:
             continue
-        is_declared = declared and omitted[name].public and omitted[name].kind == "identifier"
+        cells = table.frame[column.name]
+        is_declared = declared and column.public and column.kind == "identifier"
         # Schemas also use this kind to leave out an ordinary category.
-        if (is_declared and cells.astype(str).nunique() >= FEWEST_GROUPS) or _is_identifier(name, cells):
-            names.append(name)
+        if (is_declared and cells.astype(str).nunique() >= FEWEST_GROUPS) or _is_identifier(column.name, cells):
+            names.append(column.name)
     return names
 
 
@@ -86,8 +86,10 @@ def first_of_groups(keys: Any, owners: NDArray[Any] | None) -> NDArray[np.bool_]
 
 
 def _is_identifier(name: str, cells: Any) -> bool:
-    is_nested = any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100))
-    return not is_nested and names_individuals(name, words_of(cells))
+    if any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100)):
+        return False
+    some = cells.drop_duplicates().head(200)  # They rule out most columns quickly.
+    return names_individuals(name, words_of(some)) and names_individuals(name, words_of(cells))
 
 
 def _stored_columns(source: Source) -> dict[str, Any]:

@@ -29,6 +29,7 @@ RUN = (
     "--label ill --player site --group patient --out run --runner rounds --moves 1 --set play.baseline=false "
     "--set model.personal.kind=null --set play.samples=400 --set play.measure=0"
 )
+PLAIN_BUDGET = ("data.group=null", "data.plain_split=true", "privacy={epsilon: 1, secret: false, recipe: true}")
 
 
 @pytest.fixture(autouse=True)
@@ -97,7 +98,7 @@ def test_replaced_rows_lose_their_groups_with_a_note():
 
 @pytest.mark.parametrize("file", ["t.csv", "t.npz"])
 def test_private_run_gets_no_bound_for_groups_and_no_leak_among_held_out_visits(file):
-    call(f"run {file} {RUN} --epsilon 1 --set privacy.secret=false")
+    call(f"run {file} {RUN} --epsilon 1 --set privacy.secret=false --set data.plain_split=true")
     audit = audit_run("run", shadows=8)
     assert audit.shadows == 8, audit.notes
     assert audit.budgets[0].auc is None
@@ -129,9 +130,7 @@ def test_many_rows_of_few_held_out_groups_are_not_tested(share, visits):
 @pytest.mark.parametrize(("file", "count"), [("t.csv", 1), ("once.csv", 0), ("twice.csv", 1)])
 @pytest.mark.parametrize("drop", ["[]", "[patient]"])
 def test_budget_names_a_repeated_identifier(file, count, drop):
-    _, game = built(
-        f"data.file={file}", f"data.drop={drop}", "data.group=null", "privacy={epsilon: 1, secret: false, recipe: true}"
-    )
+    _, game = built(f"data.file={file}", f"data.drop={drop}", *PLAIN_BUDGET)
     assert sum("share their patient" in caveat for caveat in privacy_caveats(game)) == count
 
 
@@ -141,7 +140,7 @@ def test_budget_names_a_declared_identifier_of_any_name_that_repeats_once(repeat
     table["akte"] = table.groupby("site").cumcount()  # Each site numbers its own patients.
     pd.concat([table, table[:repeats]]).to_csv("t.csv", index=False)
     Path("s.yaml").write_text("columns: {akte: {kind: identifier}}")
-    _, game = built("data.schema=s.yaml", "data.group=null", "privacy={epsilon: 1, secret: false, recipe: true}")
+    _, game = built("data.schema=s.yaml", *PLAIN_BUDGET)
     assert sum("share their akte" in caveat for caveat in privacy_caveats(game)) == repeats
 
 

@@ -402,6 +402,7 @@ def write_files(folder):
     for name in ("rows", "more", "groups"):
         rows = pd.DataFrame({"x": rng.normal(size=48), "y": rng.normal(size=48), "c": rng.choice(["a", "b"], 48)})
         (rows.assign(g=np.arange(48) % 4) if name == "groups" else rows).to_csv(folder / f"{name}.csv", index=False)
+    pd.concat([rows, rows]).to_csv(folder / "twice.csv", index=False)
     texts = {
         "edges.csv": "source,target\n0,1\n1,2\n2,0\n2,3\n",
         "other.csv": "source,target\n0,1\n1,2\n2,3\n",

@@ -73,6 +73,15 @@ def test_identifiers_of_rows_and_of_sites_are_no_groups():
     assert divided(speakers)[3].group is None
 
 
+def test_patients_with_one_row_at_each_site_or_in_each_file_are_told_from_independent_numbers():
+    first, other = (table(150, seed).assign(patient_id=np.arange(150) + 1, site=seed) for seed in (0, 1))
+    again = other.assign(y=first["y"])
+    assert divided(pd.concat([first, again]), player="site")[3].group == "patient_id"
+    assert scored_rows(first, other, drop=["site"]) == 150
+    with pytest.raises(ExperimentError, match="patient_id"):
+        scored_rows(first, again, drop=["site"])
+
+
 def test_postcodes_are_a_variable():
     part = divided(table().assign(zip=[f"z{95600 + k % 40}" for k in range(300)]))[3]
     assert part.group is None

@@ -47,21 +47,21 @@ def test_images_in_subfolders_and_in_a_table_of_paths():
     for file in files:
         file.parent.mkdir(parents=True, exist_ok=True)
         Image.fromarray(rng.integers(256, size=(4, 4), dtype=np.uint8)).save(file)
-    assert data("own", "--label", "folder", "--json")["preparation"]["group"] == "folder"
+    assert "30 groups of rows share their subfolder" in data("own", "--label", "folder")
     pd.DataFrame({"path": files, "label": [file.parts[1] for file in files]}).to_csv("list.csv", index=False)
     assert "left out" not in data("list.csv")
 
 
 def test_test_file_is_named_and_checked():
     table().to_csv("own/train.csv", index=False)
-    table()[:25].to_csv("own/test.csv", index=False)
+    table(2)[:25].to_csv("own/test.csv", index=False)
     table(1).to_csv("own/valid.csv", index=False)
     shown = data("own")
     assert "25 test rows in test.csv" in shown
     assert f"passed over: {Path('own/valid.csv')}" in shown
-    assert "warning" in shown
-    table(2).to_csv("own/test.csv", index=False)
-    assert "warning" not in data("own")
+    assert "warning" not in shown
+    table().to_csv("own/test.csv", index=False)
+    assert "share their features with training rows" in data("own")
     table(2).assign(a="text").to_csv("own/test.csv", index=False)
     assert "would refuse the test rows" in data("own")
 

@@ -4,6 +4,8 @@ from .sample_files import CLASSES, SCHEMA
 
 ITEMS = f"{__package__}.sample_files:NamedItems"
 BUDGET = {"privacy": {"epsilon": 4.0, "secret": False, "selection": 0}}
+PLAIN = {"plain_split": True}
+"""The setting with which stored runs keep their rows, for the cases whose rows repeat."""
 
 
 def _table(file, **keys):
@@ -79,7 +81,9 @@ ARRAYS = {
     "whole": {"data": _arrays("real", **_split("whole"))},
     "file per site": {"data": _files("npz", "real.npz", "two-classes.npz", "real-test.npz", label="y", test_share=0.2)},
     "sites with other kinds": {"data": _files("npz", "counts.npz", "bits.npz", "real.npz", label="y")},
-    "sites with other scales": {"data": _files("npz", "bytes.npz", "pixels-as-floats.npz", "bytes.npz", label="y")},
+    "sites with other scales": {
+        "data": _files("npz", "bytes.npz", "pixels-as-floats.npz", "bytes.npz", label="y", **PLAIN)
+    },
 }
 
 MEDIA = {
@@ -87,12 +91,12 @@ MEDIA = {
     "colour images": {"data": {"source": "images", "file": "sizes", "options": {"colour": True, "size": 8}}},
     "images with a budget": {"data": {"source": "images", "file": "photos", "test_share": 0.2}, **BUDGET},
     "folder per site": {"data": _files("images", "photos", "scans", "divided/test", test_share=0.2)},
-    "folder without classes": {"data": _files("images", "photos", "scans", "photos/oak")},
+    "folder without classes": {"data": _files("images", "photos", "scans", "photos/oak", **PLAIN)},
     "divided folder": {"data": {"source": "images", "file": "divided"}},
     "patches": {"data": {"source": "images", "file": "photos", "encoders": {"x": "patches"}}},
     "images in Parquet": {"data": {"source": "images", "file": "images.parquet", "label": "label"}},
     "recordings": {"data": {"source": "audio", "file": "sounds", "test_share": 0.2}},
-    "folder of texts": {"data": {"source": "text", "file": "letters", "label": "folder"}, **_model("ngram")},
+    "folder of texts": {"data": {"source": "text", "file": "letters", "label": "folder", **PLAIN}, **_model("ngram")},
     "table of texts": {"data": {"source": "text", "file": "texts.csv", "label": "tree"}, **_model("ngram")},
     "a source for each player": {
         "data": {

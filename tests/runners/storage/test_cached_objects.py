@@ -26,16 +26,17 @@ from ..cli.pictures import no_pictures as no_pictures
 LABELS = np.arange(60) % 2
 X = np.random.default_rng(0).normal(size=(60, 2)) + 20 * LABELS[:, None]
 FRAME = pd.DataFrame({"heat": X[:, 0], "state": np.array(["good", "worn"])[LABELS]})
+NEW = FRAME[:20].assign(heat=X[:20, 0] + 0.1)
 ARRAYS = {
     "topology": nx.path_graph(3),
     "changes": {"kind": "cycle", "graphs": [nx.path_graph(3), nx.cycle_graph(3)]},
-    "data": {"source": (X, LABELS), "test": (X[:20], LABELS[:20])},
+    "data": {"source": (X, LABELS), "test": (X[:20] + 0.1, LABELS[:20])},
     "model": {"kind": "conditional-gaussian"},
     "play": {"runner": "virtual", "moves": 1, "samples": 20, "measure": 20},
 }
 TABLE = {
     "topology": nx.path_graph(2),
-    "data": {"source": FRAME, "label": "state", "test": FRAME[:20]},
+    "data": {"source": FRAME, "label": "state", "test": NEW},
     "model": {"kind": "naive-bayes"},
     "play": {"moves": 1, "samples": 20, "measure": 20},
 }
@@ -78,7 +79,7 @@ def test_a_run_does_not_store_the_folder_of_the_cache_and_resumes_with_another(e
 
 @pytest.mark.exhaustive
 def test_a_study_and_a_comparison_do_not_store_the_folder_of_the_cache():
-    vary = {"topology": [nx.path_graph(2), nx.path_graph(3)], "data.test.file": [FRAME[:10], FRAME[10:20]]}
+    vary = {"topology": [nx.path_graph(2), nx.path_graph(3)], "data.test.file": [NEW[:10], NEW[10:]]}
     definition = {"experiment": TABLE, "vary": vary, "seeds": 1}
     first = study(definition, out="study", jobs=1)
     assert not first.failed

@@ -111,7 +111,7 @@ def as_test_rows(data, file, **options):
     if data["source"] == "npz" and not isinstance(file, str):
         file = table_file(file)  # Beside an archive, a test frame stands for the array x.
     test = {"file": file, **options} if isinstance(file, str) else file
-    return source_tests(prepared_data(load_experiment(content(**data, test=test)), [0, 1]))[0]
+    return source_tests(prepared_data(load_experiment(content(**data, test=test, plain_split=True)), [0, 1]))[0]
 
 
 @cache

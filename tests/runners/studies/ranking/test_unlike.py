@@ -23,8 +23,9 @@ def table(tmp_path, monkeypatch):
     kind = np.arange(200) % 2
     columns = {"site": np.repeat(SITES, 50), "u": rng.normal(4 * kind), "v": rng.normal(size=200)}
     table = pd.DataFrame(columns | {"kind": np.take(["no", "yes"], kind)})
-    table[:100].to_csv("first.csv", index=False)
-    table[100:].to_csv("second.csv", index=False)
+    new = table.assign(v=-table["v"])
+    new[:100].to_csv("first.csv", index=False)
+    new[100:].to_csv("second.csv", index=False)
     return table
 
 

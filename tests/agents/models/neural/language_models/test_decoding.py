@@ -11,8 +11,6 @@ from nashgossip.agents.models.neural import LanguageModel
 from .test_language import GPT, LLAMA, folders, over  # noqa: F401
 from .test_short_runs import SMALL, experiment  # noqa: F401
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*duplicates of training rows")
-
 
 def model_of(length=8, architecture=GPT, **options):
     return LanguageModel(over(length), model={**architecture, "initializer_range": 0.3}, **options)

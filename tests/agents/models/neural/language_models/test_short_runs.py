@@ -24,7 +24,6 @@ from .....conftest import missing_data
 
 transformers = pytest.importorskip("transformers")
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*duplicates of training rows")
 
 SMALL = {"play.samples": 20, "play.measure": 20, "model.options.steps": 3}
 

@@ -248,9 +248,9 @@ def _group_notes(prepared: PreparedData) -> list[str]:
             f"{len(keys):,} groups of rows share their {noun_of(group)}: no split separates a group, and a test of "
             "gains counts it as one row"
         )
-    group = prepared.spec.partitioning.group
-    if any(column.name == group for dataset in prepared.datasets for column in dataset.columns):
-        notes.append(left_out(str(group), "dropped", "it names the groups").note)
+    named = prepared.spec.partitioning.group
+    if any(column.name == named for dataset in prepared.datasets for column in dataset.columns):
+        notes.append(left_out(str(named), "dropped", "it names the groups").note)
     return notes
 
 

@@ -159,7 +159,7 @@ class _Splitter:
         self._searched = dict(zip(own, keyed, strict=True))
         self.datasets = {**datasets, **self._searched}
 
-        self._group = dict.fromkeys(datasets, how.group)
+        self._group: dict[int, str | None] = dict.fromkeys(datasets, how.group)
         if own and how.group is None and not spec.preprocessing.blind and not counts_rows(how.split, how.split_options):
             for (number, one), name in zip(own.items(), coarsest_keys(keyed), strict=True):
                 self._group[number] = name if one.held_out is None else None

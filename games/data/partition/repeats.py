@@ -54,7 +54,7 @@ def with_single_rows(dataset: Dataset, group: str | None) -> Dataset:
     """
     if group == ALL_FEATURES:
         raise DataSpecError(f"data.group is {group!r}, with which one row moves others despite data.blind; omit it")
-    if group in dataset.row_keys:
+    if group is not None and group in dataset.row_keys:
         first = first_of_groups(dataset.row_keys[group], dataset.owners)
         if not first.all():
             note = f"{first.sum():,} of {len(first):,} rows are used, the first of each {group}, so that ε covers it"
@@ -218,7 +218,7 @@ def _repeats(training: Sequence[Selection], scored: Sequence[Selection], name: s
     copied = _copied_share(training, keys[repeats].astype(np.uint64))
     # The more rows would be lost, the more of them must be copies.
     are_copies = lacks_new_rows or copied >= min(0.5, repeats.mean())
-    return repeats & are_copies
+    return repeats if are_copies else np.zeros_like(repeats)
 
 
 def _copied_share(selections: Sequence[Selection], repeated: NDArray[np.uint64]) -> float:

@@ -103,12 +103,11 @@ def test_an_audit_gets_the_rows_that_players_read_themselves(tmp_path):
         np.testing.assert_array_equal(game.specs[k].data["weight"], spec_sources(plan)(k)().data["weight"])
 
 
-@pytest.mark.filterwarnings("ignore:the column")
 def test_findings_are_notes_of_a_run():
-    pd.concat([TABLE.assign(a=RNG.normal(size=90), b=RNG.normal(size=90))] * 3).to_csv("rows.csv", index=False)
-    with pytest.warns(UserWarning, match="duplicates"):
+    TABLE.assign(drug=np.where(SICK, "pill", "none")).to_csv("rows.csv", index=False)
+    with pytest.warns(UserWarning, match="gives the label"):
         run = played(file="rows.csv")
-    assert any("duplicates of training rows" in note for note in run.notes)
+    assert any("gives the label" in note for note in run.notes)
 
 
 def test_new_rows_with_missing_cells_are_predicted_like_the_rows_of_the_run():

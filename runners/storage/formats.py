@@ -15,7 +15,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games.data.spec import OWN_FILES
 from ...topology._support.json_text import load_json
 from ...topology._support.values.mappings import without
 from .paths import RunPath
@@ -63,7 +62,7 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     data["options"] = without(data["options"], *_RULE_KEYS)
     if data["source"] != "synthetic":  # Before these keys, a privacy budget did not change how rows were prepared.
         data = {"declared": False, "blind": False, **data}
-    if (run is not None or study) and _has_own_data(data):  # Only `group` kept rows together.
+    if (run is not None or study) and (_has_own_data(data) or "data.file" in study):  # Only `group` kept rows together.
         data["plain_split"] = True
     model = without(content["model"], "all_variables", *_RULE_KEYS)
     if "module_training" not in rules:
@@ -205,7 +204,7 @@ def _with_stored_noise(privacy: dict[str, Any], study: str) -> dict[str, Any]:
 
 def _has_own_data(data: Mapping[str, Any]) -> bool:
     entries = [data, data["options"], *data.get("players", {}).values()]
-    return any(one.get("file") or one.get("source") in OWN_FILES or ":" in one.get("source", "") for one in entries)
+    return any(one.get("file") or one.get("hub") or ":" in one.get("source", "") for one in entries)
 
 
 def _has_budget(privacy: Mapping[str, Any]) -> bool:

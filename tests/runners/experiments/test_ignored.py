@@ -91,7 +91,9 @@ def test_a_frame_with_a_network_is_simulated(tmp_path):
     run = run_data(frame, player="site", settings=lossy, out=tmp_path / "run", progress=False)
     assert run.summary["runner"] == "virtual"
     vary = {"network": [{}, {"loss": 0.5}]}
-    found = study_data(frame, player="site", settings=settings | {"seeds": 1}, vary=vary, jobs=1, out=tmp_path / "study")
+    found = study_data(
+        frame, player="site", settings=settings | {"seeds": 1}, vary=vary, jobs=1, out=tmp_path / "study"
+    )
     assert found.table["runner"].to_pylist() == ["virtual", "virtual"]
 
 

@@ -36,7 +36,7 @@ def test_the_first_study(folder):
         "study patients.csv": "study patients.csv --moves 2 --set seeds=1 --set model.kind=naive-bayes",
         '"n": 5': '"n": 3',
         'steps": 300': 'steps": 20',
-        '"3 s"': '"0.5 s"',
+        '"3.1 s"': '"0.8 s"',
         "[0, 1]": "[0]",
         "study(plan,": "study(plan, jobs=1,",
     }

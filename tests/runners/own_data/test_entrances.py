@@ -280,6 +280,8 @@ def require_agreement(entered: Callable[..., Seen], case: Case, entrances: list[
             assert form != "dictionary" or entered(case, form, call).warned == case.as_arrays, call
         entrances = [(form, call) for form, call in entrances if form != "dictionary"]
     if case.refusal is not None:
+        if case.test is not None:  # A forecast needs no test rows.
+            entrances = [(form, call) for form, call in entrances if call != "forecast"]
         for entrance in entrances:
             with pytest.raises(ExperimentError) as error:
                 entered(case, *entrance)

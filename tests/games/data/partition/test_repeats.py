@@ -10,6 +10,7 @@ from nashgossip.games.data import SplitError
 from nashgossip.runners import ExperimentError, load_experiment
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.sections.data.loading import load_tests, prepared_data
+from nashgossip.runners.storage.formats import current_experiment
 from nashgossip.topology._support.notes import Remedy
 
 from ....notes import remedies
@@ -197,3 +198,12 @@ def test_copies_move_no_training_row_under_a_budget():
     after = divided(rows, BUDGET)
     assert np.array_equal(after[0], training)
     assert np.array_equal(after[2], test[20:])
+
+
+def test_a_stored_run_keeps_its_plain_split_and_its_file_plays_with_groups(tmp_path):
+    stored = plan(VISITS).model_dump(mode="json")
+    del stored["data"]["plain_split"]
+    stored["data"]["reading_rules"] = []
+    assert current_experiment(stored, tmp_path)["data"]["plain_split"]
+    assert current_experiment(stored, study="seeds: 2")["data"]["plain_split"]
+    assert "plain_split" not in current_experiment(stored)["data"]

@@ -27,6 +27,7 @@ from .....games.variables.variable import is_text
 from .....topology import require_name
 from .....topology._support.cache import cache_folder
 from .....topology._support.file_locks import has_file_locks
+from .....topology._support.ignored import report_ignored
 from ...describing.description import Description, Options
 from ...protocol import Source
 from ..pretrained import PretrainedError, loading, without_progress
@@ -109,8 +110,8 @@ class LanguageModel(TorchModel[nn.Module]):
         sampler: the method of sampling a token, `gumbel` or `cumulative`. Both methods are exact. `gumbel`, the method
             of transformers, uses one random number per vocabulary entry, so that rounding errors rarely change a text.
             `cumulative` uses one random number per sampled token, and is much faster on a CPU.
-        generation: arguments of `transformers.GenerationConfig`, such as `top_k`, `min_p` or `num_beams`. If it is
-            given, the sampler is `gumbel`. Tokens are sampled unless there are several beams, `top_k` is off unless it
+        generation: arguments of `transformers.GenerationConfig`, such as `top_k`, `min_p` or `num_beams`. It needs
+            the sampler `gumbel`. Tokens are sampled unless there are several beams, `top_k` is off unless it
             is given, and of the model's own settings only its end tokens are used.
         prompts: a list of texts that the model continues. Each is used once, in random order, before any is repeated.
         public_prompts: whether a generated row begins with its prompt. By default the prompts count as private text,
@@ -196,6 +197,8 @@ class LanguageModel(TorchModel[nn.Module]):
         name = type(model).__name__ if isinstance(model, nn.Module) else model
         self._decoder = Decoder(self.network, self._tokens, [""] if prompts is None else prompts, public=public_prompts)
         options = {"temperature": float(temperature), "top_p": top_p, **(generation or {})}
+        if sampler == "cumulative" and generation:
+            report_ignored("model.options.sampler", "the option sampler has no effect beside generation; leave it out")
         cumulative = sampler == "cumulative" and not generation
         self._decoder.configure(options, self._text.size, self._context, cumulative=cumulative)
         _require_causal(self.network, self._tokens, name, self.device)

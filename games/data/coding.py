@@ -82,9 +82,11 @@ class Scale:
         """Returns whether `new`, the scale of a number of further rows, can be this one."""
         own = self.coarse()
         peak = max(own.high, -own.low)
+        if not peak or not new.typical:  # Zeros, which also stand for missing values, have no scale.
+            return True
         if own.low == 0 and new.low < -_OVERSHOOT * peak:
             return False
-        if peak and new.typical and not own.faintest / _NEAR <= new.typical <= _NEAR * peak:
+        if not own.faintest / _NEAR <= new.typical <= _NEAR * peak:
             return False
         is_comparable = rows >= _ENOUGH or own.intensities or new.intensities
         return not (is_comparable and new.differs(self))

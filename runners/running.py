@@ -10,12 +10,14 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from ..games.data.readers.parsed_files import parsing_once
+from ..topology._support.user_code.identity import accepting_side_effects
 from .after_play.fulfilling import Fulfilled, fulfil
 from .after_play.price_of_privacy import WithoutBudget
 from .experiments.conditions import require_effect, require_game, require_play, review_settings
 from .experiments.derived.notice import tell_caller
 from .experiments.drafting.draft import Draft
 from .experiments.experiment import Experiment
+from .experiments.files.code_record import code_identities, record_code
 from .experiments.files.loading import load_experiment
 from .experiments.files.python_values import Settings
 from .experiments.parallel.choice import with_chosen_engine, with_parallel_advice
@@ -96,6 +98,8 @@ def start_run(
         draft, experiment = source, source.experiment()
     else:
         draft, experiment = None, source
+    stack.enter_context(accepting_side_effects())
+    code = code_identities(experiment)
     require_game(experiment)
     require_play(experiment)
     require_effect(review_settings(experiment))  # These need no data, which may take long to read.
@@ -112,7 +116,9 @@ def start_run(
     if Request.POOLED in requests:
         require_pooling(ready)
     without_budget = WithoutBudget(experiment) if requests and has_comparable_scores(ready) else None
-    return Started(ready, stack.enter_context(new_run(ready, out, requests)), draft, without_budget)
+    run = stack.enter_context(new_run(ready, out, requests))
+    record_code(run.folder, code)
+    return Started(ready, run, draft, without_budget)
 
 
 def prepare_run(stack: contextlib.ExitStack, experiment: Experiment, out: RunPath | str | None = None) -> Prepared:

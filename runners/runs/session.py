@@ -12,7 +12,6 @@ from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
-from ...topology._support.user_code.identity import accepting_side_effects
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
@@ -26,7 +25,6 @@ from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
 from ..experiments.conditions import stand_in_warning
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
-from ..experiments.files.code_record import record_code
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.hub_record import record_revisions
 from ..experiments.files.input_record import record_inputs
@@ -109,9 +107,7 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
             record_encoders(run.folder, ready.experiment)
             _record_inputs(run, ready.experiment)
             record_revisions(run.folder, ready.experiment)
-            with accepting_side_effects():
-                record_code(run.folder, ready.experiment)
-                yield run
+            yield run
         except BaseException:
             writer.discard()
             raise
@@ -192,7 +188,6 @@ class Session:
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
         write_consent(folder)
         _record_inputs(self.run, self._experiment)
-        record_code(folder, self._experiment)
 
     def play(self) -> Outcome:
         """Plays the run to its end, and writes its results.

@@ -49,6 +49,7 @@ def resume(
     """
     from ...answers.wording import outcome_label
     from ...experiments.conditions import ignored_in, require_effect, review_settings
+    from ...experiments.files.code_record import code_identities, record_code
     from ...experiments.files.loading import load_stored
     from ...running import prepare_run
     from ...runs.continuing import require_same_rules
@@ -81,7 +82,9 @@ def resume(
         with term.request():
             changes = overrides(settings, {"play.moves": moves, "cluster.address": address})
             experiment = load_stored(stored.folder, changes, to_play=True, may_be_repaired=not stored.ended)
+            code = code_identities(experiment)
             ready = prepare_run(stack, experiment)
+            record_code(stored.folder, code)
             accepted = dict.fromkeys(ignored_in(review_settings(stored.experiment)))
             require_effect(review_settings(ready.experiment), accepted)
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)

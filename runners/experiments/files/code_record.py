@@ -1,7 +1,7 @@
 """The file `code.json`, by which later commands notice that the user's classes and functions have changed."""
 
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -20,19 +20,30 @@ _FILE = "code.json"
 _LOG = logging.getLogger(__name__)
 
 
-def record_code(directory: RunPath, experiment: Experiment) -> None:
-    """Stores the identity of each of the `plug_ins` in a run that is about to play.
+def code_identities(
+    experiment: Experiment, is_needed: Callable[[str], bool] = lambda key: True
+) -> dict[str, CodeIdentity]:
+    """Identifies the `plug_ins` other than encoders. Call it before the code, which may fill its global variables."""
+    without_encoders = with_encoder_references(experiment, lambda key, given: "")
+    return {name: identify(code, is_trained=True) for name, code in plug_ins(without_encoders, is_needed).items()}
+
+
+def record_code(directory: RunPath, identities: Mapping[str, CodeIdentity]) -> None:
+    """Stores the `code_identities` in a run that is about to play.
 
     An unfinished run may be resumed after its code was repaired. A warning then names what has changed.
     """
     file = directory / _FILE
     record = _read(file)
-    for name, code in _identities(experiment, lambda key: True).items():
-        if name in record and has_changed(name, code, record[name], directory):
+    new = {}
+    for name, code in identities.items():
+        if name not in record:
+            new[name] = code_entry(code)
+        elif has_changed(name, code, record[name], directory):
             _LOG.warning("%s has changed since %s was played, which continues with its new form", name, directory)
-        record[name] = code_entry(code)
-    if record:
-        write_json(file, record)
+            new[name] = code_entry(code)
+    if new:
+        write_json(file, record | new)
 
 
 def require_same_code(experiment: Experiment, directory: RunPath, is_needed: Callable[[str], bool]) -> None:
@@ -43,7 +54,7 @@ def require_same_code(experiment: Experiment, directory: RunPath, is_needed: Cal
     """
     file = directory / _FILE
     if record := _read(file):
-        for name, code in _identities(experiment, is_needed).items():
+        for name, code in code_identities(experiment, is_needed).items():
             if name in record and has_changed(name, code, record[name], directory):
                 raise changed_code(name, file)
 
@@ -98,12 +109,6 @@ def plug_ins(experiment: Experiment, is_needed: Callable[[str], bool]) -> dict[s
         elif key.startswith("model.") and is_weights_file(name):
             found[name] = name
     return found
-
-
-def _identities(experiment: Experiment, is_needed: Callable[[str], bool]) -> dict[str, CodeIdentity]:
-    """Identifies the `plug_ins` other than encoders, which `encoder_record` checks."""
-    without_encoders = with_encoder_references(experiment, lambda key, given: "")
-    return {name: identify(code, is_trained=True) for name, code in plug_ins(without_encoders, is_needed).items()}
 
 
 def _read(file: RunPath) -> dict[str, Any]:

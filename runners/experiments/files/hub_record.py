@@ -18,7 +18,7 @@ _REVISIONS = "revisions"
 """An optional key of `about.json`. It holds the commit of each of the `hub_models`."""
 
 _TOKENIZER_FILES = ["*.json", "*.txt", "*.model", "*.jinja", "*.tiktoken"]
-_WEIGHT_FILES = ["model*.safetensors", "adapter_model.safetensors", "*diffusion_pytorch_model.safetensors"]
+_WEIGHT_FILES = ["model*.safetensors", "*diffusion_pytorch_model.safetensors"]
 
 _BUILT_IN = re.compile(r"tiny(-\d+)?(-sevens)?")
 """The names of the language models that are trained on first use."""

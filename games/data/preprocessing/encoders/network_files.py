@@ -4,8 +4,8 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-_CONFIGS = ("config.json", "adapter_config.json", "model_index.json", "tokenizer_config.json")
-"""The files of which a network, an adapter, a pipeline of diffusers and a tokenizer each have one."""
+_CONFIGS = ("config.json", "model_index.json", "tokenizer_config.json")
+"""The files of which a network, a pipeline of diffusers and a tokenizer each have one."""
 
 
 def network_file(name: str, revision: str | None, file: str) -> Path | None:

@@ -163,6 +163,14 @@ def test_what_the_code_changes_itself_and_the_state_of_a_generator_are_no_edits(
         rows(run)
 
 
+def test_what_a_trial_fit_changes_before_play_is_no_edit(notebook):
+    counting = "Bayes.fit = lambda self, X, y: FITS.append(1) or GaussianNB.fit(self, X, y)"
+    execute(counting)
+    run = played("naive-bayes", **{"model.personal.kind": notebook.Bayes})
+    execute(f"{CELL}\n{counting}")
+    classify(run, "t.csv", player=0)
+
+
 def test_a_changed_file_of_weights_is_refused(notebook):
     np.save("scale.npy", 1.0)
     run = played(notebook.Loading, **{"model.options.weights": "scale.npy"})

@@ -77,7 +77,7 @@ def test_classify_applies_the_threshold_and_keeps_the_probabilities():
     table = patients()
     estimator = FixedThresholdClassifier(pipeline([0], [1, 3]), threshold=0.15, pos_label="no")
     run_experiment(experiment(estimator, table), out="run", progress=False)
-    table[["pulse", "age", "ward"]].to_csv("new.csv", index=False)
+    table.drop(columns="ill").to_csv("new.csv", index=False)
     frame = classify("run", "new.csv", player=0, with_class=True)
     expected = list(np.where(frame["no"] >= 0.15, "no", "yes"))
     assert list(frame["class"]) == expected != list(classify("run", "new.csv", player=0).idxmax(axis=1))

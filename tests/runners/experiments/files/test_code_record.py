@@ -164,10 +164,10 @@ def test_what_the_code_changes_itself_and_the_state_of_a_generator_are_no_edits(
 
 
 def test_what_a_trial_fit_changes_before_play_is_no_edit(notebook):
-    counting = "Bayes.fit = lambda self, X, y: FITS.append(1) or GaussianNB.fit(self, X, y)"
-    execute(counting)
+    execute("Bayes.fit = lambda self, X, y: FITS.append(1) or GaussianNB.fit(self, X, y)")
     run = played("naive-bayes", **{"model.personal.kind": notebook.Bayes})
-    execute(f"{CELL}\n{counting}")
+    assert notebook.FITS
+    notebook.FITS.clear()  # As in a new process.
     classify(run, "t.csv", player=0)
 
 

@@ -45,7 +45,7 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     """
     with reporting_ambiguities(), collecting_ignored() as of_models:
         game, prepared, derived = game_and_data(experiment)
-    require_effect(review_settings(experiment) | of_models)
+    require_effect({**review_settings(experiment), **of_models})
     if prepared is not None:
         warn_of(findings_of(prepared))
         tell_caller(target_notice(prepared.preprocessors))

@@ -33,6 +33,8 @@ BREAKS = {
     "Rows that would be misread are refused.": ["predict and data.test with a missing column or on another scale"],
     "Changed code gives other rows than were scored.": ["generate and predict after an edit"],
     "An output could replace any file of the user's.": ["outputs at the path of another file"],
+    "A result would be labelled with a setting that it lacks.": ["settings without effect"],
+    "Scores on rows that repeat training rows are too high.": ["data.group: null", "test rows that are not new"],
     "The benchmark has one suite.": ["bench --suite"],
 }
 """The reason for each deliberate break, and what it breaks."""

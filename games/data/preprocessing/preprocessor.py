@@ -85,10 +85,7 @@ class Preprocessor:
         present = set(map(key_of, (*rows.batch.space.names, *columns)))
         needed = [v.name for v in self.template.batch.space if v.gap_of is None and v.name not in optional]
         lacking = [name for name in needed if key_of(name) not in present]
-        if lacking and raw.source.kind in (
-            "table",
-            "npz",
-        ):
+        if lacking and raw.source.kind in ("table", "npz"):
             raise DatasetCorrupt(
                 f"{rows.name} lacks {abridged(lacking, 12)}; name its columns or arrays like the private ones, and "
                 "give unknown values as empty cells or NaN"

@@ -168,7 +168,9 @@ def _fleet(features: Iterable[str], ignored: Iterable[str]) -> Support:
 
 ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
     "virtual": {
-        "asynchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "network.read_at"}),
+        "asynchronous": _engine(
+            "virtual", _VIRTUAL | _CHANGES | {"changes.kind", "network.read_at"}, ["play.deadline"]
+        ),
         "synchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "play.deadline"}, ["network.read_at"]),
         "neighbours": _engine("virtual", _VIRTUAL | {"play.mode=neighbours", "play.deadline"}, ["network.read_at"]),
     },

@@ -128,7 +128,7 @@ class Experiment(Section):
         if not isinstance(value, dict) or not isinstance(value.get("play", {}), dict):
             return value
         play = value.get("play", {})
-        if value.get("network"):
+        if needs_simulation(value):
             play = {"runner": runner_of(value), **play}
         if exchange_of(value) == "fedavg" and play.get("runner") in ("virtual", "ray"):
             play = {"mode": "synchronous", **play}
@@ -181,11 +181,19 @@ def with_all_given(experiment: Experiment) -> Experiment:
 
 
 def runner_of(content: Mapping[str, Any]) -> Any:
-    """Returns the engine of an experiment's mapping. By default it is `virtual` with a network, and else `rounds`."""
+    """Returns the engine of an experiment's mapping. By default it is `virtual` if it `needs_simulation`."""
     play = content.get("play")
     if isinstance(play, dict) and "runner" in play:
         return play["runner"]
-    return "virtual" if content.get("network") else "rounds"
+    return "virtual" if needs_simulation(content) else "rounds"
+
+
+def needs_simulation(content: Mapping[str, Any]) -> bool:
+    """Returns whether the mapping of an experiment has a network, a limit of time, or a barrier among neighbours."""
+    play = content.get("play")
+    if isinstance(play, dict) and (play.get("time_limit") or play.get("deadline") or play.get("mode") == "neighbours"):
+        return True
+    return bool(content.get("network"))
 
 
 def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:

@@ -341,7 +341,8 @@ def _build_virtual(experiment: Experiment, game: Game, timeline: Timeline | None
     network.require_players(game.players, edges_of(game, changes))
     for role, duration in network.durations():
         duration.load(role)
-    return Virtual(network, changes, every, settings.mode, settings.deadline, time_limit=_end_of_play(experiment, game))
+    deadline = None if settings.mode == "asynchronous" else settings.deadline  # Other trials of a study may use it.
+    return Virtual(network, changes, every, settings.mode, deadline, time_limit=_end_of_play(experiment, game))
 
 
 def _end_of_play(experiment: Experiment, game: Game) -> float | None:

@@ -26,7 +26,7 @@ def require_mode(mode: str, deadline: float | None, *, changing: bool) -> None:
     if deadline is not None and not 0 < deadline < math.inf:
         raise ValueError(f"deadline is {deadline}, expected a finite time above 0")
     used = {"play.deadline": deadline is not None, "changes.kind": changing}
-    Usage(Setup("virtual", mode), settings=[name for name in used if used[name]]).require_support()
+    Usage(Setup("virtual", mode), settings=[name for name in used if used[name]]).check()
 
 
 class Waiting:

@@ -227,7 +227,7 @@ def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str]
     applied |= graph
     runner = runner_of(applied)
     if runner != runner_of(content):
-        applied = with_settings(_used_by(content, runner), settings) | graph
+        applied = with_settings(_moved_to(runner, content), settings) | graph
     return _validated(applied, search, source)
 
 
@@ -272,9 +272,10 @@ def file_name(where: RunPath) -> str:
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
 
 
-def _used_by(content: dict[str, Any], runner: Any) -> dict[str, Any]:
-    """Returns the mapping of an experiment without the keys that only tell another engine how to execute it."""
-    unused = {key for key in EXECUTION_KEYS if not runner_uses(str(runner), key)}
+def _moved_to(runner: Any, content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of an experiment without the keys that tell its own engine, but not `runner`, how to run."""
+    own = str(runner_of(content))
+    unused = {key for key in EXECUTION_KEYS if runner_uses(own, key) and not runner_uses(str(runner), key)}
     kept = without(content, *unused)
     if isinstance(kept.get("play"), dict):
         kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}

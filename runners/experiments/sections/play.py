@@ -21,7 +21,9 @@ class PlaySection(Section):
     """The engine and its settings."""
 
     runner: str = key(
-        "rounds", "The [engine](../explanation/engines.md); `virtual` if `network` is given.", label="engine"
+        "rounds",
+        "The [engine](../explanation/engines.md); `virtual` if a network or a limit of time is given.",
+        label="engine",
     )
     moves: int = key(
         200,

@@ -14,7 +14,7 @@ from ....topology._support.names import did_you_mean
 from ....topology._support.notes import has_kind
 from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
-from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.experiment import Experiment, ExperimentError, needs_simulation
 from ...experiments.files.built_in import built_in_names, built_in_text
 from ...experiments.files.loading import (
     experiment_names,
@@ -352,7 +352,7 @@ class StudyFile(Section):
         """
         content = self._written_out()
         variants = {**content["variants"], **self.variants}
-        if self._leaves_engine_of_network_open(variants):  # All trials share it, also those without a network.
+        if self._leaves_simulator_open(variants):  # All trials share it, also those without a network.
             content = self._written_out("play.runner=virtual")
         content["variants"] = variants
         kind = content["model"].get(DEFAULT_KIND, content["model"].get("kind"))
@@ -380,11 +380,11 @@ class StudyFile(Section):
         names_family = any(isinstance(model, dict) and model.get("family") for model in of_models)
         return not names_family and any(exchanges_models(one.nested) for one in settings)
 
-    def _leaves_engine_of_network_open(self, variants: Mapping[str, Any]) -> bool:
-        """Returns whether some trials have a network, and neither the study nor its experiment names an engine."""
+    def _leaves_simulator_open(self, variants: Mapping[str, Any]) -> bool:
+        """Returns whether some trials need a simulation, and neither the study nor its experiment names an engine."""
         settings = [one.nested for one in self._settings(variants)]
         plays = [one["play"] for one in settings if isinstance(one.get("play"), dict)]
-        if any("runner" in play for play in plays) or not any(one.get("network") for one in settings):
+        if any("runner" in play for play in plays) or not any(map(needs_simulation, settings)):
             return False
         return "runner" not in self._loaded().play.model_fields_set
 

@@ -9,6 +9,7 @@ from ...experiments.engine_settings import engine_uses
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.inputs import Input
 from ...experiments.sections.model.devices import devices_of
+from ...experiments.sections.section import given
 from ..checks.extras import missing_extras
 from ..checks.obstacles import Obstacles, obstacles_of
 from ..definition.study_file import StudyFile
@@ -70,9 +71,19 @@ class Plans:
             self.with_actors[point] = experiment
         else:
             self.devices[point] = devices_of(experiment)
-        self.reviews.append(review_settings(experiment))
+        self.reviews.append(review_settings(experiment) | _review_of_modes(self.file, experiment))
         self.keys_of_games[point] = keys_of_games(experiment)
         if warning := stand_in_warning(experiment):
             self.stand_ins.add(warning)
         self.player_metrics.update(experiment.play.metrics)
         self.player_references.extend(experiment.play.metrics.values())
+
+
+def _review_of_modes(file: StudyFile, experiment: Experiment) -> Review:
+    """Finds out whether a study that compares modes would play the same game in each."""
+    if not any(len(file.vary.get(key, ())) > 1 for key in ("play.mode", "mode")):
+        return {}
+    play = experiment.play
+    if play.runner in ("rounds", "virtual") and not given(experiment.network) and play.deadline is None:
+        return {"play.mode": "play.mode has no effect: all players move together; set network.compute or a latency"}
+    return {"play.mode": None}

@@ -103,7 +103,7 @@ def test_the_engine_object_checks_its_options():
         Cluster(clock="simulate")
     with pytest.raises(ValueError, match="the clock is 'real', but a network needs simulated time"):
         Cluster(network=Network(), clock="real")
-    with pytest.raises(ValueError, match="does not support a deadline; use the mode 'synchronous'"):
+    with pytest.raises(ValueError, match="a deadline has no effect: .*; use the mode 'synchronous'"):
         Cluster(deadline=2)
     with pytest.raises(ValueError, match="in simulated time does not support the failure policy `skip`"):
         Cluster(Deployment(on_failure="skip"), network=Network()).require(build_game(ring()))

@@ -35,6 +35,7 @@ from ..cli.pictures import no_pictures as no_pictures
 
 EVENTS = "changes.events=[[2.0, '0', leave]]"
 NO_KIND = "changes.events has no effect: changes.kind is 'none'; set changes.kind=membership, or leave it out"
+MODES = {"play.mode": ["synchronous", "asynchronous"]}
 TINY = {"play.moves": 2, "play.samples": 10, "play.measure": 0}
 
 
@@ -80,6 +81,7 @@ def test_a_built_in_experiment_loses_the_keys_that_the_settings_leave_idle():
 def test_a_network_chooses_the_engine_unless_one_is_named():
     assert load_experiment("ring").play.runner == "rounds"
     assert load_experiment("ring", ["network.loss=0.2"]).play.runner == "virtual"
+    assert load_experiment("ring", ["play.time_limit=5"]).play.runner == "virtual"
     assert load_experiment("ring", ["network.loss=0.2", "play.runner=ray"]).play.runner == "ray"
     assert load_experiment("ring", ["network.loss=0.2", "play.exchange=fedavg"]).play.mode == "synchronous"
 
@@ -95,6 +97,8 @@ def test_a_frame_with_a_network_is_simulated(tmp_path):
         frame, player="site", settings=settings | {"seeds": 1}, vary=vary, jobs=1, out=tmp_path / "study"
     )
     assert found.table["runner"].to_pylist() == ["virtual", "virtual"]
+    with pytest.raises(ValueError, match="play.rate has no effect"):
+        study_data(frame, player="site", settings=settings | {"play.rate": 3}, vary=vary, out=tmp_path / "other")
 
 
 @pytest.mark.parametrize(
@@ -112,6 +116,7 @@ def test_a_frame_with_a_network_is_simulated(tmp_path):
         ("ring", ["observe.wandb={enabled: false, project: other}"], "observe.wandb.project"),
         ("ring", ["topology.arguments.n=2", "defence={clip: 0.5, players: {0: {}, 1: {}}}"], "defence.clip"),
         ("ring", ["play.rate=5"], "play.rate"),
+        ("ring", ["play.deadline=2"], "play.deadline"),
         ("ring", ["play.runner=virtual", "play.workers=2"], "play.workers"),
         ("ring", ["play.runner=virtual", "cluster.cpus=1"], "cluster.cpus"),
         ("ring", ["play.runner=fleet", "play.patience=5"], "play.patience"),
@@ -242,6 +247,8 @@ def test_a_study_warns_once_of_a_setting_that_is_replaced(tmp_path, vary, more, 
     [
         ("gossip.echo", {"gossip.echo": 0.2}, {"play.exchange": ["fedavg"]}, {"play.exchange": ["fedavg", "data"]}),
         ("privacy.delta", {"privacy.delta": 1e-4}, {}, {"privacy": [{}, {"epsilon": 1, "delta": 1e-4, "clip": 3}]}),
+        ("play.mode", {}, MODES, MODES | {"network.compute.kind": ["exponential"]}),
+        ("play.deadline", {"play.deadline": 1.5}, {}, MODES),
         ("conduct.share", {"conduct.behaviour.kind": "free-rider"}, {"conduct.share": [0.01]}, {"share": [0.01, 0.3]}),
     ],
 )

@@ -20,7 +20,9 @@ _FEWEST_STEPS, _MOST_STEPS = 10, 50
 def _training_options(spec: PlayerSpec, options: Mapping[str, Any], rows: int) -> Options:
     """Returns the options that are not given. The sampler `cumulative` is chosen because it is faster on a CPU."""
     steps = _BYTES_PER_MOVE // (_BATCH * spec.variables.variables[0].size)
-    derived = {"steps": min(max(steps, _FEWEST_STEPS), _MOST_STEPS), "batch": _BATCH, "sampler": "cumulative"}
+    derived: dict[str, Any] = {"steps": min(max(steps, _FEWEST_STEPS), _MOST_STEPS), "batch": _BATCH}
+    if not options.get("generation"):
+        derived["sampler"] = "cumulative"
     return without(derived, *options) | fine_tuning_options(spec, options, rows)
 
 

@@ -33,6 +33,9 @@ _TAIL = 0.03
 _BEND = 0.5
 """The distance from the bulk, relative to its width, at which outliers begin to be compressed."""
 
+_FAR = 4
+"""The distance from the centre of the bulk, relative to its width, from which a pixel may be saturated."""
+
 
 class Bulk(NamedTuple):
     """The interval that holds most values of an array. Those outside it are compressed logarithmically."""
@@ -48,12 +51,27 @@ class Bulk(NamedTuple):
         return Bulk(float(low), float(high)) if 0 < high - low < _NARROW * whole else None
 
     def compressed(self, values: NDArray[Any]) -> NDArray[Any]:
-        """Returns the values with the outliers moved close to the bulk."""
-        return self._with_excess(values, np.log1p)
+        """Returns the values, `[n, *shape]`, without isolated saturated pixels, and with other outliers compressed."""
+        return self._with_excess(self._without_saturated(values), np.log1p)
 
     def restored(self, values: NDArray[Any]) -> NDArray[Any]:
-        """The inverse of `compressed`."""
+        """Undoes the compression of outliers."""
         return self._with_excess(values, np.expm1)
+
+    def _without_saturated(self, values: NDArray[Any]) -> NDArray[Any]:
+        """Replaces each far extreme value that has at most one such neighbour by the median around it.
+
+        A network cannot predict where these pixels are, and would spread their variance over all others.
+        """
+        from scipy import ndimage
+
+        is_far = np.abs(values - (self.low + self.high) / 2) > _FAR * (self.high - self.low)
+        is_saturated = is_far & ((values == values.max()) | (values == values.min()))
+        window = (1, *(3 if size > _FEW_SLICES else 1 for size in values.shape[1:]))
+        is_isolated = is_saturated & (ndimage.convolve(is_far.astype(int), np.ones(window, int), mode="constant") <= 2)
+        if not is_isolated.any():
+            return values
+        return np.where(is_isolated, ndimage.median_filter(values, window, mode="mirror"), values)
 
     def _with_excess(self, values: NDArray[Any], function: np.ufunc) -> NDArray[Any]:
         unit = _BEND * (self.high - self.low)

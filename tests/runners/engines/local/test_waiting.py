@@ -240,7 +240,6 @@ def test_the_replay_predicts_the_error_of_a_run_that_waits(way):
     ("settings", "message"),
     [
         (["play.runner=rounds", "play.mode=neighbours"], "set play.runner=virtual"),
-        (["play.runner=virtual", "play.deadline=2"], "in the mode 'asynchronous' does not support"),
         (["play.runner=rounds", "play.deadline=2"], "play.runner=virtual"),
         (
             ["play.runner=virtual", "play.mode=neighbours", "changes.kind=rewiring"],

@@ -113,11 +113,15 @@ def test_pixels_beside_an_amount_stay_in_their_range(pixels, white):
 
 @pytest.mark.parametrize("unit", [1.0, 1 / 65535])
 @pytest.mark.parametrize("outlier", [65535, -32768])
-def test_a_few_saturated_pixels_do_not_squeeze_a_scan(outlier, unit):
+def test_isolated_saturated_pixels_are_filled_in_and_a_bright_spot_is_kept(outlier, unit):
     scans = 150 * DIGITS + 200 + 20 * normal(8, 8)
-    is_outlier = uniform(8, 8) < 0.002
-    encoder, rows, encoded = fitted([unit * np.where(is_outlier, outlier, scans)])
-    assert np.ptp(encoded[:, 0][~is_outlier]) > 1 / 3
+    is_saturated = uniform(8, 8) < 0.002
+    is_saturated[0] = False
+    scans[0, 3:5, 3:5] = outlier
+    encoder, rows, encoded = fitted([unit * np.where(is_saturated, outlier, scans)])
+    assert np.ptp(encoded[1:]) > 1 / 3
     restored = RowArray(Space((Variable("x", "real", (8, 8)),)), None)
     restored.load(encoder.state())
-    np.testing.assert_allclose(restored.decode(encoded, {})["x"], rows, rtol=1e-4, atol=0.01 * unit)
+    decoded = restored.decode(encoded, {})["x"]
+    np.testing.assert_allclose(decoded[~is_saturated], rows[~is_saturated], rtol=1e-4, atol=0.01 * unit)
+    assert np.abs(decoded[is_saturated]).max() <= unit * scans[1:].max()

@@ -97,6 +97,21 @@ class Scale:
         return f"values from {self.low:.3g} to {self.high:.3g}"
 
 
+def sizes_of(numbers: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Returns the absolute values that show the scale of a column: those other than 0, if they are enough and vary."""
+    sizes = np.abs(numbers[np.abs(numbers) > 0])
+    return sizes if len(sizes) >= _ENOUGH and sizes.min() < sizes.max() else sizes[:0]
+
+
+def limits_of(sizes: NDArray[np.float64]) -> tuple[float, float]:
+    """Returns the powers of two between which the median of further sizes on the same scale must lie.
+
+    >>> limits_of(np.array([45.0, 80.0, 115.0]))
+    (8.0, 512.0)
+    """
+    return _power_of_two(sizes.min(), np.floor) / _NEAR, _power_of_two(sizes.max(), np.ceil) * _NEAR
+
+
 def _power_of_two(value: float, rounded: Callable[[float], float]) -> float:
     return float(2.0 ** rounded(np.log2(value))) if value > 0 else 0.0
 
@@ -114,12 +129,14 @@ class Coding:
         scales: the scale of each array variable, by name.
         decimal: the decimal separator of a table, if its cells or its options show one.
         orders: the names of the columns of the arrays that were frames, by which further frames are ordered.
+        limits: the `limits_of` each numeric column whose scale is checked in further rows, by name.
     """
 
     classes: Mapping[str, int] = field(default_factory=dict)
     scales: Mapping[str, Scale] = field(default_factory=dict)
     decimal: str | None = None
     orders: ColumnOrders = ()
+    limits: Mapping[str, Sequence[float]] = field(default_factory=dict)
 
 
 def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ..variables.variable import Units, Variable
-from .dates import date_text
+from .dates import date_text, is_in_utc
 
 _EXACT_DIGITS = 15  # float64 represents every whole number of this length
 _LARGEST_LOGARITHM = 700.0  # keeps exp() within the range of float64
@@ -168,6 +168,13 @@ def column_of(variable: Variable, columns: Iterable[Column]) -> Column:
 def has_plain_numbers(column: Column) -> bool:
     """Returns whether the numbers of a numeric column have no unit, and stand for neither dates nor durations."""
     return column.date is None and column.pattern == "{}" and not column.dtype.startswith("duration")
+
+
+def zone_of(column: Column) -> str:
+    """Returns the time zone whose local times a column holds, or an empty string if that is unknown."""
+    if column.dtype.startswith("datetime["):
+        return column.dtype.removeprefix("datetime[").removesuffix("]")
+    return "UTC" if is_in_utc(column.date) else ""
 
 
 def on_scale(column: Column, numbers: Any) -> Any:

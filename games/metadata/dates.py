@@ -10,6 +10,11 @@ DAY = 86_400
 _FIRST_SECOND, _LAST_SECOND = ((end - EPOCH) // timedelta(seconds=1) for end in (datetime.min, datetime.max))
 
 
+def is_in_utc(form: str | None) -> bool:
+    """Returns whether a date format ends in UTC, as it does after times with offsets were parsed."""
+    return form is not None and form.endswith(("%SZ", "%MZ", ":00Z", " UTC"))
+
+
 def date_text(days: float, form: str) -> str:
     """Formats a number of days since 1970 as a date, rounded to the smallest time unit that the format shows.
 

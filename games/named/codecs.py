@@ -1,6 +1,7 @@
 """Converts the values of one variable to those of the user's data, and back."""
 
 from abc import ABC, abstractmethod
+from datetime import datetime
 from numbers import Real
 from typing import Any, final
 
@@ -8,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.phrases import first_names
-from ..metadata.columns import Column, on_scale, resolution
+from ..metadata.columns import Column, on_scale, resolution, zone_of
 from ..metadata.dates import CLOCKS, DAY
 from ..metadata.texts import decode_texts, encode_texts
 from ..variables.checked_values import Operand
@@ -138,9 +139,22 @@ class Times(Codec):
 
     def _times(self, values: Any, ordered: bool = False) -> NDArray[Any]:
         """Converts times of any type, and dates in ISO format. NumPy would read numbers as milliseconds."""
-        if np.size(values) and np.asarray(values).dtype.kind in "biuf":
+        times = np.asarray(values)
+        if times.size and times.dtype.kind in "biuf":
             raise BatchError("type", f"{self.name!r} holds times, expected a {type(self._zero).__name__} and no number")
-        return np.asarray(values, self._zero.dtype)
+        if times.dtype.kind in "OU":
+            times = np.frompyfunc(self._local, 1, 1)(times)
+        return np.asarray(times, self._zero.dtype)
+
+    def _local(self, time: Any) -> Any:
+        """Converts a time with an offset or zone to the column's local time. NumPy would convert it to UTC."""
+        import pandas as pd
+
+        if not isinstance(time, str | datetime) or pd.Timestamp(time).tz is None:
+            return time
+        if not (zone := zone_of(self._column)):
+            raise BatchError("type", f"{self.name!r} has no time zone, but {time} has one; give local time without it")
+        return pd.Timestamp(time).tz_convert(zone).tz_localize(None)
 
 
 @final

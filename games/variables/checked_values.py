@@ -1,6 +1,8 @@
 """Arrays that check what they are compared with."""
 
 from collections.abc import Callable
+from datetime import datetime
+from functools import partialmethod
 from typing import Any, TypeAlias, final
 
 import numpy as np
@@ -44,6 +46,17 @@ class CheckedValues(np.ndarray[Any, Any]):
     def copy(self, order: Any = "C") -> Any:
         """Returns a writeable copy with the same check."""
         return checked(np.array(self, order=order), self.operand)
+
+    def _compare(self, method: str, other: Any) -> Any:
+        """Wraps a time in an array, because NumPy leaves comparisons with a pandas `Timestamp` to pandas."""
+        return getattr(super(), method)(np.asarray(other) if isinstance(other, datetime) else other)
+
+    __eq__: Any = partialmethod(_compare, "__eq__")
+    __ne__: Any = partialmethod(_compare, "__ne__")
+    __lt__: Any = partialmethod(_compare, "__lt__")
+    __le__: Any = partialmethod(_compare, "__le__")
+    __gt__: Any = partialmethod(_compare, "__gt__")
+    __ge__: Any = partialmethod(_compare, "__ge__")
 
     def _compared(self, other: Any, ordered: bool) -> Any:
         if isinstance(other, CheckedValues) or self.operand is None:

@@ -296,7 +296,7 @@ def current_preprocessors(stored: Mapping[str, Any], *, reads_texts: bool) -> di
     fitted = []
     for entry in stored["fitted"]:
         scales = {name: [0.0, 1.0, typical, True] for name, typical in entry.get("pixels", {}).items()}
-        fitted.append({"orders": [], "scales": scales, **entry})
+        fitted.append({"orders": [], "limits": {}, "scales": scales, **entry})
     return {"settings": settings, "fitted": fitted}
 
 

@@ -1,9 +1,14 @@
 """Fits the preprocessors of several sources, and transforms their rows in the same pass."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
 
 from ....topology import require_name
-from ..dataset import Dataset
+from ..coding import limits_of, sizes_of
+from ..dataset import Dataset, values_by_name
 from ..errors import DataSpecError
 from ..readers.sources import RawData, read
 from ..spec import ALL_FEATURES, FOLDER, DataSpec
@@ -24,8 +29,27 @@ def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preproce
         _require_group(datasets, spec.partitioning.group)
     if spec.partitioning.group == ALL_FEATURES:
         datasets = [with_digests(dataset, spec) for dataset in datasets]
+    if spec.preprocessing.compares_sources:
+        limits = _column_limits(datasets)
+        datasets = [replace(dataset, coding=replace(dataset.coding, limits=limits)) for dataset in datasets]
     preprocessors = [Preprocessor.of(one, dataset, spec) for one, dataset in zip(raw, datasets, strict=True)]
     return preprocessors, datasets
+
+
+def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]]:
+    """Returns the limits of each numeric column over all sources. Dates and durations state their own unit."""
+    numbers: dict[str, list[NDArray[np.float64]]] = {}
+    for dataset in datasets:
+        parts = values_by_name(dataset)
+        for column in dataset.columns:
+            is_time = column.date or column.dtype.startswith("duration")
+            if column.variable in parts and column.decimals is not None and not is_time:
+                _, values, missing = parts[column.variable]
+                present = values[~missing]
+                own = np.array(column.words, float)[present] if column.words else column.numbers(present)
+                numbers.setdefault(column.variable, []).append(own)
+    sizes = {name: sizes_of(np.concatenate(own)) for name, own in numbers.items()}
+    return {name: limits_of(own) for name, own in sizes.items() if own.size}
 
 
 def _test_files(raw: Sequence[RawData], spec: DataSpec) -> Iterator[Dataset]:

@@ -54,6 +54,7 @@ def _fitted_values(preprocessor: Preprocessor) -> dict[str, Any]:
         "scales": {name: astuple(scale.coarse()) for name, scale in scales.items()},
         "decimal": template.coding.decimal,
         "orders": template.coding.orders,
+        "limits": template.coding.limits,
         "sheet": preprocessor.sheet,
         "inferred": [asdict(inference) for inference in preprocessor.inferred],
     }
@@ -63,7 +64,7 @@ def _template(entry: Mapping[str, Any]) -> Dataset:
     space = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in entry["variables"]))
     columns = tuple(map(Column.from_json, entry["columns"]))
     scales = {name: Scale(*values) for name, values in entry["scales"].items()}
-    coding = Coding(entry["classes"], scales, entry["decimal"], entry["orders"])
+    coding = Coding(entry["classes"], scales, entry["decimal"], entry["orders"], entry["limits"])
     return Dataset(
         "the private rows",
         space.empty(),

@@ -112,6 +112,20 @@ def test_numbers_and_dates_compare_as_in_the_table(rows):
             np.equal(rows[name], other)
 
 
+@pytest.mark.parametrize("form", [lambda times: times, lambda times: times.astype(str)], ids=["typed", "texts"])
+def test_a_time_with_a_zone_means_the_same_instant(form, rows):
+    times = TABLE["woke"].dt.tz_localize("Asia/Tokyo")
+    data = dataset_of(pd.DataFrame({"at": form(times)}))
+    zoned = Codebook(data.columns).rows(data.batch)
+    instant = times[0].tz_convert("America/Lima")
+    for other in (times[0].isoformat(), instant.isoformat(), instant.to_pydatetime(), instant):
+        assert ((zoned["at"] < other) == (times < other)).all()
+        assert ((zoned["at"] == other) == (times == other)).all()
+        with pytest.raises(BatchError, match=r"'woke'.*local time"):
+            np.less(rows["woke"], other)
+    assert zoned.replace(at=times.dt.tz_convert("America/Lima")).batch == data.batch
+
+
 @pytest.mark.parametrize(
     ("change", "message"),
     [

@@ -154,6 +154,14 @@ def days_of(stamps: Any) -> NDArray[np.float64]:
     return days
 
 
+def local_days(days: NDArray[np.float64], zone: str) -> NDArray[np.float64]:
+    """Converts days since 1970 from UTC to the local time of a zone."""
+    import pandas as pd
+
+    stamps = pd.to_datetime(pd.Series((days * DAY * 1000).round()), unit="ms", utc=True)
+    return days_of(stamps.dt.tz_convert(zone))
+
+
 def _days(words: Any, form: str, *, find_century: bool = False) -> NDArray[np.float64]:
     """Parses texts in the format `form` as days since 1970, or as days since midnight if they are times of day.
 

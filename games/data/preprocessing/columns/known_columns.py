@@ -1,5 +1,6 @@
 """Reads further rows of a table, such as test rows, with the kinds, categories and scales that it already has."""
 
+import re
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -8,14 +9,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.values.mappings import by_position
-from ....metadata.columns import Column, column_of, on_scale
+from ....metadata.columns import Column, column_of, on_scale, zone_of
+from ....metadata.dates import is_in_utc
+from ...coding import sizes_of
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged, warn_misread
 from ...readers.tables.table import reading_options
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
 from .columns import OTHER, Table, clean, key_of, word_of
-from .dates import DAY_OR_MONTH_FIRST, compact_dates
+from .dates import DAY_OR_MONTH_FIRST, compact_dates, local_days
 from .gap_variables import gap_states
 from .identifiers import names_codes
 from .inference import FEW_INTEGERS
@@ -24,6 +27,9 @@ from .number_reader import Conventions, NumberReader, Numbers, conventions_of
 
 _RARE = 0.1
 """The largest share of a column's filled cells that may be unknown. If there are more, it is written in another way."""
+
+_DURATION = re.compile(r"(-?\d+ days?,? ?\+?)?(\d+:\d\d:\d\d(\.\d+)?)?")
+_TRUTHS = {"0": "false", "0.0": "false", "1": "true", "1.0": "true"}
 
 
 def table_like(
@@ -40,12 +46,12 @@ def table_like(
         chosen: the categories that were chosen within a privacy budget; see `with_chosen`.
 
     Raises:
-        DatasetCorrupt: the table has another class or another unit, a number outside the domain of its column, or a
+        DatasetCorrupt: the table has another class, unit or scale, a number outside the domain of its column, or a
             column in which more than a tenth of the cells are new or unreadable.
     """
     how = reading_options(options)
     space = known.batch.space
-    frame = _in_known_zones(table.frame, known.columns)
+    frame = _with_known_times(table, known.columns)
     readers = {
         v.name: NumberReader(frame[v.name], table.place, how["decimal"], detailed_kinds=how["detailed_kinds"])
         for v in space
@@ -79,6 +85,8 @@ def table_like(
         else:
             numbers = _numbers(table, column, reader, conventions, known.coding.decimal)
             values = _scaled(table, column, numbers)
+        if name in known.coding.limits:
+            _require_scale(table, reader, conventions, known.coding.limits[name])
         missing = np.isnan(values)
         parts[name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
         if (gap := column.gap_variable) and gap in space:
@@ -96,14 +104,45 @@ def stand_in(word: str, known: Sequence[str], column: Column) -> str:
     return min(known, key=lambda other: abs(float(other) - float(word)))
 
 
-def _in_known_zones(frame: Any, columns: Sequence[Column]) -> Any:
-    """Converts times to the time zones of the known columns, because variables hold local times."""
+def _with_known_times(table: Table, columns: Sequence[Column]) -> Any:
+    """Returns the cells with durations as days, and with times in the zones of the known columns."""
     converted = {}
     for column in columns:
-        kind, _, zone = column.dtype.removesuffix("]").partition("[")
-        if kind == "datetime" and zone and column.name in frame and hasattr(frame[column.name].dtype, "tz"):
-            converted[column.name] = frame[column.name].dt.tz_convert(zone)
-    return frame.assign(**converted)
+        if column.name not in table.frame:
+            continue
+        cells = table.frame[column.name]
+        if column.dtype.startswith("duration"):
+            converted[column.name] = _days_of_durations(table, cells)
+        elif zone_of(column) and cells.dtype.kind == "M" and getattr(cells.dt, "tz", None):
+            converted[column.name] = cells.astype("datetime64[us, UTC]").dt.tz_convert(zone_of(column))
+    return table.frame.assign(**converted)
+
+
+def _days_of_durations(table: Table, cells: Any) -> Any:
+    """Converts durations of any type, or their texts, to days. pandas would read plain numbers as nanoseconds."""
+    import pandas as pd
+
+    texts = ["" if is_gap(text) else text for text in _texts(cells.infer_objects())]
+    if others := [repr(text[:30]) for text in dict.fromkeys(texts) if not _DURATION.fullmatch(text)]:
+        raise DatasetCorrupt(
+            f"column {cells.name!r} of {table.name} holds {abridged(others, 3)}, expected durations such as "
+            "'0 days 06:00:00'; convert it with pandas.to_timedelta and its unit"
+        )
+    return pd.to_timedelta(texts).to_numpy() / np.timedelta64(1, "D")
+
+
+def _require_scale(table: Table, reader: NumberReader, conventions: Conventions, limits: Sequence[float]) -> None:
+    """Refuses a column whose typical number is far from all numbers of the private rows."""
+    try:
+        numbers = reader.numbers(conventions)
+    except DatasetCorrupt:  # Ambiguous separators leave the scale open.
+        return
+    low, high = limits
+    if numbers and (sizes := sizes_of(numbers.values)).size and not low <= np.median(sizes) <= high:
+        raise DatasetCorrupt(
+            f"column {reader.column.name!r} of {table.name} has numbers of about {np.median(sizes):.3g}, expected the "
+            f"scale of the private rows, between {low:g} and {high:g}; check its unit, and the names of the columns"
+        )
 
 
 def _holds_amounts(column: Column, declared: Container[str]) -> bool:
@@ -179,8 +218,12 @@ def _numbers(
         raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit}; convert it")
     if numbers.unit and not column.unit:
         raise DatasetCorrupt(f"{where} has numbers with {numbers.unit!r}, expected no unit; convert them")
+    if reader.column.dtype.kind == "m" and not column.date and reader.detailed_kinds:
+        raise DatasetCorrupt(f"{where} holds durations, expected numbers; divide it by the unit of the private rows")
     if numbers.date and not column.date:
         raise DatasetCorrupt(f"{where} and of the players' table do not both hold dates; write both as in 2024-03-14")
+    if is_in_utc(numbers.date) and zone_of(column):
+        return local_days(numbers.values, zone_of(column))
     return numbers.values
 
 
@@ -213,9 +256,11 @@ def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArr
 
 
 def _spelled_like(words: Sequence[str], reader: NumberReader) -> list[str]:
-    """Returns the cells as texts. As with a schema, `TRUE` is the category `True` unless it is a category itself."""
+    """Returns the cells as texts. As with a schema, `TRUE` is the category `True`, and so is 1 among Booleans."""
     exact = set(words)  # The categories of arrays are not cleaned.
     folded = {key_of(word): word for word in words}
+    if folded.keys() <= {"false", "true"}:
+        folded |= {number: folded[truth] for number, truth in _TRUTHS.items() if truth in folded}
     cells = zip(reader.column, _texts(reader.column), strict=True)
     texts = [cell if isinstance(cell, str) and cell in exact else text for cell, text in cells]
     return [text if text in exact else folded.get(key_of(text), text) for text in texts]

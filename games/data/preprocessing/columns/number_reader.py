@@ -112,8 +112,8 @@ class NumberReader:
         if kinds.is_datetime64_any_dtype(column):
             self._plain = days_of(column)
             self._date = "%Y-%m-%d %H:%M:%S" if (self._plain % 1 > 0).any() else "%Y-%m-%d"
-        elif kinds.is_timedelta64_dtype(column):
-            self._plain = (column / pd.Timedelta(days=1)).to_numpy(np.float64)
+        elif column.dtype.kind == "m":
+            self._plain = column.to_numpy(na_value=np.timedelta64("NaT", "s")) / np.timedelta64(1, "D")
         elif kinds.is_numeric_dtype(column):
             self._plain = column.to_numpy(np.float64, na_value=np.nan)
         else:

@@ -3,6 +3,7 @@ version: 3
 
 # Settings of all tasks, which a task may override. Each edge is a link of its own.
 common:
+  data: {plain_split: true}  # As in the built-in data sets, rows that are equal by chance stay.
   network: {compute: 1 s, latency: 50 ms, bandwidth: 10 Mbit/s}
   play: {runner: virtual, mode: synchronous, measure: 0, baseline: false}
 

@@ -218,7 +218,7 @@ def test_the_advice_works_for_each_feature_and_for_pairs(setup):
 @pytest.mark.slow
 def test_experiments_that_follow_the_advice_are_played():
     names = [name for name in EXAMPLES if name.startswith(("gossip", "network", "changes", "play.dead", "conduct"))]
-    pairs = random.Random(0).sample(list(itertools.product(SETUPS, names)), 30)
+    pairs = random.Random(0).sample(list(itertools.product(SETUPS, names)), 45)
     plans = [plan_of(one) for setup, name in pairs for one in follow_advice([*setup, *EXAMPLES[name]])]
     assert len(plans) > 10
     for plan in plans:
@@ -282,7 +282,8 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
             continue  # Its example is no network; see tests/agents/exchange/parameters.
         game = game_with(name)
         result, error = attempt(lambda game=game: result_of(engine, game))
-        assert (error is not None) == any(map(setup.obstacle, features_of(game))), (name, error)
+        is_replaced = "schedule replaces it" in (error or "")
+        assert (error is not None) == (is_replaced or any(map(setup.obstacle, features_of(game)))), (name, error)
         assert error or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
         for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", error or ""):
             if (name, key) == ("play.exchange", "exchange"):

@@ -40,6 +40,7 @@ cluster: {players_per_actor: 2}
 """
 ROUNDS = [
     "play.mode=synchronous",
+    "play.rate=20",
     "play.moves=120",
     "play.every=2",
     "gossip={sampling: stratified, encoding: compact-16}",

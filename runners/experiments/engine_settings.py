@@ -9,6 +9,7 @@ from .files.loading import experiment_of, reloadable_content
 
 BUILT_IN = tuple(sorted(ENGINE_SUPPORT))
 """The names of the built-in engines."""
+from .sections.section import given
 
 
 def is_built_in(experiment: Experiment) -> bool:
@@ -19,6 +20,12 @@ def is_built_in(experiment: Experiment) -> bool:
 def engine_uses(experiment: Experiment, key: str) -> bool:
     """Returns whether the experiment's engine uses a setting, such as `play.workers`, in any of its modes."""
     return runner_uses(experiment.play.runner, key)
+
+
+def moves_in_step(experiment: Experiment) -> bool:
+    """Returns whether all players move together and receive every message at once, whatever the mode is."""
+    play = experiment.play
+    return play.runner in ("rounds", "virtual") and not given(experiment.network) and play.deadline is None
 
 
 def automatic_clock(experiment: Experiment) -> Literal["simulated", "real"] | None:

@@ -5,11 +5,10 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...experiments.conditions import Review, keys_of_games, review_settings, stand_in_warning
-from ...experiments.engine_settings import engine_uses
+from ...experiments.engine_settings import engine_uses, moves_in_step
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.inputs import Input
 from ...experiments.sections.model.devices import devices_of
-from ...experiments.sections.section import given
 from ..checks.extras import missing_extras
 from ..checks.obstacles import Obstacles, obstacles_of
 from ..definition.study_file import StudyFile
@@ -83,7 +82,6 @@ def _review_of_modes(file: StudyFile, experiment: Experiment) -> Review:
     """Finds out whether a study that compares modes would play the same game in each."""
     if not any(len(file.vary.get(key, ())) > 1 for key in ("play.mode", "mode")):
         return {}
-    play = experiment.play
-    if play.runner in ("rounds", "virtual") and not given(experiment.network) and play.deadline is None:
+    if moves_in_step(experiment):
         return {"play.mode": "play.mode has no effect: all players move together; set network.compute or a latency"}
     return {"play.mode": None}

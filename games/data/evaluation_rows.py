@@ -13,7 +13,7 @@ from .partition.parts import training_rows
 from .partition.repeats import Selection, new_rows
 from .pipeline import PreparedData
 from .preprocessing.agreement.further_rows import unmatched_rows
-from .preprocessing.conversion import converted
+from .preprocessing.conversion import converted, person_arrays
 from .preprocessing.equal_rows import with_digests
 from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
 from .preprocessing.preprocessor import Preprocessor
@@ -69,8 +69,12 @@ def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
     spec = with_task(spec, ())  # The test rows must not decide it.
     found: list[Dataset | None] = []
     for source in spec.sources:
-        rows = None if source.test is None else converted(read(source.test, spec), spec)
-        found.append(None if rows is None else _scorable(unmatched_rows(rows, spec)))
+        if source.test is None:
+            found.append(None)
+            continue
+        raw = read(source.test, spec)
+        rows = converted(raw, spec, person_arrays([raw], spec))
+        found.append(_scorable(unmatched_rows(rows, spec)))
     _log_imputation(found, ROW_MEAN)
     return _by_player(found, spec)
 

@@ -5,7 +5,7 @@
 """
 
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -18,6 +18,7 @@ from .dataset import has_items
 from .errors import DataSpecError, abridged
 from .free_texts import is_texts, require_enough_texts, strings_in
 from .readers.arrays.items import arrays_of_items
+from .readers.groups import is_omitted_person, keys_of
 from .readers.strings import array_of_cells
 from .readers.tables import hugging_face
 from .values import as_array
@@ -119,6 +120,18 @@ def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False
     return parts
 
 
+def person_levels(data: Any) -> set[str]:
+    """Returns the levels of the pandas indices in some data that would identify individuals if they were columns."""
+    return {name for name, cells in _index_levels(data) if is_omitted_person(name, cells)}
+
+
+def with_levels(parts: Parts, names: Container[str]) -> Parts:
+    """Adds the named levels of the indices as further parts, unless a part or a column has that name."""
+    taken = {*parts, *(str(column) for frame in frames_in(parts).values() for column in frame)}
+    levels = {name: keys_of(cells) for name, cells in _index_levels(parts) if name in names and name not in taken}
+    return {**parts, **levels}
+
+
 def frames_in(parts: Parts) -> Parts:
     """Returns the parts that are frames."""
     return {name: part for name, part in parts.items() if _is_frame(part)}
@@ -192,6 +205,16 @@ def arrays_of_parts(parts: Parts, orders: ColumnOrders = ()) -> dict[str, NDArra
 def column_orders(parts: Parts) -> ColumnOrders:
     """Returns the names of the columns of each frame."""
     return [list(map(str, frame)) for frame in frames_in(parts).values()]
+
+
+def _index_levels(data: Any) -> Iterator[tuple[str, Any]]:
+    """Yields the name and the series of each level of the indices in a frame, a series, a pair or a dictionary."""
+    if isinstance(data, Mapping) or is_pair(data):
+        for part in data.values() if isinstance(data, Mapping) else data:
+            yield from _index_levels(part)
+    elif _is_frame(data) or is_instance(data, "pandas", "Series"):
+        for k, name in enumerate(data.index.names):
+            yield str(name or f"level_{k}"), data.index.get_level_values(k).to_series(index=range(len(data)))
 
 
 def _require_one_shape(name: str, rows: Iterable[Any]) -> None:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ...games.data.python_data import is_pair, is_table, without_tuple
+from ...games.data.python_data import is_pair, is_table, person_levels, without_tuple
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...topology._support.notes import Note, Remedy, in_python
 from ...topology._support.values.mappings import without
@@ -44,7 +44,7 @@ def path_and_settings(
             )
         if column is not None:
             keys[f"data.{role}"] = str(column)
-    training = Training(keys.get("data.label"))
+    training = Training(keys.get("data.label"), persons=frozenset(person_levels(data)))
     path: Path | Layout
     if is_by_site(data, training.label, player):
         if player is not None:

@@ -1,7 +1,7 @@
 """Saves the data of a program that gives each site its own frame, arrays, or both."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -19,8 +19,10 @@ from ...games.data.python_data import (
     is_data,
     is_table,
     named_parts,
+    person_levels,
     split_arrays,
     table_of_parts,
+    with_levels,
 )
 from ...games.data.readers.arrays.items import class_numbers
 from ...topology._support.values.mappings import only
@@ -121,7 +123,8 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: 
         ExperimentError: there are fewer than two sites, or their data does not fit together.
     """
     name = label or "label"
-    sites = {str(site): _rows_of(site, rows, name) for site, rows in data.items()}
+    persons = person_levels(data)
+    sites = {str(site): _rows_of(site, rows, name, persons) for site, rows in data.items()}
     if len(sites) < max(len(data), 2) or "default" in sites:
         raise ExperimentError(
             f"the sites are {abridged(list(map(repr, data)), 6)}, expected at least two with different names other "
@@ -138,9 +141,9 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: 
     if isinstance(test, Mapping) and test and sites.keys() >= set(map(str, test)):
         for site, rows in test.items():
             wanted = numbering or sites[str(site)].classes
-            tests[str(site)] = _matched(_rows_of(site, rows, name), name, wanted, classes)
+            tests[str(site)] = _matched(_rows_of(site, rows, name, persons), name, wanted, classes)
     elif is_data(test) and not are_alike:
-        tests = dict.fromkeys(sites, _matched(_rows_of("the test rows", test, name), name, numbering, classes))
+        tests = dict.fromkeys(sites, _matched(_rows_of("the test rows", test, name, persons), name, numbering, classes))
     saved = []
     for site, rows in sites.items():
         file = _saved(rows, rows.names, site, as_table=site in tables)
@@ -185,11 +188,12 @@ def _has_parts(value: Any) -> bool:
     return has_items(value) and not hasattr(value, "ndim") and not is_table(value)
 
 
-def _rows_of(site: Any, data: Any, label: str) -> _Rows:
+def _rows_of(site: Any, data: Any, label: str, persons: Container[str]) -> _Rows:
     if strings_in(data):  # The texts of one site may be few, or single words.
         data = {"text": data}
     try:
-        columns, arrays = split_arrays(named_parts(data, label, tabular=is_table(data)), label)
+        parts = named_parts(data, label, tabular=is_table(data))
+        columns, arrays = split_arrays(with_levels(parts, persons), label)
         frame = table_of_parts(columns, label).rename(columns=str)
         classes = class_numbers(data, np.asarray(frame[label])) if label in frame else {}
         rows = _Rows(frame, arrays_of_parts(arrays), classes)

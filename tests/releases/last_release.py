@@ -35,6 +35,7 @@ BREAKS = {
     "An output could replace any file of the user's.": ["outputs at the path of another file"],
     "A result would be labelled with a setting that it lacks.": ["settings without effect"],
     "Scores on rows that repeat training rows are too high.": ["data.group: null", "test rows that are not new"],
+    "Models would generate identifiers.": ["arrays that identify individuals"],
     "The benchmark has one suite.": ["bench --suite"],
 }
 """The reason for each deliberate break, and what it breaks."""

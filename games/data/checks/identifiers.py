@@ -13,6 +13,7 @@ from ..pipeline import PreparedData
 from ..preprocessing.columns.columns import key_of, words_of
 from ..preprocessing.columns.identifiers import why_numbers_identify, why_texts_identify
 from ..preprocessing.equal_rows import features_of
+from ..readers.groups import cells_of_variable
 from ..spec import Source
 from ..values import Values
 from .finding import Finding
@@ -44,7 +45,7 @@ def site_columns(prepared: PreparedData) -> Iterator[Finding]:
 
 
 def identifier_arrays(prepared: PreparedData) -> Iterator[Finding]:
-    """Finds arrays that a table would leave out as identifiers. An archive makes a variable of every array."""
+    """Finds modelled arrays that a table would leave out as identifiers, such as row numbers."""
     names: dict[str, None] = {}
     for preprocessor, dataset in zip(prepared.preprocessors, prepared.datasets, strict=True):
         if preprocessor.source.kind == "npz":
@@ -68,13 +69,10 @@ def _unconfirmed(dataset: Dataset, source: Source) -> list[str]:
 
 
 def _identifies(dataset: Dataset, name: str) -> bool:
-    import pandas as pd
-
-    _, values, missing = values_by_name(dataset)[name]
-    values = values[~missing]
-    if words := next((column.words for column in dataset.columns if column.variable == name), ()):
-        return bool(why_texts_identify(name, words_of(pd.Series(np.array(words)[values]))))
-    numbers = values.astype(np.float64)
+    cells = cells_of_variable(dataset, name).dropna()
+    if cells.dtype.kind == "O":
+        return bool(why_texts_identify(name, words_of(cells)))
+    numbers = cells.to_numpy(np.float64)
     if not len(numbers) or (numbers % 1).any():
         return False
     return bool(why_numbers_identify(name, numbers, len(np.unique(numbers)), False))

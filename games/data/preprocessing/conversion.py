@@ -10,7 +10,7 @@ from ....topology._support.notes import Note
 from ....topology._support.values.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError
-from ..readers.groups import column_keys, omitted_identifiers
+from ..readers.groups import cells_of_variable, column_keys, is_omitted_person, omitted_identifiers, without_persons
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders
 from ..readers.options import arguments_of, encoders_of, naming_options
@@ -20,6 +20,7 @@ from ..readers.tables.table import OF_FILES, dataset_of_cells, datasets_of_cells
 from ..spec import ALL_FEATURES, DataSpec, Source
 from .classes import renamed, without_label, without_placeholder
 from .columns.columns import Table, key_of
+from .equal_rows import features_of
 from .imputation import with_row_means
 from .integers import with_real_integers
 from .noise import with_noise
@@ -34,7 +35,8 @@ def are_joined(sources: Sequence[Source], spec: DataSpec) -> bool:
 def converted_together(raw: Sequence[RawData], spec: DataSpec) -> list[Dataset]:
     """Converts each source. Tables that are not separate are converted as one."""
     if not are_joined([one.source for one in raw], spec):
-        datasets = [converted(one, spec) for one in raw]
+        persons = person_arrays(raw, spec)
+        datasets = [converted(one, spec, persons) for one in raw]
         if not (spec.preprocessing.separate and spec.preprocessing.compares_sources):
             return datasets
         numbers = {v.name for one in datasets for v in one.batch.space if v.kind == "real" and v.name != one.predicted}
@@ -48,12 +50,28 @@ def converted_together(raw: Sequence[RawData], spec: DataSpec) -> list[Dataset]:
     return [with_noise(dataset, one.source, spec) for dataset, one in zip(datasets, raw, strict=True)]
 
 
-def converted(raw: RawData, spec: DataSpec) -> Dataset:
-    """Converts one source on its own. Apart from the columns of a table, each step treats a row on its own."""
+def person_arrays(raw: Sequence[RawData], spec: DataSpec) -> list[str]:
+    """Returns the arrays that identify individuals in any of the archives, unless the user has listed the arrays."""
+    names = set()
+    for one in raw:
+        is_searched = one.source.kind == "npz" and spec.finds_repeats(one.source)
+        if is_searched and isinstance(one.content, Dataset) and one.source.options.get("columns") is None:
+            scalars = [v.name for v in features_of(one.content) if not v.shape]
+            names |= {name for name in scalars if is_omitted_person(name, cells_of_variable(one.content, name))}
+    return sorted(names)
+
+
+def converted(raw: RawData, spec: DataSpec, persons: Collection[str] = ()) -> Dataset:
+    """Converts one source on its own. Apart from the columns of a table, each step treats a row on its own.
+
+    The arrays in `persons` are not modelled, and become row keys.
+    """
     source = raw.source
     how = spec.preprocessing
     with naming_options(source.key):
         dataset = _of_table(raw.content, source, spec) if isinstance(raw.content, Table) else raw.content
+        if source.kind == "npz":
+            dataset = without_persons(dataset, persons)
         if how.separate:
             dataset = _with_common_names(dataset, source, spec)
         dataset = with_row_means(dataset)

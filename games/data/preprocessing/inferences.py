@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
+from ....topology._support.notes import has_kind
 from ....topology._support.phrases import abridged
 from ...metadata.inferences import Inference, of_columns
 from ..dataset import Dataset
@@ -42,6 +43,8 @@ def _of_variables(dataset: Dataset, source: Source, spec: DataSpec) -> Iterator[
     else:
         named = {column.variable for column in dataset.columns if column.words}
         names = [v.name for v in space if v.name in named or dataset.origin(v.name).inferred]
+        if source.kind == "npz" and any(has_kind(note, "left out") for note in dataset.notes):
+            yield Inference("which arrays hold identifiers, as the private rows suggest", "list them in data.drop")
     names = [name for name in names if name not in spec.chosen]
     if spec.classes:
         names = [name for name in names if name != dataset.label]

@@ -116,7 +116,8 @@ class Preprocessor:
         if isinstance(raw.content, Dataset) and raw.source.encoders:
             # Pixels cannot be rescaled after their encoder.
             raw = RawData(raw.source, scaled_like(raw.content, self.template, self.spec))
-        rows = converted(raw, self.spec)
+        persons = [name for name in self.template.row_keys if name not in self.template.batch.space]
+        rows = converted(raw, self.spec, persons)
         if self.template.target is not None:
             rows = target_like(rows, self.template)
         if how.separate:

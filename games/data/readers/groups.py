@@ -8,11 +8,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.notes import not_about
-from ..dataset import Dataset, values_by_name, with_values
+from ....topology._support.notes import Note, Remedy, not_about
+from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DataSpecError
-from ..preprocessing.columns.columns import Table, key_of, word_of, words_of
-from ..preprocessing.columns.identifiers import names_individuals
+from ..preprocessing.columns.columns import Table, key_of, left_out, words_of
+from ..preprocessing.columns.identifiers import names_individuals, why_texts_identify
 from ..spec import ALL_FEATURES, DataSpec, Source
 from .arrays.npz import array_named, read_archive
 from .media.parquet_images import read_parquet_table
@@ -52,12 +52,37 @@ def person_keys(table: Table, group: str | None, taken: Iterable[str | None]) ->
 def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
     """Returns the keys in those of the named columns that a table has."""
     columns = {key_of(name): cells for name, cells in table.frame.items()}
-    keys = {}
+    return {name: keys_of(columns[key_of(name)]) for name in names if key_of(name) in columns}
+
+
+def keys_of(cells: Any) -> NDArray[Any]:
+    """Returns the cells of a series as strings, which are empty for missing values."""
+    words = words_of(cells)
+    return np.array([*words.words, ""], object)[words.rows]
+
+
+def is_omitted_person(name: str, cells: Any) -> bool:
+    """Returns whether a series identifies individuals, and a table would leave it out."""
+    return _is_identifier(name, cells) and bool(why_texts_identify(name, words_of(cells)))
+
+
+def cells_of_variable(dataset: Dataset, name: str) -> Any:
+    """Returns a scalar variable as a series of numbers or of the names of its categories."""
+    import pandas as pd
+
+    _, values, missing = values_by_name(dataset)[name]
+    words = next((column.words for column in dataset.columns if column.variable == name), ())
+    return pd.Series(np.ravel(np.take(words, values) if words else values)).mask(missing)
+
+
+def without_persons(dataset: Dataset, names: Iterable[str]) -> Dataset:
+    """Turns those of the named arrays that a data set has into row keys, with a note on each."""
     for name in names:
-        if key_of(name) in columns:
-            words = words_of(columns[key_of(name)])
-            keys[name] = np.array([*words.words, ""], object)[words.rows]
-    return keys
+        if name in dataset.batch.space:
+            keep = Note("; to keep it, list all arrays in ", Remedy("data.columns", list(dataset.batch.space.names)))
+            note = left_out(name, "identifier", "it holds identifiers", keep).note
+            dataset = _as_row_key(dataset, name, note)
+    return dataset
 
 
 def omitted_identifiers(table: Table, dataset: Dataset, *, declared: bool) -> list[str]:
@@ -114,19 +139,19 @@ def _with_variable_as_key(load: Callable[[Source], Dataset], source: Source, gro
         options["columns"] = [*options["columns"], *[group] * has_group]
     dataset = load(replace(source, options=options))
 
-    parts = values_by_name(dataset) if group in dataset.batch.space else {}
-    if not parts:
+    space = dataset.batch.space
+    if group not in space:
         return dataset
-    variable, values, missing = parts.pop(group)
-    if group == dataset.predicted or variable.size > 1 or not parts:
+    if group == dataset.predicted or space[group].size > 1 or len(space.names) == 1:
         raise DataSpecError(
             f"data.group is {group!r}, which holds the labels or the features of {dataset.name}; name a column or an "
             "array with one patient, speaker or other group for each row"
         )
-    words = next((column.words for column in dataset.columns if column.variable == group), ())
-    keys = np.array([words[value] if words else word_of(value) for value in values.ravel().tolist()], object)
-    keys[missing] = ""
-    kept = [part for part in parts.values() if part.variable.gap_of != group]
-    notes = not_about(group, dataset.notes)
-    columns = tuple(column for column in dataset.columns if column.variable != group)
-    return with_values(dataset, kept, notes=notes, columns=columns, row_keys={group: keys})
+    return _as_row_key(replace(dataset, row_keys={}), group)
+
+
+def _as_row_key(dataset: Dataset, name: str, *notes: str) -> Dataset:
+    kept = [part for part in values_of(dataset) if name not in (part.variable.name, part.variable.gap_of)]
+    columns = tuple(column for column in dataset.columns if column.variable != name)
+    keys = {**dataset.row_keys, name: keys_of(cells_of_variable(dataset, name))}
+    return with_values(dataset, kept, notes=(*not_about(name, dataset.notes), *notes), columns=columns, row_keys=keys)

@@ -21,7 +21,9 @@ from ....games.data.python_data import (
     is_table,
     named_parts,
     needs_table,
+    person_levels,
     table_of_parts,
+    with_levels,
 )
 from ....games.data.readers.arrays.items import class_numbers, published_classes, warn_of_numberings
 from ....games.data.readers.arrays.npz import COLUMN_ORDERS
@@ -55,6 +57,7 @@ class Training:
         label, player, group, source: the values of these keys of `data`.
         orders: the columns of the frames that stand for arrays.
         classes: the label of each class name, if the rows come from `Dataset`s that publish the names.
+        persons: the levels of their indices that identify individuals.
     """
 
     label: Any = _UNNAMED
@@ -63,6 +66,7 @@ class Training:
     source: Any = None
     orders: ColumnOrders = ()
     classes: Mapping[str, int] | None = None
+    persons: frozenset[str] = frozenset()
 
     @property
     def label_name(self) -> str:
@@ -92,11 +96,13 @@ def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
     name = training.label_name
     parts = named_parts(data, name, tabular=as_table)
     is_joined = as_table or (training.source != "npz" and needs_table(parts, name))
+    training = replace(training, persons=training.persons | person_levels(parts))
+    parts = with_levels(parts, training.persons)
     rows = table_of_parts(parts, name) if is_joined else arrays_of_parts(parts, training.orders)
     keys = _default_label(data, rows) if training.label is _UNNAMED else {}
     label = keys.get("label", training.label)
     if is_joined:
-        is_text = set(rows) - {label} == {"text"}  # A table would drop free text, and keep only the label.
+        is_text = set(rows) - {label} - training.persons == {"text"}  # A table would drop free text.
         keys = {"source": "text" if is_text else "table", "file": table_file(rows), **keys}
         return keys, replace(training, source="table")
 

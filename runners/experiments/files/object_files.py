@@ -16,7 +16,7 @@ from typing import Any
 
 import networkx as nx
 
-from ....games.data.python_data import frame_of, has_columns, has_rows
+from ....games.data.python_data import frame_of, has_columns, has_rows, person_levels, table_of_parts, with_levels
 from ....games.data.readers.tables.array_columns import with_array_columns
 from ....topology import write_graph
 from ....topology._support.cache import private_folder
@@ -55,7 +55,8 @@ def with_object_files(value: Any, key: str) -> Any:
     if has_rows(value) and _NETWORK_FILE_KEY.fullmatch(key) and not lists_files(value):
         return _csv_file(value)
     if _FILE_KEY.fullmatch(key) and has_columns(value):
-        return table_file(frame_of(value))
+        parts = with_levels({"": frame_of(value)}, person_levels(value))
+        return table_file(table_of_parts(parts, "label"))
     if isinstance(value, Mapping):
         return {name: with_object_files(inner, f"{key}.{name}") for name, inner in value.items()}
     if isinstance(value, list | tuple):

@@ -100,7 +100,6 @@ class Case:
     as_arrays: set[str] | None = None
 
 
-PUBLIC = {"model.options.faithful": True}  # A protected mixture refuses an array of identifiers.
 CASES = {
     "clean table": Case(table()),
     "clean amounts": Case(amounts(), noted={"task"}),
@@ -136,11 +135,9 @@ CASES = {
     "extreme target": Case(with_outlier(amounts()), {"extreme targets"}, {"task"}),
     "duplicate rows": Case(twice(table())),
     "duplicate images": Case(twice(images())),
-    "identifier": Case(table() | {"note": codes(1)}, noted={"left out"}, settings=PUBLIC, as_arrays={"identifier"}),
-    "row number": Case(table() | {"id": np.arange(ROWS) + 1}, noted={"left out"}, as_arrays={"identifier"}),
-    "repeated patients": Case(
-        table() | {"patient_id": codes(2)}, noted={"left out"}, settings=PUBLIC, as_arrays={"identifier"}
-    ),
+    "identifier": Case(table() | {"note": codes(1)}, noted={"left out"}),
+    "row number": Case(table() | {"no": np.arange(ROWS) + 1}, noted={"left out"}, as_arrays={"identifier"}),
+    "repeated patients": Case(table() | {"patient_id": codes(2)}, noted={"left out"}),
     "test rows that are training rows": Case(table(), refusal="overlap", test=table()),
     "test images of another class": Case(
         images() | {"y": np.arange(ROWS) % 3 + 1}, {"untrained classes"}, test=images(1)

@@ -7,7 +7,10 @@ import pandas as pd
 import pytest
 
 import nashgossip as ng
+from nashgossip.runners import ExperimentError
 from nashgossip.runners.experiments import prepare
+from nashgossip.runners.own_data.arguments import path_and_settings
+from nashgossip.topology._support.notes import as_note, has_kind
 
 UNITS = 80
 UNIT = np.repeat(np.arange(UNITS), 4)
@@ -62,8 +65,7 @@ def experiment(rows):
 
 def arrays(rows):
     columns = {name: np.array(cells.tolist()) for name, cells in rows.items()}
-    dropped = {"data.drop": ["patient_id"]} if "patient_id" in rows else {}
-    return ng.run_data(columns, label="y", player="site", settings=settings_of(rows) | dropped, progress=False)
+    return ng.run_data(columns, label="y", player="site", settings=settings_of(rows), progress=False)
 
 
 def folders(rows):
@@ -100,6 +102,22 @@ def _in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.fixture
+def prepared(monkeypatch):
+    """Returns a function that calls an entrance, and returns the rows that it has prepared."""
+
+    def stop(_, data):
+        raise PreparedError(data)
+
+    def call(entrance, *arguments, **keys):
+        with pytest.raises(PreparedError) as stopped:
+            entrance(*arguments, **keys)
+        return stopped.value.args[0]
+
+    monkeypatch.setattr(prepare, "_with_data", stop)
+    return call
+
+
 def features(dataset, rows):
     """Returns the measurements of some rows, or the counts of the pairs of letters in their texts."""
     batch = dataset.batch.select(rows)
@@ -117,15 +135,8 @@ def assert_chance(accuracy, units):
     ("kind", "entrance"),
     [(kind, way) for kind in KINDS for way in (("experiment", "folders") if kind == "documents" else ENTRANCES)],
 )
-def test_the_nearest_training_row_predicts_a_coin_only_by_chance(monkeypatch, kind, entrance):
-    def stop(_, data):
-        raise PreparedError(data)
-
-    monkeypatch.setattr(prepare, "_with_data", stop)
-    with pytest.raises(PreparedError) as stopped:
-        ENTRANCES[entrance](KINDS[kind])
-
-    data = stopped.value.args[0]
+def test_the_nearest_training_row_predicts_a_coin_only_by_chance(prepared, kind, entrance):
+    data = prepared(ENTRANCES[entrance], KINDS[kind])
     parts = data.parts.values()
     training = [(part.dataset, part.training_rows) for part in parts]
     known = np.concatenate([features(*one) for one in training])
@@ -141,6 +152,86 @@ def test_the_nearest_training_row_predicts_a_coin_only_by_chance(monkeypatch, ki
     assert (
         len(known) + len(new) + sum(len(rows) for _, rows in tests if data.spec.partitioning.holdout != "test") == 320
     )
+
+
+VISITS = KINDS["visits"].drop(columns="site")
+INDEXED = VISITS.set_index("patient_id")
+X = INDEXED.drop(columns="y")
+ARRAYS = {"x": X.to_numpy(), "y": COIN.astype(str), "subject": UNIT + 1000}
+FEW = UNIT < 8  # Too few to be recognised on their own.
+
+
+def selected(arrays, rows):
+    return {name: array[rows] for name, array in arrays.items()}
+
+
+def run(data, settings=None, **keys):
+    return ng.run_data(data, label="y", settings=SHORT | (settings or {}), progress=False, **keys)
+
+
+PERSONS = {
+    "index": INDEXED,
+    "level": INDEXED.set_index(np.arange(len(UNIT)) % 4, append=True),
+    "unnamed codes": INDEXED.set_axis([f"P{k:04}" for k in UNIT]),
+    "index and column": VISITS.set_index("patient_id", drop=False),
+    "index at sites": {"a": INDEXED[FEW].rename_axis("subject"), "b": INDEXED[~FEW].rename_axis("subject")},
+    "index of a pair": (X, INDEXED["y"]),
+    "index beside arrays": {"x": X.to_numpy(), "y": INDEXED["y"]},
+    "index of texts": KINDS["notes of patients"].drop(columns="site").set_index("patient_id"),
+    "array": ARRAYS,
+    "array of strings": ARRAYS | {"subject": np.array([f"S{k:03}" for k in UNIT])},
+    "archives of sites": "sites",
+}
+
+
+@pytest.mark.parametrize("form", PERSONS)
+def test_persons_in_an_index_or_an_array_are_groups_and_no_variable(prepared, form):
+    Path("sites").mkdir()
+    np.savez("sites/a.npz", **selected(ARRAYS, FEW))
+    np.savez("sites/b.npz", **selected(ARRAYS, ~FEW))
+    data = prepared(run, PERSONS[form])
+    for part in data.parts.values():
+        assert part.group in ("patient_id", "subject", "level_0")
+        assert set(part.dataset.batch.space.names) <= {*"abcdexy", "text"}
+        keys = part.dataset.row_keys[part.group]
+        assert set(keys[part.training_rows]).isdisjoint(keys[part.held_out_rows])
+    if form != "index of texts":
+        assert any(has_kind(note, "left out") and as_note(note).about == part.group for note in part.dataset.notes)
+
+
+@pytest.mark.parametrize("form", ["index", "index at sites", "array"])
+def test_a_budget_refuses_such_persons(form):
+    with pytest.raises(ExperimentError, match=r"share their (patient_id|subject)"):
+        run(PERSONS[form], epsilon=4)
+
+
+def test_a_few_such_persons_are_found_in_test_rows():
+    rows = INDEXED.rename_axis("subject")
+    is_test = FEW & (np.arange(len(UNIT)) % 4 == 0)
+    for training, test in ((rows[~is_test], rows[is_test]), (selected(ARRAYS, ~is_test), selected(ARRAYS, is_test))):
+        with pytest.raises(ExperimentError, match="share their subject"):
+            run(training, {"data.test": test})
+
+
+def test_ordinary_indices_change_nothing():
+    rows = VISITS.drop(columns="patient_id")
+    halves = [rows[:160], rows[160:].reset_index(drop=True)]
+    days = pd.date_range("2024-01-01", periods=UNITS, name="day")[UNIT]
+    frames = [rows, pd.concat(halves), pd.concat(halves, keys=["a", "b"], names=["site_id", None])]
+    frames += [rows.set_axis(days), rows.set_axis(pd.Index(UNIT / 7, name="dose")), rows.set_axis(SITE)]
+    assert len({path_and_settings(frame, "y", None, None)[0] for frame in frames}) == 1
+
+
+@pytest.mark.parametrize("settings", [{"data.columns": ["x", "subject"]}, {"data.plain_split": True}], ids=str)
+@pytest.mark.filterwarnings("ignore:the array subject")
+def test_an_array_of_persons_can_be_kept(prepared, settings):
+    data = prepared(run, ARRAYS, settings | {"model.options.faithful": True})
+    assert "subject" in data.datasets[0].batch.space
+
+
+def test_copies_with_a_timestamp_are_found_once_it_is_dropped(prepared):
+    rows = KINDS["copies"].assign(exported=pd.date_range("2024-01-01", periods=len(UNIT), freq="h"))
+    assert prepared(run, as_file(rows), {"data.drop": ["exported"]}).parts[0].group == "*"
 
 
 @pytest.mark.slow

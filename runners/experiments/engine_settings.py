@@ -6,10 +6,10 @@ from ..engines.capabilities import ENGINE_SUPPORT, runner_uses
 from .capabilities import simulates_time
 from .experiment import Experiment
 from .files.loading import experiment_of, reloadable_content
+from .sections.section import given
 
 BUILT_IN = tuple(sorted(ENGINE_SUPPORT))
 """The names of the built-in engines."""
-from .sections.section import given
 
 
 def is_built_in(experiment: Experiment) -> bool:

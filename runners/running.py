@@ -13,7 +13,7 @@ from ..games.data.readers.parsed_files import parsing_once
 from ..topology._support.user_code.identity import accepting_side_effects
 from .after_play.fulfilling import Fulfilled, fulfil
 from .after_play.price_of_privacy import WithoutBudget
-from .experiments.conditions import require_effect, require_game, require_play, review_settings
+from .experiments.conditions import require_effect, require_effect_in_run, require_game, require_play, review_settings
 from .experiments.derived.notice import tell_caller
 from .experiments.drafting.draft import Draft
 from .experiments.experiment import Experiment
@@ -104,7 +104,7 @@ def start_run(
     require_play(experiment)
     require_effect(review_settings(experiment))  # These need no data, which may take long to read.
     ready = prepare_run(stack, experiment, out)
-    require_effect(ready.review)
+    require_effect_in_run(experiment, ready.review)
     # A run at a URL is not moved to Ray, because the actors may have no access to its storage.
     if draft and draft.leaves_engine_open and isinstance(run_path(out or "runs"), Path):
         ready, keys = with_chosen_engine(ready, Machine.here())

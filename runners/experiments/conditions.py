@@ -13,10 +13,12 @@ from ...games.data.sets.registry import DATA_SETS
 from ...games.data.spec import OWN_FILES
 from ...games.game import unused_sampling
 from ...topology import require_name
+from ...topology._support.ignored import warn_ignored
+from ...topology._support.values.mappings import without
 from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .capabilities import require_buildable, require_capabilities, review_capabilities
-from .experiment import Experiment, ExperimentError
+from .experiment import Experiment, ExperimentError, left_out
 from .sections.network.coverage import review_times
 from .sections.network.timeline import Timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
@@ -28,7 +30,9 @@ It maps the dotted key of each checked non-default setting to the reason why it 
 """
 
 
-_OF_GAMES = ("gossip.sampling", "network.events", "network.partitions", "changes.files")
+_TIMETABLES = ("network.events", "network.events_file", "network.partitions", "changes.files")
+
+_OF_GAMES = ("gossip.sampling", *_TIMETABLES)
 """The keys that `review_for_game` checks, although they declare no `NoEffectInGame`."""
 
 
@@ -44,9 +48,17 @@ def require_effect(*reviews: Review) -> None:
     """Raises `ExperimentError` for the settings that have no effect in any of the reviewed experiments.
 
     Only what starts a new run or study calls this. A stored run may have such settings, and so may a single trial.
+    The settings of a disabled tracker are accepted, because no result depends on them.
     """
-    if ignored := ignored_in(*reviews):
-        raise ExperimentError("\n".join(ignored.values()))
+    if reasons := [reason for key, reason in ignored_in(*reviews).items() if not key.startswith("observe.")]:
+        raise ExperimentError("\n".join(reasons))
+
+
+def require_effect_in_run(experiment: Experiment, review: Review) -> None:
+    """Calls `require_effect`, and warns of what it accepts. A run of a given length may end before its first event."""
+    require_effect(review if "play.moves" in left_out(experiment) else without(review, *_TIMETABLES))
+    for message in ignored_in(review).values():
+        warn_ignored(message)
 
 
 def require_budgets(experiment: Experiment) -> None:
@@ -106,11 +118,9 @@ def keys_of_games(experiment: Experiment) -> set[str]:
     for prefix, name, _, declared in _settings(experiment, keys_of(Experiment), ""):
         if prefix + name in _OF_GAMES or any(isinstance(one, NoEffectInGame) for one in declared.conditions):
             keys.add(prefix + name)
-    if experiment.play.exchange != "data":
-        personal = experiment.model.personal
-        keys |= {f"model.personal.{name}" for name in given(personal).keys() - {"kind", "options", "sample"}}
-        keys |= {f"model.personal.options.{name}" for name in personal.options}
-    return keys
+    personal = experiment.model.personal
+    keys |= {f"model.personal.{name}" for name in given(personal).keys() - {"kind", "options", "sample"}}
+    return keys | {f"model.personal.options.{name}" for name in personal.options}
 
 
 def ignored_in(*reviews: Review) -> dict[str, str]:

@@ -23,7 +23,7 @@ from ..engines.clocks import Clock
 from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
-from ..experiments.conditions import stand_in_warning
+from ..experiments.conditions import ignored_in, stand_in_warning
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
 from ..experiments.files.encoder_record import record_encoders
 from ..experiments.files.hub_record import record_revisions
@@ -90,14 +90,14 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     writer = RunWriter(run)
     with writer.lock():
         text = without_credentials(dump_experiment(ready.experiment))
-        stand_in = stand_in_warning(ready.experiment)
+        ignored = [*ignored_in(ready.review).values(), stand_in_warning(ready.experiment)]
         findings = () if ready.experiment.privacy.has_budget else ready.findings  # No budget covers them.
         clock = Clock.of(ready.engine)
         writer.describe(
             text,
             ready.game,
             ready.experiment.seed,
-            ignored=[stand_in] if stand_in else [],
+            ignored=list(filter(None, ignored)),
             findings=findings,
             clock=clock,
             requests=requests,

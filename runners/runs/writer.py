@@ -96,7 +96,7 @@ class RunWriter:
     ) -> None:
         """Writes the files that describe a run before play starts: the experiment, versions, seed and graph.
 
-        `experiment` is YAML text. `ignored` and `findings` hold the warnings about replaced settings and about the
+        `experiment` is YAML text. `ignored` and `findings` hold the warnings about settings and about the
         data, which `Run.notes` later returns. `clock` holds the time units. `left_out` holds the keys whose values
         in `experiment` are defaults. For a `FleetGame` with more than 10,000 players, the graph is omitted, since it
         can be regenerated from the experiment.

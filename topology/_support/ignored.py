@@ -14,9 +14,10 @@ _COLLECTED: ContextVar[dict[str, str] | None] = ContextVar("ignored_settings", d
 
 
 class IgnoredSettingWarning(UserWarning):
-    """A setting is replaced by another one, or a study finds during play that it has no effect.
+    """A setting is replaced by another one, or turns out during a study to have no effect.
 
-    A setting that is known before play to have no effect is refused with a `ValueError` instead.
+    It also reports the keys of a disabled tracker, and events after the given length of a run. Any other setting
+    without effect is refused with a `ValueError` instead.
     """
 
 

@@ -48,7 +48,6 @@ def resume(
     finished run is left unchanged, unless --moves extends it.
     """
     from ...answers.wording import outcome_label
-    from ...experiments.conditions import ignored_in, require_effect, review_settings
     from ...experiments.files.code_record import code_identities, record_code
     from ...experiments.files.loading import load_stored
     from ...running import prepare_run
@@ -85,8 +84,6 @@ def resume(
             code = code_identities(experiment)
             ready = prepare_run(stack, experiment)
             record_code(stored.folder, code)
-            accepted = dict.fromkeys(ignored_in(review_settings(stored.experiment)))
-            require_effect(review_settings(ready.experiment), accepted)
         play_run(ready, stored, term, resumed=True, changed=moves is not None or bool(settings), details=details)
 
 

@@ -59,15 +59,13 @@ def test_commands_refuse_before_they_write_anything(command, tmp_path, monkeypat
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_stored_run_keeps_its_unused_settings_and_refuses_new_ones(tmp_path):
+def test_a_stored_run_keeps_its_unused_settings(tmp_path):
     run = run_experiment("ring", TINY, out=tmp_path / "run", progress=False)
     file = tmp_path / "run" / "experiment.yaml"
     content = yaml.safe_load(file.read_text())
     content["play"]["rate"] = 5.0
     file.write_text(yaml.safe_dump(content))
     resume = ["resume", str(run.path), "--moves", "3", "--json"]
-    refused = CliRunner().invoke(app, [*resume, "--set", "observe.wandb.project=other"])
-    assert (refused.exit_code, refused.stderr.count("has no effect")) == (2, 1), refused.stderr
     assert json.loads(CliRunner().invoke(app, resume).stdout)["moves"] == 3 * run.summary["players"]
 
 
@@ -76,6 +74,16 @@ def test_a_built_in_experiment_loses_the_keys_that_the_settings_leave_idle():
     synchronous = load_experiment("digits", ["play.mode=synchronous"])
     assert not ignored_in(review_settings(synchronous))
     assert synchronous.model_copy(update={"play": load_experiment("digits").play}) == load_experiment("digits")
+
+
+def test_an_event_after_the_end_is_refused_unless_the_user_chose_the_length(tmp_path):
+    late = {"topology": {"generator": "ring", "arguments": {"n": 3}}, "model.family": "gaussian", "after_play": []}
+    late["network.events"] = [[500, 1, "down"]]
+    with pytest.raises(ValueError, match="network.events has no effect"):
+        run_experiment(late, out=tmp_path / "run")
+    run, messages = warned(run_experiment, late, TINY, out=tmp_path / "run", progress=False)
+    assert list(run.notes) == messages
+    assert "play.moves=501" in messages[0]
 
 
 def test_a_network_chooses_the_engine_unless_one_is_named():
@@ -113,7 +121,6 @@ def test_a_frame_with_a_network_is_simulated(tmp_path):
         ("ring", ["defence.players={3: {clip: 0.5, rows: 9}}"], "defence.players.3.rows"),
         ("ring", ["gossip={style: pull, fresh: true}"], "gossip.fresh"),
         ("ring", ["play.exchange=fedavg", "data.stream={rows: 5}"], "data.stream"),
-        ("ring", ["observe.wandb={enabled: false, project: other}"], "observe.wandb.project"),
         ("ring", ["topology.arguments.n=2", "defence={clip: 0.5, players: {0: {}, 1: {}}}"], "defence.clip"),
         ("ring", ["play.rate=5"], "play.rate"),
         ("ring", ["play.deadline=2"], "play.deadline"),

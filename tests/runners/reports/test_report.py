@@ -62,13 +62,18 @@ def page(ring: Path) -> str:
     return render_report(read_run(ring))
 
 
+def replace_graph(graph, run: Path) -> None:
+    (run / "graph.graphml").unlink()
+    write_graph(graph, run / "graph.graphml")
+
+
 def begun(path: Path, names: list[Any], records: int) -> Path:
     """A run that has not ended, of players with these names."""
     plan = load_experiment("ring", [f"topology.arguments.n={len(names)}"])
     directory = Run(path)
     RunWriter(directory).describe(dump_experiment(plan), build_game(plan), plan.seed)
     graph = attach_alpha(nx.relabel_nodes(nx.cycle_graph(len(names)), dict(enumerate(names))), 0.5)
-    write_graph(graph, path / "graph.graphml")
+    replace_graph(graph, path)
     views = [PlayerView(1, None, {}, {}, 1.0) for _ in names]
     with RecordWriter(directory.records, names) as writer:
         for k in range(records):
@@ -210,7 +215,7 @@ def test_a_run_without_a_prediction_says_so_and_one_of_an_earlier_version_has_it
 def test_influence_is_left_out_where_real_data_does_not_reach_everyone(tmp_path: Path) -> None:
     run = begun(tmp_path / "run", ["a", "b", "c"], 1)
     for self_weight, known in ((0.5, True), (0.0, False)):
-        write_graph(attach_alpha(nx.complete_graph(["a", "b", "c"]), self_weight), run / "graph.graphml")
+        replace_graph(attach_alpha(nx.complete_graph(["a", "b", "c"]), self_weight), run)
         drawing = drawing_of(read_run(run))
         assert drawing is not None
         assert (drawing.influence is not None) == known
@@ -232,7 +237,7 @@ def test_signatures_have_a_section_of_their_own(ring: Path, tmp_path: Path) -> N
 def test_of_a_large_graph_a_sample_is_drawn_and_said_to_be(tmp_path: Path) -> None:
     graph = attach_alpha(nx.barabasi_albert_graph(1600, 2, seed=1), 0.5)
     run = begun(tmp_path / "run", ["a", "b", "c"], 1)
-    write_graph(graph, run / "graph.graphml")
+    replace_graph(graph, run)
     with RecordWriter(run / "records", list(graph)) as writer:
         sizes = np.arange(1.0, 1601.0)
         writer.write(Record(0.0, 0.0, 0, 0, [PlayerView(1, None, {}, {}, 1.0)] * 1600, sizes, sizes, 1.0))

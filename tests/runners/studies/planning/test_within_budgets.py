@@ -72,7 +72,7 @@ def rows_for(size, moves):
         (None, {}, (HOPS + 1, USUAL_ROWS)),
         ({"bytes": 300_000}, {}, (HOPS, USUAL_ROWS)),
         ({"bytes": 1500}, {}, (1, rows_for(1500, 1))),
-        ({"bytes": 40_000}, {"play.samples": 100}, (HOPS, 100)),
+        ({"bytes": 20_000}, {"play.samples": 100}, (HOPS, 100)),
         ({"bytes": 100_000}, {"play.moves": 10}, (10, rows_for(100_000, 10))),
         ({"bytes": 100_000}, {"play.measurements": 11}, (10, rows_for(100_000, HOPS + 1))),
         ({"a": {"bytes": "1 GB"}, "b": {"bytes": 10_000}, "c": {"bytes": 100}}, {}, (HOPS, rows_for(10_000, HOPS))),
@@ -169,9 +169,9 @@ def test_tuning_and_each_graph_get_their_own_settings_for_all_budgets():
     ("budget", "settings", "cause"),
     [
         ({"bytes": 100}, {"play.moves": 1}, "904 B even with the smallest play.samples"),
-        ({"bytes": 1000}, {"play.samples": 100}, "16 kB; raise the budget"),
+        ({"bytes": 1000}, {"play.samples": 100}, "7.528 kB; raise the budget"),
         ({"seconds": 0.5}, ROUNDS | {"play.moves": 1}, "1 s even with the smallest play.samples"),
-        ({"bytes": 1000}, {"play.samples": 100, "play.moves": 2}, "16 kB; raise the budget"),
+        ({"bytes": 1000}, {"play.samples": 100, "play.moves": 2}, "7.528 kB; raise the budget"),
     ],
     ids=str,
 )

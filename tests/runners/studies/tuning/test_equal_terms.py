@@ -362,6 +362,8 @@ def test_compared_runs_include_the_training_of_personal_networks(digits, tmp_pat
     (tmp_path / "digits.yaml").write_text(yaml.safe_dump(content))
     for method in ("data", "d-psgd"):
         options = ["--runner", "virtual", "--set", f"play.exchange={method}", "--out", str(tmp_path / method)]
+        if method != "data":
+            options += ["--set", "model.personal.options={}"]
         done = CliRunner().invoke(app, ["run", str(tmp_path / "digits.yaml"), *options])
         assert done.exit_code == 0, done.output
     found = compare([tmp_path / "data", tmp_path / "d-psgd"], out=tmp_path / "both")

@@ -95,7 +95,7 @@ _CONSTRUCTION = (
         "other settings of single edges, players or rows",
         keys="topology.directed topology.isolated alpha.edges alpha.anchored data.options data.file data.label "
         "data.player data.columns data.drop data.split data.noise data.classes data.encoders "
-        "model.players model.publish play.measure",
+        "data.plain_split model.players model.publish play.measure",
     ),
 )
 

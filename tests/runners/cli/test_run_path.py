@@ -40,8 +40,7 @@ def test_written_file_replays_the_game():
     assert first.stderr.splitlines()[-1] == "report: first/report.html"
     assert "St Mary" in Path("first/report.html").read_text("utf-8")
     written = yaml.safe_load(Path("my-sites.yaml").read_text("utf-8"))
-    assert "model" not in written
-    assert written["play"] == {"runner": "rounds"}
+    assert written.keys().isdisjoint({"model", "play"})
     second = call("run", "my-sites.yaml", "--out", "second", "--json")
     assert Path("first/experiment.yaml").read_bytes() == Path("second/experiment.yaml").read_bytes()
     gain = json.loads(first.stdout)["gain"]
@@ -98,7 +97,8 @@ def test_run_names_its_files_and_its_sites():
     rng = np.random.default_rng(0)
     ill = np.arange(90) % 2
     np.savez("rows.npz", x=rng.normal(size=(90, 30)) + ill[:, None], y=ill, ward=np.repeat(["east", "west"], 45))
-    result = call("run", "rows.npz", "--player", "ward", "--moves", "1", "--set", "play.samples=50", "--out", "run")
+    settings = ["--set", "play.samples=50", "--set", "model.options.faithful=true"]
+    result = call("run", "rows.npz", "--player", "ward", "--moves", "1", *settings, "--out", "run")
     assert result.exit_code == 0, result.output
     shown = " ".join((result.output + call("conclude", "run", "--details").output).split())
     assert shown.count("data read from: rows.npz") == 1

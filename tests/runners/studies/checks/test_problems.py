@@ -12,7 +12,7 @@ MISTAKES = """
 experiment: ring
 seeeds: 2
 curves: perhaps
-set: {play.movs: 3, play.measure: -1}
+set: {play.runner: rounds, play.movs: 3, play.measure: -1}
 variants:
   graph:
     a: {topology.generatr: ring}

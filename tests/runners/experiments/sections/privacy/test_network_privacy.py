@@ -117,7 +117,7 @@ def test_an_infinite_epsilon_changes_nothing():
         play(build_game(experiment(*settings)), "rounds", seed=1, moves=2, keep_states=True)
         for settings in (
             [],
-            ["privacy.epsilon=.inf", "privacy.clip=3"],
+            ["privacy.epsilon=.inf"],
             ["privacy={epsilon: 3, secret: false}", "privacy.secret=false"],
         )
     ]

@@ -97,12 +97,11 @@ def test_run_names_its_files_and_its_sites():
     rng = np.random.default_rng(0)
     ill = np.arange(90) % 2
     np.savez("rows.npz", x=rng.normal(size=(90, 30)) + ill[:, None], y=ill, ward=np.repeat(["east", "west"], 45))
-    settings = ["--set", "play.samples=50", "--set", "model.options.faithful=true"]
-    result = call("run", "rows.npz", "--player", "ward", "--moves", "1", *settings, "--out", "run")
+    result = call("run", "rows.npz", "--player", "ward", "--moves", "1", "--set", "play.samples=50", "--out", "run")
     assert result.exit_code == 0, result.output
     shown = " ".join((result.output + call("conclude", "run", "--details").output).split())
     assert shown.count("data read from: rows.npz") == 1
-    assert re.search(r"player (0 east|1 west) has only", shown)
+    assert re.search(r"player (0 east|1 west) has the equivalent of only", shown)
     assert re.search(r"\((0 east|1 west)\)", shown)
     assert not re.search(r"(?<!is )player [01] (?!east|west)|\([01](, 1)?\)", shown)
     assert json.loads(Path("run/summary.json").read_text())["gain"]["worst_player"] in ("0", "1")

@@ -204,7 +204,7 @@ def test_gossip_goes_on_without_losing_or_doubling_a_record_and_once_more_when_a
 def test_a_sigint_at_the_last_moment_finds_nothing_to_save_and_the_run_ends(desk: Path) -> None:
     with ray_session():
         for mode in ("synchronous", "asynchronous"):
-            settings = [f"play.mode={mode}", "play.moves=6", "cluster.players_per_actor=4"]
+            settings = [f"play.mode={mode}", "play.rate=20", "play.moves=6", "cluster.players_per_actor=4"]
             plan = load_experiment(str(desk / "stopped.yaml"), settings)
             game, directory = build_game(plan), Run(desk / mode)
             checkpointing = checkpointing_of(plan, directory, prepare(plan, game=game, examined=False).engine)

@@ -6,6 +6,7 @@ the steps that the run has stored as its requests. Callers differ only in how th
 
 import contextlib
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -32,6 +33,9 @@ from .runs.run import Run
 from .runs.session import Session, new_run
 from .runs.trackers import require_observers
 from .storage.paths import RunPath, run_path
+
+_SPREADING_STEP = "model.step.size=0.1"
+"""The default of a family whose exchanged parameters must cross several edges."""
 
 
 def run_experiment(
@@ -104,6 +108,11 @@ def start_run(
     require_play(experiment)
     require_effect(review_settings(experiment))  # These need no data, which may take long to read.
     ready = prepare_run(stack, experiment, out)
+    if ready.review.get("model.step") and experiment.model.family and "step" not in experiment.model.model_fields_set:
+        experiment = load_experiment(experiment, [_SPREADING_STEP])
+        ready = prepare_run(stack, experiment, out)
+        note = f"derived {_SPREADING_STEP}, because a step size of 1 would stop the parameters after one hop"
+        ready = replace(ready, timing_notes=(note, *ready.timing_notes))
     require_effect_in_run(experiment, ready.review)
     # A run at a URL is not moved to Ray, because the actors may have no access to its storage.
     if draft and draft.leaves_engine_open and isinstance(run_path(out or "runs"), Path):

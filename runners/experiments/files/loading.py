@@ -160,7 +160,11 @@ def _built_in(name: str, settings: list[str]) -> Experiment:
 
     asked = {setting.partition("=")[0].strip() for setting in settings} - experiment.variants.keys()
     idle = [key for key in ignored_in(review_settings(experiment)) if not is_among(key, asked)]
-    return experiment_of(without_keys(reloadable_content(experiment), idle), name) if idle else experiment
+    if not idle:
+        return experiment
+    if "step" not in experiment.model.model_fields_set:  # A run may still derive it.
+        idle.append("model.step")
+    return experiment_of(without_keys(reloadable_content(experiment), idle), name)
 
 
 def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to_play: bool, source: str) -> Experiment:

@@ -86,6 +86,15 @@ def test_an_event_after_the_end_is_refused_unless_the_user_chose_the_length(tmp_
     assert "play.moves=501" in messages[0]
 
 
+def test_parameters_get_a_step_size_with_which_they_spread_unless_one_is_given(tmp_path):
+    settings = TINY | {"play.exchange": "parameters"}
+    with pytest.raises(ValueError, match="only one hop"):
+        run_experiment("ring", settings | {"model.step.size": 1}, out=tmp_path / "run")
+    assert run_experiment("ring", settings, out=tmp_path / "run", progress=False).experiment.model.step.size == 0.1
+    complete = settings | {"topology.generator": "complete"}
+    assert run_experiment("ring", complete, out=tmp_path / "all", progress=False).experiment.model.step.size == 1
+
+
 def test_a_network_chooses_the_engine_unless_one_is_named():
     assert load_experiment("ring").play.runner == "rounds"
     assert load_experiment("ring", ["network.loss=0.2"]).play.runner == "virtual"

@@ -183,14 +183,12 @@ def test_malformed_messages_are_counted_and_the_game_goes_on_as_without_them() -
         assert player.moves == 4
 
 
-def test_messages_refused_in_a_run_are_counted_in_its_outcome() -> None:
-    """Player 0 sends more rows than anybody takes; the others refuse them and play on without it."""
+def test_messages_that_every_receiver_would_reject_are_refused_before_play() -> None:
     game = noiseless(attach_alpha(nx.path_graph(3), 0.5), {0: 0.0, 1: 8.0, 2: 4.0})
     specs = dict(game.specs)
     specs[0] = PlayerSpec(model=Noiseless, data=specs[0].data, samples=100_001)
-    outcome = play(Game(game.graph, specs), moves=5)
-    assert [dict(p.rejected) for p in outcome.players] == [{}, {"size": 5}, {}]
-    assert [p.moves for p in outcome.players] == [5, 5, 5]
+    with pytest.raises(ValueError, match="player 0 have 100,001 rows"):
+        play(Game(game.graph, specs), moves=5)
 
 
 def test_states_come_with_the_last_observation_alone() -> None:

@@ -114,6 +114,7 @@ def passes(release, check, path, *arguments):
 
 def check_study(path, expected):
     command("report", path, "--out", "report.html")
+    Path("report.html").unlink()  # The next folder may have another cache, which has no record of this output.
     before = len(read_study(path).table)
     assert before == expected.get("trials", before), f"{before} trials, expected {expected['trials']}"
     command("study", path, "--jobs", 1)  # A finished study is not refused.
@@ -123,6 +124,7 @@ def check_study(path, expected):
 
 def check_run(path, expected):
     command("report", path, "--out", "report.html")  # Without --trust.
+    Path("report.html").unlink()  # The next folder may have another cache, which has no record of this output.
     records = len(read_run(path).times)
     assert records == expected.get("records", records), f"{records} records, expected {expected['records']}"
     changed = {}

@@ -32,8 +32,7 @@ from .forecast import Forecast, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.checkpoints import checkpoint_of, restore
-from .models.protocol import GenerativeModel, ModelError, Source, State, WaitingFor
-from .models.sampling import own_sources
+from .models.protocol import GenerativeModel, ModelError, Source, State, WaitingFor, own_sources
 from .player_loops import PlayerLoop, begin_move
 from .sender import Move
 from .streams import PURPOSES, PlayerStreams, keyed_stream

@@ -9,8 +9,7 @@ from ..games import Game, PlayerSpec
 from ..games.model_hooks import DelegatesRelease, implements
 from ..games.model_traits import ModelTraits, building_on_cpu
 from ..games.privacy import PrivacyError
-from .models.protocol import GenerativeModel, accountant_of
-from .models.sampling import own_sources
+from .models.protocol import GenerativeModel, accountant_of, own_sources
 
 
 def releases_of(game: Game) -> dict[Hashable, Any]:

@@ -172,25 +172,6 @@ class PrivateMinibatches:
         return all_picks
 
 
-def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
-    """Returns the private rows as training sources. All rows have equal weight, whichever variables they lack.
-
-    Arguments:
-        parts: the private rows, as batches over subsets of the model's variables. Each batch gets a fraction of
-            `weight` in proportion to its number of rows.
-        weight: α_ii, the total weight of the private rows. The result is empty if this weight is 0.
-
-    >>> from nashgossip.games import Space, Variable
-    >>> c, x = Variable("c", "categorical", categories=2), Variable("x", "binary")
-    >>> labelled = Space((c, x)).batch({"c": [1], "x": [0]})
-    >>> unlabelled = Space((x,)).batch({"x": [1, 0, 0]})
-    >>> [source.weight for source in own_sources([labelled, unlabelled], 0.4)]
-    [0.1, 0.30000000000000004]
-    """
-    rows = sum(map(len, parts))
-    return [Source(part, weight * (len(part) / rows), own=True) for part in parts] if weight > 0 else []
-
-
 def row_weights(sources: Sequence[Source]) -> Array:
     """Returns the weight of each row of the concatenated sources, `[n]`. The rows of a source share its weight."""
     return np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources])

@@ -19,7 +19,7 @@ from ...games.variables.variable import is_text
 from ...topology import require_name
 from ...topology._support.extras import is_instance
 from ...topology._support.phrases import error_text
-from ..models.classifiers import Inputs
+from ..models.encoding import Inputs
 from ..models.ensemble.model import ensemble_for
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State, has_numeric_target

@@ -12,8 +12,7 @@ from ..deferred_calls import flush
 from ..exchange.interface import Participant
 from ..models.neural.classification.averaged_network import AveragedNetwork
 from ..models.neural.classification.predictor import TorchPredictor
-from ..models.protocol import Source, State, WaitingFor, limited_threads, note_activity
-from ..models.sampling import own_sources
+from ..models.protocol import Source, State, WaitingFor, limited_threads, note_activity, own_sources
 from ..models.seeding import draw_seed
 from ..streams import PURPOSES, keyed_stream
 from .building import personal_model_of

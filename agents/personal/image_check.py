@@ -7,7 +7,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch
 from ...games.folds import folds_of
-from ..models.classifiers import Inputs
+from ..models.encoding import Inputs
 from ..models.protocol import Source
 from ..models.sampling import class_weights
 

@@ -13,7 +13,7 @@ from ...games.space import with_groups
 from ...games.specs.classes import class_histogram
 from ..deferred_calls import flush
 from ..exchange.interface import Participant
-from ..models.classifiers import Inputs
+from ..models.encoding import Inputs
 from ..models.ensemble.model import Ensemble
 from ..models.protocol import Source
 from ..models.sampling import class_weights, has_label_skew, rows_over

@@ -13,7 +13,7 @@ from ...games.checks.personal_scope import personal_variables
 from ...games.personal import Personal
 from ..deferred_calls import flush
 from ..exchange.parameters.fine_tuning import mixed_with_own_rows
-from ..models.classifiers import Inputs
+from ..models.encoding import Inputs
 from ..models.ensemble.model import Ensemble
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import (
@@ -24,9 +24,9 @@ from ..models.protocol import (
     lift_budget,
     limited_threads,
     note_activity,
+    own_sources,
     predicted_classes,
 )
-from ..models.sampling import own_sources
 from ..models.seeding import draw_seed, seeded_call
 from ..player import Player
 from ..streams import PURPOSES, keyed_stream

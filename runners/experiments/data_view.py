@@ -37,7 +37,7 @@ from .sections.data.family_rows import synthetic_shards
 from .sections.data.loading import as_experiment_errors, checked_tests, prepared_data, warn_of
 from .sections.data.spec import spec_of_groups
 from .sections.data.task import task_notes
-from .sections.model.lookup import unavailable_kinds
+from .sections.model.entries import unavailable_kinds
 from .sections.topology.graph import topology_graph
 
 _MOST_NAMED = 12

@@ -34,7 +34,7 @@ from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
 from .players import player_specs
 from .sections.data.entries import groups_of
-from .sections.model.lookup import tags_in
+from .sections.model.entries import tags_in
 
 _MOST_NAMED = 6
 

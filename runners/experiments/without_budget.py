@@ -14,7 +14,7 @@ from .files.loading import load_experiment
 from .prepare import Prepared, prepare
 from .sections.data.entries import is_blind, is_declared
 from .sections.data.task import task_setting
-from .sections.model.lookup import tags_in
+from .sections.model.entries import tags_in
 
 MOST_PLAYERS = 5
 MOST_VALUES = 20_000

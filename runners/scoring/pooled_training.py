@@ -23,8 +23,7 @@ from ...agents.metrics.scoring.pooled_rows import pooled_held_out
 from ...agents.metrics.scoring.scores import most_densities, score_model, visible_rows, visible_variables
 from ...agents.models.ensemble.model import Ensemble
 from ...agents.models.exponential_family import ExponentialFamilyModel
-from ...agents.models.protocol import Array, GenerativeModel, HasByteDensity, Request
-from ...agents.models.sampling import own_sources
+from ...agents.models.protocol import Array, GenerativeModel, HasByteDensity, Request, own_sources
 from ...agents.models.wrapping.on_release import trains_on_release
 from ...agents.personal.rows import equalises_classes
 from ...agents.personal.training import train_personal

@@ -17,8 +17,7 @@ from ...edges import Edges
 from ...forecast import Forecast, Work
 from ...mailbox import Mailbox, Received
 from ...messages import Message
-from ...models.protocol import ModelError, Request, Source, State
-from ...models.sampling import own_sources
+from ...models.protocol import ModelError, Request, Source, State, own_sources
 from ...plugins import Plugin
 from ...sender import Move, Speaker
 from ...streams import PURPOSES, keyed_stream
@@ -27,8 +26,8 @@ from ..contents import require_accepted, supplying
 from ..interface import Exchanger, Participant, ReceivedRows
 from ..plan import ExchangePlan
 from ..poisoning import training_rows
+from ..rows.best_response import train_if_enough_rows
 from ..rows.mixture import mixture_sources
-from ..rows.small_players import train_if_enough_rows
 from .generator import OwnGenerator
 from .parts import read_part
 

@@ -10,8 +10,7 @@ from ....games import Batch, PlayerSpec
 from ....games.exchange.context import Vector
 from ....topology._support.ignored import warn_caller
 from ...deferred_calls import call_model
-from ...models.protocol import ModelError, Request, Source
-from ...models.sampling import own_sources
+from ...models.protocol import ModelError, Request, Source, own_sources
 from ...models.seeding import draw_seed
 from ...streams import PURPOSES, keyed_stream
 from ..interface import Participant

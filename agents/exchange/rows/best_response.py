@@ -14,7 +14,7 @@ from ...edges import Edges
 from ...forecast import Forecast, Work
 from ...mailbox import Mailbox, Received
 from ...messages import Message
-from ...models.protocol import ModelError, Request, Source, State, contributing
+from ...models.protocol import ModelError, Request, Source, State, TooFewRowsError, contributing, kind_of
 from ...sender import Generate, Move, Speaker
 from ...streams import PURPOSES, keyed_stream
 from ..embedder import Generated
@@ -22,7 +22,13 @@ from ..interface import Exchanger, Participant, ReceivedRows
 from .functions import MessageFunction
 from .mixture import training_mixture
 from .private_rows import PRIVATE_ROWS
-from .small_players import train_if_enough_rows
+
+SKIPPED_FITS = "skipped_fits"
+"""The count of a player's fits that had too few rows. Like all counts, it reaches checkpoints and the driver."""
+
+LATER_FITS = "later_fits"
+"""The count of a player's successful fits after a skipped one."""
+
 
 _ONE_FIT = Work()
 
@@ -205,3 +211,32 @@ def _unseen(variables: Sequence[str], sources: Sequence[Source]) -> tuple[str, .
     used = [source.batch for source in contributing(sources)]
     seen = {name for batch in used for name in batch.space.names}
     return tuple(name for name in variables if name not in seen)
+
+
+def train_if_enough_rows(request: Request, mailbox: Mailbox) -> bool:
+    """Calls `learn`, and returns whether the model is trained by it.
+
+    If the first fit of a player has too few rows, this fit and any later one with too few rows are skipped. These calls
+    are not deferred, because their result decides whether the player sends a message.
+
+    Raises:
+        ModelError: the model failed for another reason.
+    """
+    is_small = SKIPPED_FITS in mailbox.counts
+    may_be_small = request.move == 0 and kind_of(request.model) is None
+    if not is_small and not may_be_small:
+        call_model(request)
+        return True
+    flush(request.model)
+    for source in request.what:
+        source.batch.made()  # The failure of a sender must not be attributed to this player.
+    try:
+        request.answer()
+    except ModelError as error:
+        if not isinstance(error.__cause__, TooFewRowsError):
+            raise
+        mailbox.count(SKIPPED_FITS)
+        return False
+    if is_small:
+        mailbox.count(LATER_FITS)
+    return True

@@ -7,8 +7,7 @@ from typing import TypeAlias
 from ....games import Batch
 from ....games.player_spec import Stream
 from ...mailbox import Received
-from ...models.protocol import Source
-from ...models.sampling import own_sources
+from ...models.protocol import Source, own_sources
 from ...streams import PURPOSES, keyed_stream
 from ...weighting.rules import Weights
 from ..edge_weights import move_weights

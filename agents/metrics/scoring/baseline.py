@@ -10,8 +10,8 @@ from ....games import Batch
 from ....games.model_traits import tags_of
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
+from ...exchange.rows.best_response import SKIPPED_FITS
 from ...exchange.rows.mixture import new_rows
-from ...exchange.rows.small_players import SKIPPED_FITS
 from ...models.describing.description import describe
 from ...models.exponential_family import ExponentialFamilyModel
 from ...models.protocol import (
@@ -22,8 +22,8 @@ from ...models.protocol import (
     Request,
     accountant_of,
     lift_budget,
+    own_sources,
 )
-from ...models.sampling import own_sources
 from ...parts import model_of
 from ...player import Player
 from ...streams import stream

@@ -1,6 +1,7 @@
 """The personal model `ensemble`, for classes and for a numeric target."""
 
 import copy
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
@@ -15,7 +16,7 @@ from ....games.space import groups_of
 from ....games.variables.variable import Units
 from ....topology import require_name
 from ....topology._support.values.shares import row_shares
-from ..classifiers import Examples, Inputs, not_trained
+from ..encoding import Examples, Inputs, not_trained
 from ..protocol import Array, Source, State, has_numeric_target, limited_threads
 from ..trees.class_prior import Prior, prior_ratios
 from .committee import Committee
@@ -36,6 +37,12 @@ _FARTHEST, _LARGEST = 30.0, 1e18
 
 _UNSEEN = 1e-6
 """The probability of a class that no training row has."""
+
+
+_START_SECONDS = 0.6
+
+_ROW_SECONDS = 1.3e-5
+"""The rough cost on a core of 2 GHz of each training row, per square root of its number of values."""
 
 
 class Ensemble(ABC):
@@ -156,10 +163,6 @@ class Ensemble(ABC):
         return self._own
 
     @abstractmethod
-    def losses(self, batch: Batch) -> Array:
-        """Returns the loss on each labelled row, `[n]`."""
-
-    @abstractmethod
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
         """Returns the factors by which the committee's outputs are multiplied, or None."""
 
@@ -223,10 +226,6 @@ class EnsembleClassifier(Ensemble):
         p = self._outputs(batch) + _UNSEEN
         return row_shares(p)
 
-    def losses(self, batch: Batch) -> Array:
-        """Returns 1 for each misclassified row, and 0 for the others."""
-        return np.asarray(self._outputs(batch).argmax(axis=1) != batch[self.inputs.label], np.float64)
-
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
         private, received = (np.bincount(targets, weights * rows, self.inputs.classes) for rows in (own, ~own))
         return prior_ratios(self._prior, private.astype(np.float64), received.astype(np.float64))
@@ -254,10 +253,6 @@ class EnsembleRegressor(Ensemble):
         """Returns the predicted target of each row, `[n]`, on the scale of its variable."""
         values = self._outputs(batch)[:, 0]
         return values if self._lowest is None else np.maximum(values, self._lowest)
-
-    def losses(self, batch: Batch) -> Array:
-        """Returns the absolute errors, on which a long tail has less effect than on their squares."""
-        return np.asarray(np.abs(self.predict_values(batch) - batch[self.inputs.label]))
 
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> None:
         return None
@@ -292,3 +287,8 @@ def _zero_below(targets: NDArray[Any], units: Units) -> float | None:
     """Returns the value that stands for 0 in the user's unit, if no target lies below it, as with counts and prices."""
     zero = -units.mean / units.deviation
     return zero if targets.min() >= zero - 1e-9 * abs(zero) else None
+
+
+def training_seconds(rows: int, width: int) -> float:
+    """Returns the time to train and score a player's ensemble on rows of `width` values."""
+    return _START_SECONDS + _ROW_SECONDS * rows * math.sqrt(width)

@@ -5,8 +5,7 @@ from dataclasses import replace
 from ....games import PlayerSpec
 from ....games.model_traits import ModelTags
 from ....games.privacy import noise_multiplier
-from ..describing.description import Cost, Description, Options, Recommendation
-from ..describing.summary import GameSummary, class_count
+from ..describing.description import Cost, Description, GameSummary, Options, Recommendation, class_count
 from .class_rows import MAX_CLUSTERS
 from .private.release import FEWEST_CLUSTERED
 

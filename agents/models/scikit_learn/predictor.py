@@ -13,7 +13,7 @@ from ....games import Batch, Space
 from ....games.data.errors import warn_misread
 from ....games.metadata.columns import Column
 from ....topology._support.phrases import abridged, on_one_line
-from ..classifiers import Inputs, not_trained
+from ..encoding import Inputs, not_trained
 from ..protocol import Source, State, require_at_least
 from ..sampling import allocated_indices
 from ..seeding import draw_seed

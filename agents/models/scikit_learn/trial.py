@@ -8,8 +8,7 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch
-from ..protocol import Source
-from ..sampling import own_sources
+from ..protocol import Source, own_sources
 from .predictor import REPEATS, SklearnPredictor
 
 _SAMPLE_ROWS = 200

@@ -7,7 +7,7 @@ import numpy as np
 
 from ....games import Batch, Space
 from ....games.variables.variable import is_text
-from ..classifiers import Inputs
+from ..encoding import Inputs
 from ..protocol import Array, Source, State
 from ..sampling import row_weights
 from ..scikit_learn.logistic_regression import logistic_regression

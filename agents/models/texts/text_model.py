@@ -13,8 +13,7 @@ from ....games import Batch, Space, SpaceError
 from ....games.metadata.texts import decode_texts, encode_texts, readable_texts
 from ....games.model_traits import ModelTags
 from ....games.variables.variable import is_text
-from ..describing.description import Cost, Description, Recommendation
-from ..describing.summary import GameSummary
+from ..describing.description import Cost, Description, GameSummary, Recommendation
 from ..protocol import Array, Source, State, TooFewRowsError, contributing, not_learned
 from ..sampling import classes_of
 from .clusters import cluster_texts

@@ -10,8 +10,7 @@ from ....games.model_traits import ModelTags
 from ....topology._support.values.mappings import without
 from ..describing.description import Description
 from ..mixture.private.rows import stand_in_count, total_weight
-from ..protocol import GenerativeModel, Source, State, accountant_of
-from ..sampling import own_sources
+from ..protocol import GenerativeModel, Source, State, accountant_of, own_sources
 
 _DELEGATED = (
     *("complete", "class_shares", "generate_classes", "label"),

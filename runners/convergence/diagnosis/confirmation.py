@@ -10,7 +10,7 @@ from itertools import compress
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents.models.sampling import own_sources
+from ....agents.models.protocol import own_sources
 from ....agents.models.seeding import seeded_call
 from ....agents.parts import model_of
 from ....games import FleetGame, Game, PlayerSpec, predict

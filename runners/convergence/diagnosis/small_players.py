@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from ....agents.exchange.rows.small_players import LATER_FITS, SKIPPED_FITS
+from ....agents.exchange.rows.best_response import LATER_FITS, SKIPPED_FITS
 from ....agents.metrics.views import PlayerView
 from ....agents.models.protocol import ModelError
 from ....games import FleetGame, Game

@@ -16,8 +16,7 @@ from ....topology._support.phrases import Detail
 from ....topology._support.values.mappings import without
 from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out, with_all_given
 from ..sections.data.players import model_entries, names_in
-from ..sections.model.entries import with_own_messages
-from ..sections.model.lookup import kind_tags, tags_in
+from ..sections.model.entries import kind_tags, tags_in, with_own_messages
 from ..sections.model.personal import personal_of
 from ..sections.play import PlaySection
 from .evaluation import evaluation_rows

@@ -7,8 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....agents.models.describing.description import describe
-from ....agents.models.describing.summary import class_count
+from ....agents.models.describing.description import class_count, describe
 from ....games import PlayerSpec
 from ....games.checks.balancing import ignores_weights
 from ....games.checks.rounding_warning import is_distorted

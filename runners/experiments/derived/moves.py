@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from ....agents.models.describing.summary import class_shares_of
+from ....agents.models.describing.description import class_shares_of
 from ....games import Game, PlayerSpec
 from ....games.embedding.choice import uncompared_variables
 from ....games.model_traits import ModelTags

@@ -3,8 +3,7 @@
 from collections.abc import Collection, Hashable, Mapping
 from typing import NamedTuple
 
-from ....agents.models.describing.description import Options, Recommendation, describe_player
-from ....agents.models.describing.summary import prior_under_skew
+from ....agents.models.describing.description import Options, Recommendation, describe_player, prior_under_skew
 from ....agents.models.wrapping.on_release import trains_on_release
 from ....games import PlayerSpec
 from ....games.exchange.settings import merges_parameters

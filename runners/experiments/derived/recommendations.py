@@ -3,8 +3,7 @@
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 
-from ....agents.models.describing.description import Options, Recommendation, describe, describe_player
-from ....agents.models.describing.summary import GameSummary
+from ....agents.models.describing.description import GameSummary, Options, Recommendation, describe, describe_player
 from ....games import PlayerSpec
 from ....games.model_traits import ModelFactory
 from ..experiment import Experiment, left_out

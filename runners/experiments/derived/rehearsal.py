@@ -8,7 +8,7 @@ from typing import NamedTuple, final
 
 import numpy as np
 
-from ....agents.models.describing.summary import class_count
+from ....agents.models.describing.description import class_count
 from ....games import Game
 from ....games.checks.balancing import balanced_classes
 from ....games.exchange.settings import Exchange

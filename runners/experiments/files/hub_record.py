@@ -10,9 +10,8 @@ from ....topology._support.phrases import on_one_line
 from ...storage.directory import write_note
 from ...storage.paths import RunPath
 from ..experiment import Experiment, ExperimentError, inputs_of
-from ..sections.model.entries import all_generators_of, personal_models_of
+from ..sections.model.entries import all_generators_of, kind_tags, personal_models_of
 from ..sections.model.kinds import BLACK_BOXES, HUB_NAME
-from ..sections.model.lookup import kind_tags
 
 _REVISIONS = "revisions"
 """An optional key of `about.json`. It holds the commit of each of the `hub_models`."""

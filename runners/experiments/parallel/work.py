@@ -1,7 +1,7 @@
 """Estimates the CPU time of a game from its size and the cost of its models. No value is read, and nothing is timed."""
 
 from ....agents.models.describing.description import Cost
-from ....agents.models.ensemble.cost import training_seconds
+from ....agents.models.ensemble.model import training_seconds
 from ....games import Game
 from ....games.personal import ENSEMBLE, SAME
 from ..experiment import Experiment

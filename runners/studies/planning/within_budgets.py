@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, final
 
-from ....agents.models.describing.summary import class_count
+from ....agents.models.describing.description import class_count
 from ....games import Game, PlayerSpec
 from ....games.checks.personal_scope import keeps_generator_scores
 from ....games.exchange.settings import Exchange

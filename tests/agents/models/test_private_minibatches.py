@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.sampling import PrivateMinibatches, own_sources
+from nashgossip.agents.models.protocol import own_sources
+from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.games import Space, Variable
 
 SPACE = Space((Variable("x", "real"),))

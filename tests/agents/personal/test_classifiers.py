@@ -12,7 +12,7 @@ from sklearn.svm import LinearSVC
 from torch import nn
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.classifiers import Inputs
+from nashgossip.agents.models.encoding import Inputs
 from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.models.neural.classification.cnn import cnn
 from nashgossip.agents.models.scikit_learn.classifier import SklearnClassifier

@@ -15,7 +15,7 @@ from .....games.exchange.moments import Moments
 from .....topology._support.ignored import warn_caller
 from .....topology._support.values.counts import require_count
 from .....topology._support.values.mappings import only
-from ...classifiers import Inputs
+from ...encoding import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step
 from ...sampling import allocated_indices
 from ...seeding import seeded_globals
@@ -43,7 +43,7 @@ class TorchPredictor(ABC):
     If the network fails on a batch of one row, that row is repeated. A final sigmoid or tanh causes a warning.
 
     Arguments:
-        network: the network, which is trained in place. `classifiers.Inputs` describes its input, and `ModeSwitch` its
+        network: the network, which is trained in place. `encoding.Inputs` describes its input, and `ModeSwitch` its
             modes.
         space: the variables, including the label.
         label: the name of the class variable or of the numeric target.

@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from .....games.data.spec import OWN_FILES, DataSpec, Partitioning, Preprocessing, Source
 from ...experiment import Experiment, ExperimentError, inputs_of, stored_preprocessing
-from ..model.lookup import releases_gaussians, tags_in, takes_tokens
+from ..model.entries import releases_gaussians, tags_in, takes_tokens
 from ..section import given
 from .encoders import PRETRAINED, encoders_in
 from .entries import (

@@ -9,8 +9,7 @@ from inspect import Parameter, isfunction, signature
 from typing import Any, TypeAlias, get_args
 
 from ..... import agents
-from .....agents.models.describing.clusters import cluster_options
-from .....agents.models.describing.description import Description, describe
+from .....agents.models.describing.description import Description, cluster_options, describe
 from .....agents.models.texts.text_model import TextNgramModel
 from .....games import StepSize
 from .....games.model_traits import ModelTags, declared_tags, members_below, tags_of

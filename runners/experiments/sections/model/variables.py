@@ -16,7 +16,7 @@ from .....topology._support.ignored import warn_caller
 from ...experiment import Experiment, ExperimentError
 from ..data.entries import entries_of, is_blind
 from ..data.players import model_entries, names_in
-from .lookup import kind_tags, tags_in
+from .entries import kind_tags, tags_in
 
 
 @dataclass(frozen=True, eq=False)

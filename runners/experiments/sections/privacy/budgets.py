@@ -20,7 +20,7 @@ from ...experiment import Experiment, ExperimentError
 from ..data.entries import is_blind, is_declared, reads_own_census, selects_categories
 from ..data.players import names_in
 from ..data.spec import estimates_scales
-from ..model.lookup import releases_gaussians
+from ..model.entries import releases_gaussians
 from ..topology.graph import topology_graph, weighted_graph
 
 

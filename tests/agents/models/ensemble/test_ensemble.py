@@ -11,6 +11,8 @@ from nashgossip.agents.models.ensemble.members import Forest
 from nashgossip.agents.models.ensemble.model import EnsembleClassifier, ensemble_for
 from nashgossip.games import Dataset, Space, Variable
 
+from ....row_losses import row_losses
+
 
 def rows_of(x, y, classes=None):
     target = Variable("y", "categorical", categories=classes) if classes else Variable("y", "real")
@@ -81,7 +83,7 @@ def test_a_code_for_missing_values_does_not_erase_its_column():
     frame.loc[:5, "a"] = 999_999_999
     rows = Dataset.of(frame, "y").batch
     clear = rows.select(np.flatnonzero((frame.index >= 300) & (frame.a.abs() > 0.2)))
-    assert not fitted(rows.select(slice(300))).losses(clear).any()
+    assert not row_losses(fitted(rows.select(slice(300))), clear).any()
 
 
 def test_images_are_reduced_to_principal_components():
@@ -90,7 +92,7 @@ def test_images_are_reduced_to_principal_components():
     rows = rows_of(y[:, None, None] + rng.normal(size=(200, 20, 20)), y)
     model = fitted(rows.select(slice(150)))
     assert model.state()["axes"].shape == (400, 50)
-    assert model.losses(rows.select(slice(150, None))).mean() < 2 / 20  # twice the error of the mean pixel
+    assert row_losses(model, rows.select(slice(150, None))).mean() < 2 / 20  # twice the error of the mean pixel
 
 
 @pytest.mark.parametrize("shift", [0, -1])

@@ -6,6 +6,7 @@ import pytest
 from nashgossip.agents import Source
 from nashgossip.agents.models.ensemble.scaling import Scaling
 
+from ....row_losses import row_losses
 from ....stored_states import through_store
 from .test_ensemble import rows_of
 from .test_stacking import classes_of, excess_loss, fitted
@@ -74,9 +75,9 @@ def test_the_own_answer_is_stored(rows, classes, tmp_path):
     model = fitted(own, site(100, 2, classes=classes), noisy=False)
     loaded = type(model)(own.space, "y")
     loaded.load(through_store(model.state(), tmp_path))
-    losses = loaded._for_own_population().losses(new)
+    losses = row_losses(loaded._for_own_population(), new)
     assert np.isfinite(losses).all()
-    np.testing.assert_array_equal(losses, model._for_own_population().losses(new))
+    np.testing.assert_array_equal(losses, row_losses(model._for_own_population(), new))
 
 
 def test_there_is_no_own_answer_in_a_released_state_or_without_private_rows():

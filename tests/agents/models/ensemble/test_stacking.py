@@ -8,6 +8,7 @@ from nashgossip.agents import Source
 from nashgossip.agents.models.ensemble.model import ensemble_for
 from nashgossip.agents.models.ensemble.stacking import network_prior
 
+from ....row_losses import row_losses
 from ....stored_states import through_store
 from .test_ensemble import rows_of
 
@@ -34,8 +35,8 @@ def fitted(own, *received, noisy=True, **options):
 
 def excess_loss(model, other, rows):
     """Returns by how many standard errors of the other's mean loss the model's is larger."""
-    losses = other.losses(rows)
-    return (model.losses(rows).mean() - losses.mean()) / (losses.std() / np.sqrt(len(rows)))
+    losses = row_losses(other, rows)
+    return (row_losses(model, rows).mean() - losses.mean()) / (losses.std() / np.sqrt(len(rows)))
 
 
 def test_few_rows_of_a_rare_class_do_not_choose_a_constant_answer():
@@ -88,7 +89,7 @@ def test_classes_without_private_rows_are_learned(own_classes):
     model = fitted(classes_of(100, own_classes), classes_of(300, (0, 1, 2), seed=1), prior="equal")
     test = classes_of(TEST_ROWS, (0, 1, 2), seed=2)
     most = 2 * norm.cdf(-1.5)  # the union bound on the Bayes error
-    assert model.losses(test).mean() < most + 4 * np.sqrt(most * (1 - most) / TEST_ROWS)
+    assert row_losses(model, test).mean() < most + 4 * np.sqrt(most * (1 - most) / TEST_ROWS)
 
 
 @pytest.mark.slow

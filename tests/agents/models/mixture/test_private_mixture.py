@@ -6,8 +6,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import LowRankMixtureModel, NaiveBayesModel, Source, check_model
-from nashgossip.agents.models.protocol import lift_budget
-from nashgossip.agents.models.sampling import own_sources
+from nashgossip.agents.models.protocol import lift_budget, own_sources
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError, PrivacyWarning
 

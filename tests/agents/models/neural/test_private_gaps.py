@@ -7,7 +7,7 @@ import torch
 from nashgossip.agents.models import PrivacyPlan
 from nashgossip.agents.models.neural import HVAE, DependencyNetwork, Fast
 from nashgossip.agents.models.neural.conditionals import FastConditionals
-from nashgossip.agents.models.sampling import own_sources
+from nashgossip.agents.models.protocol import own_sources
 from nashgossip.games import Privacy, Space, Variable
 
 LABEL, IMAGE = Variable("c", "categorical", categories=2), Variable("x", "binary", (6, 6))

@@ -16,9 +16,8 @@ from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 from sklearn.svm import SVC
 
-from nashgossip.agents.models.classifiers import Inputs
-from nashgossip.agents.models.protocol import Source, predicted_classes
-from nashgossip.agents.models.sampling import own_sources
+from nashgossip.agents.models.encoding import Inputs
+from nashgossip.agents.models.protocol import Source, own_sources, predicted_classes
 from nashgossip.agents.models.scikit_learn.classifier import SklearnClassifier
 from nashgossip.agents.models.seeding import seeded_globals
 from nashgossip.games import Dataset, Space

@@ -5,7 +5,7 @@ import pytest
 from sklearn.datasets import load_digits, load_wine
 from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
 
-from nashgossip.agents.models.classifiers import Inputs
+from nashgossip.agents.models.encoding import Inputs
 from nashgossip.agents.models.protocol import Source
 from nashgossip.games import Space, Variable
 from nashgossip.games.exchange.moments import LabelledRows

@@ -28,6 +28,8 @@ from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.scoring.table_metrics import detector_auc
 from nashgossip.runners.scoring.table_rows import table_rows
 
+from .....row_losses import row_losses
+
 FAMILY = Gaussian((6,))
 
 
@@ -128,7 +130,7 @@ def test_the_ensemble_learns_from_very_few_groups(patients, noisy, classes):
     )
     model = (EnsembleClassifier if classes else EnsembleRegressor)(space, "y", noisy=noisy)
     model.learn([Source(own, 0.5, own=True), Source(with_groups(other, None), 0.5)], np.random.default_rng(0))
-    assert np.isfinite([model.losses(other), model._for_own_population().losses(other)]).all()
+    assert np.isfinite([row_losses(model, other), row_losses(model._for_own_population(), other)]).all()
 
 
 def test_the_weight_of_received_rows_and_the_regret():

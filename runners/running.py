@@ -56,7 +56,7 @@ def run_experiment(
             `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
             `my_module:Name`. `data.source` and `data.test` may be a `Dataset` of torch or Hugging Face, a pair of
             arrays `(x, label)` or a dictionary of arrays. `topology` may be a networkx graph, and a model may be a
-            torch or scikit-learn object. These are saved in the user's cache; see
+            torch or scikit-learn object. The run stores the data and the graph in its directory; see
             docs/reference/methods.md#python-objects.
         settings: overrides, as a dictionary or as strings `key=value`; see `load_experiment`.
         out: the run directory. The default is a new directory in `runs`.

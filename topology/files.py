@@ -14,6 +14,7 @@ import networkx as nx
 from ._support.bounded_files import read_bounded
 from ._support.characters import NOT_IN_XML
 from ._support.encodings import encoding_of
+from ._support.input_files import input_file
 from ._support.roles import Columns, RoleError, Roles
 from .formats.assembly import FileGraph, assembled, shown_names, with_named_weights
 from .formats.edge_lists import read_adjacency_list, read_edge_table
@@ -70,7 +71,7 @@ def read_graph(
     Raises:
         GraphFileError: the file is missing, unreadable, empty, damaged, ambiguous, unsafe or of unknown format.
     """
-    parsed = read_edges(Path(path), directed=directed, roles=Roles.of(columns))
+    parsed = read_edges(input_file(path), directed=directed, roles=Roles.of(columns))
     return graph_of(Path(path), parsed, directed=directed, labels=labels)
 
 

@@ -49,6 +49,15 @@ def without_tuple(value: Any) -> Any:
     return value[0] if isinstance(value, tuple) and len(value) == 1 and has_rows(value[0]) else value
 
 
+def with_lists(value: Any) -> Any:
+    """Returns a tuple of strings, or a column of Hugging Face, Arrow or polars, as a list, and others as they are."""
+    if is_instance(value, "pyarrow", "Array") or is_instance(value, "pyarrow", "ChunkedArray"):
+        return value.to_pylist()
+    is_column = is_instance(value, "datasets.arrow_dataset", "Column") or is_instance(value, "polars", "Series")
+    is_strings = isinstance(value, tuple) and all(isinstance(cell, str) for cell in value)
+    return list(value) if is_column or is_strings else value
+
+
 def has_rows(value: Any) -> bool:
     """Returns whether a value is an array, a tensor, a frame or a `Dataset`."""
     return bool(getattr(value, "ndim", 0)) or has_columns(value) or has_items(value)
@@ -92,7 +101,7 @@ def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False
         DataSpecError: it consists of several data sets, or the rows of a list differ in shape.
         DatasetCorrupt: an item of a `Dataset` cannot be read.
     """
-    data = without_tuple(data)
+    data = with_lists(without_tuple(data))
     if has_columns(data) and (tabular or not hugging_face.is_hugging_face(data)):
         return {name: frame_of(data)}
     if is_instance(data, "datasets", "DatasetDict"):
@@ -111,7 +120,7 @@ def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False
             f"the data is a {type(data).__name__}, expected a path, a frame, an array, a Dataset, a list of more "
             f"than ten different texts, a pair (x, label) or a dictionary of arrays; {_SEVERAL}"
         )
-    parts = {str(key): frame_of(part) if is_table(part) else part for key, part in data.items()}
+    parts = {str(key): frame_of(part) if is_table(part) else with_lists(part) for key, part in data.items()}
     for key, part in parts.items():
         if key != name and has_items(part) and not hasattr(part, "ndim"):
             raise DataSpecError(f"{key!r} of the data is a {type(part).__name__}, expected an array; {_SEVERAL}")

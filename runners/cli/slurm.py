@@ -136,7 +136,7 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     with reporting_all_problems(source):
         written = load_study(source, settings)
     with reporting_all_problems(source, written):
-        file, (search, _) = written.whole(), study_search(source, written.experiment, None)
+        file, (search, _) = written.whole(), study_search(source, written, None)
         base = file.base() | {SEARCH: vars(search)}
         trials = [trial for trial in plan_trials(file, base) if trial.replicate == 0]
     if out is not None:

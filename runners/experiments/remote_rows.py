@@ -22,8 +22,7 @@ from .building import derived_game, game_of
 from .conditions import require_game
 from .derived.choice import DerivedSettings
 from .experiment import Experiment, ExperimentError, releases_folder, with_sites
-from .files.loading import parse_experiment, reloadable_content
-from .files.plain_yaml import dump_yaml
+from .files.loading import parse_experiment, reloadable_text
 from .players import player_specs, specs_and_data
 from .sections.data.entries import groups_of, label_name, reads_separately
 from .sections.data.loading import warn_of
@@ -94,7 +93,7 @@ def _read_summaries(
     draws = may_draw and secret and releases_folder(experiment) is None
 
     def summaries(experiment: Experiment, *, draws: bool = False) -> list[PlayerSpec]:
-        return read(dump_yaml(reloadable_content(experiment)), several, **({"draws": draws} if secret else {}))
+        return read(reloadable_text(experiment), several, **({"draws": draws} if secret else {}))
 
     specs = summaries(experiment)
     experiment = _with_sites_of(experiment, players, specs)
@@ -185,7 +184,7 @@ def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], Pl
 
     Calling the loader reads the player's rows, and returns its specification with these rows.
     """
-    text = dump_yaml(reloadable_content(experiment))
+    text = reloadable_text(experiment)
     return lambda player: partial(spec_here, text, player)
 
 

@@ -56,7 +56,7 @@ def forecast_study(
     with reporting_all_problems(source):
         request = read_request(source, out=None, settings=settings, measure=(), objective=None, seed=seed)
     file = request.file.whole()
-    search, _ = study_search(request.source, request.file.experiment, None)
+    search, _ = study_search(request.source, request.file, None)
     base = cast("dict[str, Any]", file.experiment) | {SEARCH: vars(search)}
     reviews: list[Review] = []
     trials = plan_trials(file, base, lambda experiment: reviews.append(review_settings(experiment)), played=False)

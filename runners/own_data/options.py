@@ -2,6 +2,9 @@
 
 import math
 from collections.abc import Sequence
+from typing import Any, TypeVar
+
+T = TypeVar("T", bound=str | tuple[str, Any])
 
 
 def recipe_settings(epsilon: float | None) -> list[str]:
@@ -15,7 +18,7 @@ def recipe_settings(epsilon: float | None) -> list[str]:
     return [f"privacy.epsilon={float(epsilon)}", "privacy.recipe=true"]
 
 
-def with_options(options: Sequence[str], settings: Sequence[str]) -> list[str]:
+def with_options(options: Sequence[T], settings: Sequence[T]) -> list[T]:
     """Returns the settings of the options, followed by the user's `settings`.
 
     A setting of a whole section overrides only the options that it names, so it cannot drop a budget by accident.
@@ -23,15 +26,15 @@ def with_options(options: Sequence[str], settings: Sequence[str]) -> list[str]:
     >>> with_options(["privacy.epsilon=1", "privacy.recipe=true"], ["privacy={recipe: false}"])[2:]
     ['privacy={recipe: false}', 'privacy.epsilon=1']
     """
-    from ..experiments.files.overrides import with_settings  # The import would slow down --help.
+    from ..experiments.files.overrides import setting_key, setting_value  # The import would slow down --help.
 
     combined = list(options)
     for setting in settings:
         combined.append(setting)
         for option in options:
-            section, _, key = option.partition("=")[0].partition(".")
-            if key and setting.partition("=")[0].strip() == section:
-                value = with_settings({}, [setting])[section]
+            section, _, key = setting_key(option).partition(".")
+            if key and setting_key(setting) == section:
+                value = setting_value(setting)
                 if isinstance(value, dict) and key not in value:
                     combined.append(option)
     return combined

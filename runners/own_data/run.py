@@ -13,7 +13,7 @@ from ..runs.progress import optional_display
 from ..runs.run import Run
 from ..runs.session import Session
 from ..storage.paths import RunPath, run_path
-from .arguments import explaining_options, path_and_settings, tell_assumptions
+from .arguments import data_and_settings, explaining_options, tell_assumptions
 from .options import recipe_settings, with_options
 
 
@@ -35,11 +35,10 @@ def run_data(
 
     Arguments:
         data: a frame of pandas, polars or Arrow, an array, a pair `(x, label)`, a dictionary of arrays, a `Dataset` of
-            torch or Hugging Face, or the path of a file or folder. The index of a frame is ignored. An object is saved
-            in your cache; see docs/reference/methods.md#python-objects. `{site: data}` gives each site its own frame,
-            arrays, or dictionary of both. Variables of the same name are shared, and sites may lack the label; see
-            docs/guides/modalities.md. Frames of equal length without a common column are joined, unless each is in a
-            dictionary of its own.
+            torch or Hugging Face, or the path of a file or folder. The index of a frame is ignored. The run stores an
+            object in its folder `inputs`; see docs/reference/methods.md#python-objects. `{site: data}` gives each site
+            its own frame, arrays, or dictionary of both; see docs/guides/modalities.md. The keys of a dictionary are
+            sites, unless one of them names the label, the sites or the groups.
         label: the name of the column or array to predict, which holds classes or amounts. The default is the one
             named `label`, `class`, `target` or `y`. If there is none, the game is played without a label.
         player: the name of the column or array with each row's site. If the data names no sites, its rows are divided
@@ -65,8 +64,8 @@ def run_data(
     """
     with contextlib.ExitStack() as stack:
         with explaining_options(), parsing_once():
-            path, given, changes = path_and_settings(data, label, player, graph, settings)
-            draft = draft_experiment(path, with_options([*recipe_settings(epsilon), *given], changes))
+            source, given, changes = data_and_settings(data, label, player, graph, settings)
+            draft = draft_experiment(source, with_options([*recipe_settings(epsilon), *given], changes))
             require_outside_data(draft, out)
             tell_assumptions(draft.notes)
             ready, run, _, without_budget = start_run(stack, draft, out)

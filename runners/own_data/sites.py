@@ -1,21 +1,21 @@
-"""Saves the data of a program that gives each site its own frame, arrays, or both."""
+"""Converts `{site: data}`, in which a program gives each site its own frame, arrays, or both."""
 
 import re
-from collections.abc import Container, Iterator, Mapping
-from pathlib import Path
+from collections import Counter
+from collections.abc import Collection, Container, Mapping
 from typing import Any, NamedTuple
 
-import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
 from ...games.data.dataset import has_items
-from ...games.data.errors import abridged, warn_misread
-from ...games.data.free_texts import holds_phrases, is_texts, strings_in
+from ...games.data.errors import abridged
+from ...games.data.free_texts import strings_in
 from ...games.data.preprocessing.agreement.class_numbers import common_numbering
 from ...games.data.python_data import (
     arrays_of_parts,
     frame_of,
+    has_rows,
     is_data,
     is_table,
     named_parts,
@@ -23,20 +23,27 @@ from ...games.data.python_data import (
     split_arrays,
     table_of_parts,
     with_levels,
+    with_lists,
 )
 from ...games.data.readers.arrays.items import class_numbers
+from ...games.data.readers.arrays.npz import parts_in, split_name
+from ...topology._support.input_files import Given
 from ...topology._support.values.mappings import only
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
 from ..experiments.drafting.part_names import part_named
+from ..experiments.drafting.roles import is_named_like_label
 from ..experiments.drafting.sites import Site
 from ..experiments.experiment import ExperimentError
-from ..experiments.files.item_files import archive_file, in_numbering
-from ..experiments.files.object_files import table_file
+from ..experiments.files.data_objects import in_numbering
+from ..experiments.files.objects import given_arrays, given_table
+
+_ROWS_OF_CATEGORY = 10
+_AS_VARIABLES = "if the keys are variables of the same rows, pass one frame, or {'all': data}"
 
 
-class SavedSites(NamedTuple):
-    """The files of the sites, whether they include the test rows, and the label of each published class name."""
+class GivenSites(NamedTuple):
+    """The rows of the sites, whether they include the test rows, and the label of each published class name."""
 
     layout: Layout
     has_tests: bool
@@ -61,75 +68,40 @@ class _Rows(NamedTuple):
         return frozenset((*self.frame, *self.arrays))
 
 
-def is_by_site(data: Any, label: str | None, player: Any = None) -> bool:
-    """Returns whether the keys of a dictionary are sites, because its values cannot be parts of the same rows.
+def is_by_site(data: Any, roles: Collection[str], *, has_label: bool) -> bool:
+    """Returns whether data is a dictionary of sites.
 
-    Such values are dictionaries, pairs, `Dataset`s, or frames with a common column or of different lengths.
+    The keys of a dictionary are sites, unless one of them names the label, the sites or the groups of the rows, or
+    they name the parts of an array, as `x_train` and `x_test` do. The lengths of the values never matter.
 
-    Raises:
-        ExperimentError: they could be either.
+    Arguments:
+        roles: the names that the caller has given for these roles.
+        has_label: whether the label is among them. Otherwise it may have a conventional name.
     """
-    if not isinstance(data, dict):
+    if not isinstance(data, Mapping) or len(data) < 2:
         return False
-    if _are_like_arrays(data):
-        return len(set(map(len, data.values()))) > 1
-    are_texts = label not in data and player not in data and _are_texts_of_sites(list(data.values()))
-    has_parts = are_texts or any(map(_has_parts, data.values()))
-    frames = [frame_of(part) for part in data.values() if is_table(part)]
-    if not has_parts and (not frames or label in data):
-        return False
-    if all(part_named(str(key)) for key in data):  # Test rows must not become a site.
-        return False
-    if has_parts:
-        return True
-    columns = [str(name) for frame in frames for name in frame]
-    others = [part for part in data.values() if not is_table(part)]
-    if not others:
-        return len(set(columns)) < len(columns) or len(set(map(len, frames))) > 1
-    if label not in columns or all(np.shape(part)[1:] in ((), (1,)) for part in others):
-        return False
-    if len(set(map(len, data.values()))) == 1:
-        raise ExperimentError(
-            f"{abridged(list(map(repr, data)), 6)} have equally many rows, so they may be sites or parts of the same "
-            "rows; name the arrays of a site, as in {'a': frame, 'b': {'image': x}}, or divide such parts among sites, "
-            "as in {'a': {'table': frame, 'image': x}, 'b': …}"
-        )
-    return True
+    arrays = {str(key): part for key, part in data.items() if not _has_parts(part)}
+    for key, part in arrays.items():
+        stem = split_name(key)[0]
+        is_conventional = stem == "site" or (not has_label and is_named_like_label(stem))
+        if key in roles or stem in roles or (is_conventional and _is_column(part)):
+            return False
+    return not parts_in(arrays)
 
 
-def warn_if_sites_are_joined(data: Any, label: str | None, graph: Any) -> None:
-    """Warns if the values of a dictionary, which are read as parts of the same rows, may be meant as sites."""
-    if not isinstance(data, dict) or len(data) < 2 or label in data:
-        return
-    keys = list(map(str, data))
-    are_nodes = isinstance(graph, nx.Graph) and set(keys) <= set(map(str, graph))
-    # A frame with only the label, or with only the variable that its key names, is no site.
-    are_tables = all(is_table(part) and set(map(str, frame_of(part))) - {label, str(key)} for key, part in data.items())
-    if are_nodes or are_tables or _are_like_arrays(data):
-        warn_misread(
-            f"{abridged(list(map(repr, keys)), 6)} have equally many rows, so they are joined, and are not sites; "
-            f"for sites, put the data of each in a dictionary, as in {{{keys[0]!r}: {{'x': data}}, {keys[1]!r}: …}}, "
-            "and for parts of one table, pass pandas.concat(frames, axis=1)"
-        )
+def given_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: object) -> GivenSites:
+    """Converts the rows of each site to a table or to arrays.
 
-
-def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: object) -> SavedSites:
-    """Saves each site's rows in the cache.
-
-    Test rows are one object or a dictionary by site. They are left to the caller if all sites can read one file.
+    Test rows are one object or a dictionary by site. They are left to the caller if all sites have the same variables.
     `classes` is the value of `data.classes`.
 
     Raises:
-        ExperimentError: there are fewer than two sites, or their data does not fit together.
+        ExperimentError: the keys cannot be sites, or their data does not fit together.
     """
     name = label or "label"
     persons = person_levels(data)
     sites = {str(site): _rows_of(site, rows, name, persons) for site, rows in data.items()}
-    if len(sites) < max(len(data), 2) or "default" in sites:
-        raise ExperimentError(
-            f"the sites are {abridged(list(map(repr, data)), 6)}, expected at least two with different names other "
-            "than 'default'; pass the data of a single site directly to simulate several"
-        )
+    _require_sites(data, sites)
     _require_same_shapes(sites)
     numbering = common_numbering([rows.classes for rows in sites.values()], classes)
     sites = {site: _matched(rows, name, numbering, classes) for site, rows in sites.items()}
@@ -146,52 +118,75 @@ def saved_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: 
         tests = dict.fromkeys(sites, _matched(_rows_of("the test rows", test, name, persons), name, numbering, classes))
     saved = []
     for site, rows in sites.items():
-        file = _saved(rows, rows.names, site, as_table=site in tables)
+        file = _given(rows, rows.names, site, as_table=site in tables)
         has_tests = site in tests and tests[site].names & rows.names - {name}
         test_file = (
-            _saved(tests[site], rows.names | {name}, f"{site}_test", as_table=site in tables) if has_tests else None
+            _given(tests[site], rows.names | {name}, f"{site}_test", as_table=site in tables) if has_tests else None
         )
         saved.append(Site(site, file, test_file))
     if tests and not any(site.test for site in saved):
         raise ExperimentError("data.test has none of the sites' variables; name its columns and arrays like theirs")
     kind = Kind.TABLE if tables else Kind.ARRAYS
-    layout = Layout(kind, tuple(saved), doubts=tuple(_doubts_about(sites)), separate=not are_alike or bool(tests))
-    return SavedSites(layout, bool(tests), numbering)
-
-
-def _are_texts_of_sites(parts: list[Any]) -> bool:
-    """Returns whether some values are texts, and the others are no further columns of the same rows.
-
-    Frames and categories are such columns, unless the values differ in length.
-    """
-    if not any(map(holds_phrases, parts)):
-        return False
-    if all(is_texts(strings) or 2 * len(set(strings)) > len(strings) for strings in map(strings_in, parts)):
-        return len(parts) > 1
-    return all(is_table(part) or strings_in(part) for part in parts) and len(set(map(len, parts))) > 1
-
-
-def _are_like_arrays(data: Mapping[Any, Any]) -> bool:
-    """Returns whether all values are arrays with rows of one shape, and none is a column or a part like `test`."""
-    if any(map(is_table, data.values())) or any(part_named(str(key)) for key in data):
-        return False
-    shapes = {getattr(part, "shape", ())[1:] for part in data.values()}
-    return len(shapes) == 1 and shapes.isdisjoint({(), (1,)})
+    layout = Layout(kind, tuple(saved), separate=not are_alike or bool(tests))
+    return GivenSites(layout, bool(tests), numbering)
 
 
 def _has_parts(value: Any) -> bool:
-    """Returns whether a value is a dictionary, a pair or a `Dataset`, none of which can be a variable."""
-    if isinstance(value, Mapping):
-        return True
-    if isinstance(value, tuple):
-        return is_data(value)
-    return has_items(value) and not hasattr(value, "ndim") and not is_table(value)
+    """Returns whether a value is a dictionary, a pair, a `Dataset` or a frame of several columns."""
+    value = with_lists(value)
+    if isinstance(value, Mapping | tuple):
+        return isinstance(value, Mapping) or is_data(value)
+    if is_table(value):
+        return len(frame_of(value).columns) > 1
+    return has_items(value) and not hasattr(value, "ndim")
+
+
+def _is_column(value: Any) -> bool:
+    """Returns whether a value holds one number or string in each row."""
+    value = with_lists(value)
+    if isinstance(value, list):
+        return not any(map(np.ndim, value[:1]))
+    return np.shape(value)[1:] in ((), (1,))
+
+
+def _require_sites(data: Mapping[Any, Any], sites: Mapping[str, _Rows]) -> None:
+    """Refuses a dictionary whose keys are more likely the names of variables, or of the parts of a data set."""
+    names = abridged(list(map(repr, sites)), 6)
+    if len(sites) < len(data) or "default" in sites:
+        raise ExperimentError(f"the sites are {names}, expected different names other than 'default'")
+    parts = {site: part_named(site) for site in sites}
+    held_out = [site for site, part in parts.items() if part in ("test", "validation")]
+    if held_out and len(set(parts.values())) > 1:
+        raise ExperimentError(
+            f"the keys of the data are sites, so a player would train on {held_out[0]!r}; pass test rows in the "
+            "setting data.test, or else rename the site"
+        )
+    if any(isinstance(value, Mapping) for value in data.values()):
+        return
+    variables = Counter(name for rows in sites.values() for name in rows.names)
+    columns = [site for site, value in zip(sites, data.values(), strict=True) if _is_plain_column(value, sites[site])]
+    if columns or max(variables.values()) == 1:
+        problem = f"{columns[0]!r} has only one number or category in a row" if columns else "they share no variable"
+        raise ExperimentError(
+            f"the keys {names} are sites, but {problem}; to play them so, name their variables, as in "
+            f"{{{next(iter(sites))!r}: {{'x': data}}, …}}; {_AS_VARIABLES}"
+        )
+
+
+def _is_plain_column(value: Any, rows: _Rows) -> bool:
+    """Returns whether a site has given only a sequence of numbers, or of strings that repeat like categories."""
+    if is_table(value) or rows.arrays or len(rows.names) > 1:
+        return False
+    return "text" not in rows.frame or _ROWS_OF_CATEGORY * rows.frame["text"].nunique() <= len(rows.frame)
 
 
 def _rows_of(site: Any, data: Any, label: str, persons: Container[str]) -> _Rows:
-    if strings_in(data):  # The texts of one site may be few, or single words.
-        data = {"text": data}
+    data = with_lists(data)
     try:
+        if strings_in(data):  # The texts of one site may be few, or single words.
+            data = {"text": data}
+        elif isinstance(data, list) and not any(map(has_rows, data[:1] if len(data) == 2 else ())):
+            data = np.asarray(data)
         parts = named_parts(data, label, tabular=is_table(data))
         columns, arrays = split_arrays(with_levels(parts, persons), label)
         frame = table_of_parts(columns, label).rename(columns=str)
@@ -220,16 +215,6 @@ def _matched(rows: _Rows, label: str, numbering: Mapping[str, int], listed: obje
     return rows._replace(frame=rows.frame.assign(**{label: labels}))
 
 
-def _doubts_about(sites: Mapping[str, _Rows]) -> Iterator[str]:
-    """Yields a warning for each site that would be test rows if it were a file in a folder."""
-    for site in sites:
-        if part_named(site) in ("test", "validation"):
-            yield (
-                f"a player trains on {site!r}, but its name suggests test rows; pass those in the setting data.test, "
-                "or else rename the site"
-            )
-
-
 def _require_same_shapes(sites: Mapping[str, _Rows]) -> None:
     """Refuses namesakes with different numbers of values. The readers match the layouts of images."""
     first: dict[str, tuple[str, tuple[int, ...]]] = {}
@@ -239,16 +224,17 @@ def _require_same_shapes(sites: Mapping[str, _Rows]) -> None:
             other, theirs = first.setdefault(name, (site, shape))
             if np.prod(theirs) != np.prod(shape):
                 raise ExperimentError(
-                    f"{name!r} has the shape {theirs} at {other}, but {shape} at {site}; variables of the same name "
-                    "are shared, so give different ones their own names, as in {'image': x, 'label': y}"
+                    f"{name!r} has the shape {theirs} at the site {other}, but {shape} at {site}; variables of the "
+                    "same name are shared, so give different ones their own names, as in {site: {'image': x}}; "
+                    f"{_AS_VARIABLES}"
                 )
 
 
-def _saved(rows: _Rows, names: frozenset[str], site: str, *, as_table: bool) -> Path:
-    """Saves the variables with these names as a table or as arrays. Messages call the rows by their file."""
+def _given(rows: _Rows, names: frozenset[str], site: str, *, as_table: bool) -> Given:
+    """Returns the variables with these names as a table or as arrays, which messages call by the site."""
     title = re.sub(r"[^A-Za-z0-9]", "_", site)[:40]
     frame = rows.frame[[name for name in rows.frame if name in names]]
     arrays = only(rows.arrays, names)
     if as_table:
-        return Path(table_file(frame, arrays, title))
-    return Path(archive_file(arrays_of_parts({**arrays, **frame}), (), title))
+        return given_table(frame, arrays, title)
+    return given_arrays(arrays_of_parts({**arrays, **frame}), (), title)

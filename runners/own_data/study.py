@@ -14,7 +14,7 @@ from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import experiment_of
-from ..experiments.files.python_values import Settings, setting_texts
+from ..experiments.files.python_values import Settings, overrides_of
 from ..experiments.prepare import Prepared, prepare, prepare_for_forecast
 from ..experiments.sections.data.loading import checked_tests
 from ..forecasts.forecasting import forecast_study
@@ -27,7 +27,7 @@ from ..studies.definition.study_file import StudyFile, parse_study
 from ..studies.planning.trials import plan_trials
 from ..studies.results import Study
 from ..studies.run import study
-from .arguments import explaining_options, path_and_settings, tell_assumptions
+from .arguments import data_and_settings, explaining_options, tell_assumptions
 from .options import recipe_settings, with_options
 from .run import require_outside_data
 
@@ -139,10 +139,10 @@ def _drafted(
     if isinstance(graph, Mapping | list | tuple) and not is_section:
         compared = graph
         graph = None
-    path, given, changes = path_and_settings(data, label, player, graph, settings)
-    changes += setting_texts({f"vary.{key}": values for key, values in varied.items()})
+    source, given, changes = data_and_settings(data, label, player, graph, settings)
+    changes += overrides_of({f"vary.{key}": values for key, values in varied.items()})
     given += recipe_settings(epsilon)
-    return draft_study(path, with_options(given, changes), graph_choices(compared))
+    return draft_study(source, with_options(given, changes), graph_choices(compared))
 
 
 def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:

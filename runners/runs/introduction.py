@@ -17,7 +17,7 @@ from ..experiments.sections.privacy.notes import class_notes, recipe_notes, sche
 from ..experiments.sections.topology.graph import graph_notes
 from ..experiments.sections.topology.overlays import designed_graph
 from ..experiments.sections.topology.published_weights import published_weights_notes
-from ..storage.cache_references import with_cache_references
+from ..storage.cache_references import is_saved_object
 from ..storage.paths import RunPath
 from .directory import SCHEMA_DRAFT
 from .leaks.notice import leak_notes
@@ -76,7 +76,7 @@ def _sharing_notes(ready: Prepared) -> Iterator[str]:
 def _file_notes(experiment: Experiment) -> list[str]:
     """Returns a list with one line that names the user's data files, or an empty list if there are none."""
     inputs = [one for one in inputs_of(experiment).entries if one.role == "file" and one.key.startswith("data.")]
-    files = [one.path for one in inputs if with_cache_references(one.path) == one.path]  # not saved Python objects
+    files = [one.path for one in inputs if not is_saved_object(one.path)]
     names = list(dict.fromkeys(map(_shortest, files)))
     if not names:
         return []

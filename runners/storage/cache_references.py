@@ -1,25 +1,26 @@
-"""Converts between the paths of saved data sets and graphs in the user's cache, and the references that are stored.
+"""Finds the objects that runs and studies of the formats 1 to 10 have saved in the user's cache.
 
-A loaded experiment holds paths. What is stored or displayed holds references such as `cache:graphs/graph-….graphml`,
-because the folder of the cache reveals the user's name, and differs between machines.
+A loaded experiment holds their paths. What is stored or displayed holds references such as
+`cache:graphs/graph-….graphml`, because the folder of the cache reveals the user's name, and differs between machines.
 """
 
 import re
 from typing import Any
 
 from ...topology._support.cache import cache_folder
+from ...topology._support.input_files import is_object_name
 
 _PREFIX = "cache:"
-_FILE = r"(?:temporary-\w+/)?(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|csv|parquet|graphml)"
-"""Matches the files that `item_files` and `object_files` write, relative to the cache."""
+_FILE = r"(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|csv|parquet|graphml)"
+"""Matches the files of saved objects, relative to the cache."""
 
 _ANY_FILE = re.compile(_FILE)
 _REFERENCE = re.compile(f"{_PREFIX}({_FILE})")
 
 
 def is_saved_object(file: str) -> bool:
-    """Returns whether a path or a reference names the file of a Python object in the cache."""
-    return _ANY_FILE.search(file) is not None
+    """Returns whether a path or a reference names the file of a Python object, in the cache or in a run."""
+    return _ANY_FILE.search(file) is not None or is_object_name(file)
 
 
 def with_cache_references(value: Any) -> Any:
@@ -28,7 +29,7 @@ def with_cache_references(value: Any) -> Any:
         return {key: with_cache_references(inner) for key, inner in value.items()}
     if isinstance(value, list):
         return list(map(with_cache_references, value))
-    if not isinstance(value, str) or not is_saved_object(value):  # Finding the cache needs a slow import.
+    if not isinstance(value, str) or not _ANY_FILE.search(value):  # Finding the cache needs a slow import.
         return value
     return re.sub(f"{re.escape(str(cache_folder('')))}/(?={_FILE})", _PREFIX, value)
 

@@ -16,7 +16,7 @@ RUN_FILES = frozenset(
         *("summary.json", "diagnosis.json", "players.json", "scores.json", "quality.json", "resemblance.json"),
         *("expected.parquet", "surprises.parquet", "sources.parquet"),
         *("words.txt", "written.jsonl", "audit.json", "unfulfilled"),
-        *("before", "checkpoints", "logs", "models", "personal", "published", "records", "sheets", "story"),
+        *("before", "checkpoints", "inputs", "logs", "models", "personal", "published", "records", "sheets", "story"),
     )
 )
 """The files and folders of a run that no output may replace. Plots and reports are outputs themselves."""

@@ -12,7 +12,7 @@ from nashgossip.games import Dataset, split_dataset
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.texts import load_texts
 from nashgossip.runners import Routes
-from nashgossip.runners.experiments.files.item_files import with_item_files
+from nashgossip.runners.experiments.files.data_objects import with_data_objects
 
 from ..tables import load_table
 
@@ -59,7 +59,7 @@ def test_a_long_class_is_read(table, load):
 
 def test_a_long_text_in_an_array_of_objects_is_refused():
     with pytest.raises(ValueError, match="the array 'name' of the data has a text of 120,000 characters"):
-        with_item_files({"data": {"source": {"name": pd.Series(NAMES)}}})
+        with_data_objects({"data": {"source": {"name": pd.Series(NAMES)}}})
 
 
 def test_a_long_text_in_an_index_list_is_refused():

@@ -3,12 +3,13 @@
 import gzip
 import io
 import zlib
-from pathlib import Path
+
+from .input_files import Given, InputFile
 
 _CHUNK = 1 << 22
 
 
-def read_bounded(file: Path, most_bytes: int, most_lines: int | None = None) -> bytes:
+def read_bounded(file: InputFile, most_bytes: int, most_lines: int | None = None) -> bytes:
     """Returns the content of a file, which is decompressed if its name ends in `.gz`.
 
     Arguments:
@@ -18,6 +19,8 @@ def read_bounded(file: Path, most_bytes: int, most_lines: int | None = None) -> 
     Raises:
         ValueError: the file is unreadable or damaged, or exceeds a limit. Reading stops at the limit.
     """
+    if isinstance(file, Given):
+        return file.content()
     content, lines, excess = io.BytesIO(), 0, ""
     try:
         with gzip.open(file) if file.suffix.lower() == ".gz" else file.open("rb") as opened:

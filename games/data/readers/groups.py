@@ -2,12 +2,12 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.input_files import input_file
 from ....topology._support.notes import Note, Remedy, not_about
 from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DataSpecError
@@ -120,12 +120,12 @@ def _is_identifier(name: str, cells: Any) -> bool:
 def _stored_columns(source: Source) -> dict[str, Any]:
     """Returns the arrays of an archive, or the columns of a file of images, that have a scalar for each row."""
     if source.kind == "npz":
-        return {name: one for name, one in read_archive(Path(source.options["file"])).items() if one.ndim == 1}
+        return {name: one for name, one in read_archive(input_file(source.options["file"])).items() if one.ndim == 1}
     if loader_of(source) != PARQUET_IMAGES:
         return {}
     import pyarrow as pa
 
-    table = read_parquet_table(Path(source.options["file"]))
+    table = read_parquet_table(input_file(source.options["file"]))
     images = (pa.types.is_nested, pa.types.is_binary, pa.types.is_large_binary)
     return {one.name: table[one.name].to_pandas() for one in table.schema if not any(has(one.type) for has in images)}
 
@@ -135,7 +135,7 @@ def _with_variable_as_key(load: Callable[[Source], Dataset], source: Source, gro
     if source.kind == "npz" and group in options.get("drop", ()):
         options["drop"] = [name for name in options["drop"] if name != group]
     if source.kind == "npz" and options.get("columns") is not None:
-        has_group = array_named(read_archive(Path(options["file"])), group) is not None
+        has_group = array_named(read_archive(input_file(options["file"])), group) is not None
         options["columns"] = [*options["columns"], *[group] * has_group]
     dataset = load(replace(source, options=options))
 

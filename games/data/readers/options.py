@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from ....topology import require_name
+from ....topology._support.input_files import Given
 from ....topology._support.phrases import error_text
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import key_of
@@ -135,6 +136,6 @@ def _with_implied_options(loader: str, given: Mapping[str, Any]) -> dict[str, An
         arguments["signed_labels"] = True
     if loader in ("audio", "images"):
         arguments.pop("label", None)  # The subfolders are the classes.
-    if loader in ("audio", "images", "text") and arguments.get("file"):
+    if loader in ("audio", "images", "text") and arguments.get("file") and not isinstance(arguments["file"], Given):
         arguments["file"] = training_folder(Path(arguments["file"]))
     return arguments

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
+from ....topology._support.input_files import input_file
 from ....topology._support.values.mappings import without
 from ..preprocessing.columns.columns import Table, key_of
 from ..spec import FOLDER, DataSpec, Source
@@ -69,10 +70,10 @@ def _lacks_label(source: Source, spec: DataSpec) -> bool:
     if loader == "text":
         return key_of(str(label)) not in map(key_of, text_columns(arguments_of(source, spec)))
     if loader == "npz":
-        labels = array_named(read_archive(Path(source.options["file"])), label)
+        labels = array_named(read_archive(input_file(source.options["file"])), label)
         return labels is None or _is_empty(labels)
     if loader == PARQUET_IMAGES:
-        table = read_parquet_table(Path(source.options["file"]))
+        table = read_parquet_table(input_file(source.options["file"]))
         return label not in table.column_names or all(table[label].is_null(nan_is_null=True).to_pylist())
     return False
 

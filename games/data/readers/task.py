@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.input_files import input_file
 from ..errors import DatasetCorrupt, DataSpecError
 from ..preprocessing.columns.columns import key_of
 from ..preprocessing.columns.number_reader import Conventions, NumberReader
@@ -99,7 +99,7 @@ def _numbers(source: Source, spec: DataSpec) -> NDArray[np.float64] | None:
         return None
     if loader == "table":
         return _of_table(source, spec, label)
-    file = Path(arguments_of(source, spec)["file"])
+    file = input_file(arguments_of(source, spec)["file"])
     if loader == PARQUET_IMAGES:
         table = read_parquet_table(file)
         return numeric_column(table, label) if label in table.column_names else np.empty(0)

@@ -19,6 +19,7 @@ import numpy as np
 from ....topology import require_name
 from ....topology._support.encodings import encoding_of
 from ....topology._support.extras import missing_extra
+from ....topology._support.input_files import Given
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
 from ....topology._support.values.blocks import blocks_of
@@ -129,6 +130,8 @@ def _table_of(file: str | Path | None, hub: str | None, encoding: str | None) ->
     key = ("texts", str(file), hub, encoding)
     if hub is not None:
         return parsed(key, partial(_from_hugging_face, hub, stored=False))
+    if isinstance(file, Given):
+        return read_cells(file)
     return parsed(key, partial(_read_path, Path(str(file)), encoding))
 
 

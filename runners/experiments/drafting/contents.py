@@ -17,6 +17,7 @@ from ....games.data.readers.media.parquet_images import image_columns, likely_im
 from ....games.data.readers.tables.cells import read_cells
 from ....games.data.readers.tables.column_names import width_options
 from ....games.data.readers.tables.hugging_face import with_missing_labels
+from ....topology._support.input_files import Given
 from ....topology._support.values.mappings import only
 from .file_kinds import MEDIA, Kind, kind_of
 
@@ -79,6 +80,14 @@ def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None
     return _of_table(path, options or {})
 
 
+def kind_of_object(rows: Given) -> Kind:
+    """Returns the kind of the rows that a program has given."""
+    if rows.suffix == ".npz":
+        return Kind.ARRAYS
+    has_bytes = any("binary" in str(field.type) for field in rows.value.schema)
+    return Kind.PARQUET_IMAGES if has_bytes and image_columns(rows.value.schema) else Kind.TABLE
+
+
 def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
     table = read_cells(file, **only(options, _CELL_OPTIONS), **width_options(options))
     columns = {}
@@ -87,7 +96,7 @@ def _of_table(file: Path, options: Mapping[str, Any]) -> Contents:
     for name, column in table.frame.items():
         cells = list(map(str.strip, map(str, column.dropna().tolist())))
         if medium_of_paths(column):
-            paths[name] = [file.parent / cell.replace("\\", "/") for cell in cells if cell]
+            paths[name] = [Path(file).parent / cell.replace("\\", "/") for cell in cells if cell]
         else:
             distinct = dict.fromkeys(cells)
             columns[name] = len(distinct.keys() - {""})

@@ -9,6 +9,7 @@ from ....games.data.errors import abridged, warn_misread
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.spec import ALL_FEATURES, FOLDER
 from ....topology import require_name
+from ....topology._support.input_files import Given, InputFile
 from ....topology._support.notes import Note, Remedy
 from ....topology._support.phrases import Detail
 from ....topology._support.values.mappings import only
@@ -16,7 +17,7 @@ from ..default_models import DATA_ONLY
 from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import load_groups
-from .contents import Contents, Inspect
+from .contents import Contents, Inspect, kind_of_object
 from .file_kinds import MEDIA, Kind, kind_of
 from .image_form import common_size, has_colour, needs_features, require_common_form
 from .layout import FOLDERS_ARE_CLASSES, FOLDERS_ARE_SITES, Layout, class_names
@@ -103,6 +104,8 @@ class DataDraft:
         return self._inspect(self._kind_of(path), path)
 
     def _kind_of(self, path: Path) -> Kind:
+        if isinstance(path, Given):
+            return kind_of_object(path)
         return (kind_of(path) if self._layout.separate else None) or self._layout.kind
 
     def _all_contents(self) -> list[Contents]:
@@ -112,7 +115,7 @@ class DataDraft:
     def _name_files(self) -> None:
         kind = self._layout.kind
         if len(self._sites) == 1:
-            self.keys["file"] = str(self._sites[0].train)
+            self.keys["file"] = _named(self._sites[0].train)
             place = self._sites[0].train
             self.notes.append(
                 Detail(f"found: a table in {place}") if kind is Kind.TABLE else f"found: {kind} in {place}"
@@ -120,12 +123,12 @@ class DataDraft:
         elif self._layout.separate:
             self.keys["players"] = {site.name: self._entry_of(site) for site in self._sites}
         else:
-            self.keys["players"] = {site.name: {"file": str(site.train)} for site in self._sites}
+            self.keys["players"] = {site.name: {"file": _named(site.train)} for site in self._sites}
             self.notes.append(f"found: {kind} of {len(self._sites)} sites ({abridged(list(self.keys['players']), 6)})")
 
     def _entry_of(self, site: Site) -> dict[str, Any]:
         """Returns the keys of a separate source, with those of the user's choices of columns that apply to it."""
-        entry: dict[str, Any] = {"source": _SOURCES[self._kind_of(site.train)], "file": str(site.train)}
+        entry: dict[str, Any] = {"source": _SOURCES[self._kind_of(site.train)], "file": _named(site.train)}
         names = self._contents(site.train).names
         everywhere = {name for other in self._sites for name in self._contents(other.train).names}
         choices = only(self._given, ("drop", "columns")) | only(self._given.get("options", {}), ("kinds",))
@@ -136,7 +139,7 @@ class DataDraft:
         if entry["source"] == "table":
             for name in filter(self._is_feature, self._contents(site.train).arrays):
                 self._encode(name, None)  # The key shows that the experiment has arrays.
-        return entry if site.test is None else {**entry, "test": {"file": str(site.test)}}
+        return entry if site.test is None else {**entry, "test": {"file": _named(site.test)}}
 
     def _use_class_folders(self) -> None:
         for role in ("label", "player") if self._layout.kind is Kind.TEXT else ("label", "player", "group"):
@@ -261,11 +264,11 @@ class DataDraft:
         own = "each site's own " if len(self._sites) > 1 else "the "
         files = self._tests = self._test_files()
         if len(set(files)) == 1:
-            self.keys["test"] = {"file": str(files[0])}
+            self.keys["test"] = {"file": _named(files[0])}
             self.notes.append(f"test rows: {files[0]}")
         elif files:
             for site, file in zip(self._sites, files, strict=True):
-                self.keys["players"][site.name]["test"] = {"file": str(file)}
+                self.keys["players"][site.name]["test"] = {"file": _named(file)}
             self.notes.append(f"test rows: each site's own, such as {files[0]}")
         elif part:
             self.keys["test"] = {"part": part}
@@ -449,3 +452,8 @@ class DataDraft:
         excluded = [self.keys.get("label") or "", self._given.get("group") or "", *self._given.get("drop", ())]
         kept = self._given.get("columns") or [column]
         return key_of(column) in set(map(key_of, kept)) - set(map(key_of, excluded))
+
+
+def _named(file: InputFile) -> str:
+    """Returns the value of a key that names a file, or that holds an object."""
+    return file if isinstance(file, Given) else str(file)

@@ -23,7 +23,7 @@ from ..default_models import DATA_ONLY, with_table_models
 from ..experiment import UNNAMED, Experiment, ExperimentError
 from ..files.inputs import Search, locate
 from ..files.loading import experiment_of, file_name
-from ..files.overrides import with_settings
+from ..files.overrides import Override, with_settings
 from ..files.plain_yaml import dump_yaml
 from ..files.written_file import HEADER
 from ..sections.data.loading import load_data
@@ -74,7 +74,7 @@ class Draft:
         """Raises `ExperimentError` if writing to a folder would add a class, or change the checksum of the data."""
         for site in self.layout.sites:
             parts = (site.train, site.test, site.validation)
-            if any(part and output.resolve().is_relative_to(part.resolve()) for part in parts):
+            if any(isinstance(part, Path) and output.resolve().is_relative_to(part.resolve()) for part in parts):
                 raise ExperimentError(
                     f"results would be written to {output.resolve()}, among the class folders; work in a "
                     "folder outside the data, and keep the run directory outside it too"
@@ -95,10 +95,10 @@ class Draft:
 
 @parsing_once()
 @allocating_in_bulk()
-def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft:
-    """Drafts an experiment for a data file or folder, or for the files of a known layout.
+def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> Draft:
+    """Drafts an experiment for a data file or folder, or for the objects in a known layout.
 
-    The `settings`, as `key=value`, replace its assumptions.
+    The `settings` replace its assumptions.
 
     Raises:
         ExperimentError: the data is ambiguous, or a setting is invalid. The message gives the next step.
@@ -130,9 +130,10 @@ def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft
         content["data"].pop("label", None)
         content["data"].pop("player", None)
     notes = list(data.notes)
-    inputs = [Path(one.path) for one in locate(content, Search())[1].entries]
-    if isinstance(path, Path) and (unread := passed_over(path, [*inputs, *data.listed_files(inputs)])):
-        notes.append(f"passed over: {', '.join(unread)}")
+    if isinstance(path, Path):
+        inputs = [Path(one.path) for one in locate(content, Search())[1].entries]
+        if unread := passed_over(path, [*inputs, *data.listed_files(inputs)]):
+            notes.append(f"passed over: {', '.join(unread)}")
     if sites := _real_sites(content):
         description = f"Data of {len(sites)} sites."
     else:
@@ -149,7 +150,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[str] = ()) -> Draft
     return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
 
 
-def has_site_files(path: Path, settings: Sequence[str] = ()) -> bool:
+def has_site_files(path: Path, settings: Sequence[Override] = ()) -> bool:
     """Returns whether a folder clearly holds several sites or parts, so that no single loader reads it whole."""
     if not path.is_dir():
         return False
@@ -177,7 +178,7 @@ def _name_of(path: Path) -> str:
     return file_name(Path(f"{stem}.yaml"))
 
 
-def _given_keys(name: str, settings: Sequence[str]) -> dict[str, Any]:
+def _given_keys(name: str, settings: Sequence[Override]) -> dict[str, Any]:
     """Returns the user's settings as a mapping, after checking the types of those on which the draft depends."""
     given = with_settings({}, settings)
     probe = {**DATA_ONLY, "name": name, "data": {"source": "table"}}

@@ -8,19 +8,22 @@ the same machine.
 import hashlib
 import json
 import os
+import shutil
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from ....topology._support.cache import cache_folder
+from ....topology._support.input_files import STORED_INPUTS, Given, is_object_name
 from ....topology._support.json_text import load_json
-from ...storage.atomic import write_json, write_whole
+from ...storage.atomic import whole_file, write_json, write_whole
 from ...storage.cache_references import with_cache_paths, with_cache_references
-from ...storage.paths import RunPath
+from ...storage.paths import RunPath, listing
 from ..experiment import ExperimentError
-from .inputs import Input, Search, exists, is_absolute, normalised, places_text
+from .inputs import Input, Search, exists, is_absolute, normalised, objects_in, places_text
 
 _FILE = "inputs.json"
 
@@ -28,9 +31,14 @@ _FILE = "inputs.json"
 def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
     """Adds the input files that were found to the `inputs.json` of a run or study directory.
 
-    A file that is already recorded keeps its original checksum.
+    A file that is already recorded keeps its original checksum. Objects are stored in the directory instead.
     """
-    found = [one for one in inputs if one.folder is not None]
+    found = []
+    for one in inputs:
+        if isinstance(one.path, Given):
+            _store_object(directory, one.path)
+        elif one.folder is not None:
+            found.append(one)
     if not found:
         return
     before = _read(directory)
@@ -62,8 +70,11 @@ def search_beside(file: RunPath) -> Search:
     own = [os.path.abspath(directory)] if isinstance(directory, Path) else []
     if not (directory / "about.json").is_file():
         return Search(own)
+    objects = _stored_objects(directory)
     project = [str(Path(folder).parents[1]) for folder in own if Path(folder).parent.name == "runs"]
-    return Search(list(dict.fromkeys([*own, *_recorded_folders(directory, _read(directory)), *project])))
+    return Search(
+        list(dict.fromkeys([*own, *_recorded_folders(directory, _read(directory)), *project])), objects=objects
+    )
 
 
 def verified_search(
@@ -101,8 +112,7 @@ def verified_search(
         elif with_cache_references(name) != name:
             problems.append(
                 f"{entry['key']} was given as a Python object, and {Path(name).name} does not exist in "
-                f"{Path(name).parent}; {directory} needs it, so copy it there, or pass an equal object to "
-                "load_experiment"
+                f"{Path(name).parent}; {directory} needs it, so copy it there"
             )
         elif is_absolute(name):
             problems.append(f"{entry['key']} is {name}, which does not exist; {directory} needs it, so put it back")
@@ -112,6 +122,34 @@ def verified_search(
                 "the folder that has it, or copy it into one of these"
             )
     return replace(search, pinned={**search.pinned, **pinned}), next(iter(problems), None)
+
+
+def _store_object(directory: RunPath, given: Given) -> None:
+    file = directory / given
+    if file.is_file():
+        return
+    file.parent.mkdir(parents=True, exist_ok=True)
+    for suffix, content in given.beside.items():
+        write_whole(file.with_suffix(suffix), content)
+    with whole_file(file) as stream:
+        given.write(stream)
+
+
+def _stored_objects(directory: RunPath) -> dict[str, Given]:
+    """Returns the objects that a run or a study has stored, by name. Their files are read when they are needed."""
+    files = listing(directory.absolute() / STORED_INPUTS)
+    objects = []
+    for file in files:
+        if is_object_name(f"{STORED_INPUTS}/{file.name}"):
+            others = [other for other in files if other != file and other.name.startswith(f"{file.stem}.")]
+            beside = {other.name.removeprefix(file.stem): other.read_bytes() for other in others}
+            objects.append(Given(file.name, None, partial(_copy, file), beside))
+    return objects_in(objects)
+
+
+def _copy(file: RunPath, stream: IO[bytes]) -> None:
+    with file.open("rb") as stored:
+        shutil.copyfileobj(stored, stream)
 
 
 def _read(directory: RunPath) -> dict[str, Any]:

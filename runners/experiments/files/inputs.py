@@ -1,4 +1,4 @@
-"""Finds the input files that an experiment names by relative paths."""
+"""Finds the inputs of an experiment: the files that it names by relative paths, and the objects that it holds."""
 
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -8,10 +8,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
+from ....topology._support.input_files import Given
 from ....topology._support.notes import Note, reports
 from ...network.public_networks import GENERATED, PUBLIC_NETWORKS
 from ..sections.model.kinds import names_pretrained_model
-from .key_patterns import with_changed
+from .key_patterns import leaves, with_changed, with_leaves
 
 SEARCH = "_search"
 """The key under which an experiment's mapping carries the `Search` for its input files to another process.
@@ -67,11 +68,13 @@ class Search:
         pinned: maps a `normalised` input path to a folder that is searched first for this path, even before the working
             directory.
         snapshots: the local folder that stands for each name of a model on the hub.
+        objects: the objects that are found by their names, in a mapping that has been written out.
     """
 
     folders: Sequence[str] = ()
     pinned: Mapping[str, str] = field(default_factory=dict)
     snapshots: Mapping[str, str] = field(default_factory=dict)
+    objects: Mapping[str, Any] = field(default_factory=dict)
 
     def places(self, name: str) -> list[str]:
         """Returns the folders in which a path is looked up. The empty string is the working directory."""
@@ -90,8 +93,8 @@ class Input:
         key: the dotted experiment key that names the input.
         name: the path as the user wrote it.
         role: the kind of input; see `Role`.
-        folder: the absolute folder in which the path was found, or None if it was not found.
-        path: the resolved path, which is the value of the key in the loaded experiment.
+        folder: the absolute folder in which the path was found, or None for an object or a missing file.
+        path: the resolved path or the `Given` object, which is the value of the key in the loaded experiment.
     """
 
     key: str
@@ -99,6 +102,11 @@ class Input:
     role: Role
     folder: str | None
     path: str
+
+    @property
+    def is_missing(self) -> bool:
+        """Whether the input is neither an object nor a file that was found."""
+        return self.folder is None and not isinstance(self.path, Given)
 
     @property
     def location(self) -> str | None:
@@ -131,6 +139,11 @@ class Inputs:
         """Returns an experiment's mapping with each resolved input path replaced by the path that the user wrote."""
         return _with_paths(content, lambda key, name, role: self.as_written(name))
 
+    @property
+    def objects(self) -> dict[str, Given]:
+        """The objects among the inputs, by name."""
+        return {one.name: one.path for one in self.entries if isinstance(one.path, Given)}
+
     @contextmanager
     def naming_places(self) -> Iterator[None]:
         """A context manager that adds the searched folders to the message of any error about a missing input file.
@@ -156,7 +169,7 @@ class Inputs:
             # model may be that of the Hub, and is missing only if the model could not be loaded.
             may_be_missing = one.role != "model" or reports(error, "not loadable")
             named = (may_be_missing and Path(one.name).name in message) or f"{one.key}: " in message
-            if one.folder is None and named and not is_absolute(one.name):
+            if one.is_missing and named and not is_absolute(one.name):
                 return Note(
                     f" (looked for {one.name} of {one.key} in {places_text(self.search.places(one.name))})",
                     kind="places tried",
@@ -174,6 +187,9 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
     entries = []
 
     def located(key: str, name: str, role: Role) -> str:
+        if isinstance(given := search.objects.get(name, name), Given):
+            entries.append(Input(key, str(name), role, None, given))
+            return given
         if key.startswith("network.sites") and name.removeprefix(GENERATED) in PUBLIC_NETWORKS:
             return name
         if key.endswith(".kind") and not names_pretrained_model(name, search.places(name)):
@@ -182,11 +198,26 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
         if key.startswith("model.") and name in search.snapshots:
             entries.append(Input(key, name, role, None, search.snapshots[name]))
             return search.snapshots[name]
-        path = os.path.join(folder or "", name)
+        path = os.path.join(folder, name) if folder else name
         entries.append(Input(key, name, role, None if folder is None else os.path.abspath(folder), path))
         return path
 
     return _with_paths(content, located), Inputs(search, tuple(entries))
+
+
+def objects_in(content: Any) -> dict[str, Given]:
+    """Returns the objects in nested mappings and lists, by name."""
+    return {str(leaf): leaf for leaf in leaves(content) if isinstance(leaf, Given)}
+
+
+def with_names(content: Any) -> Any:
+    """Returns nested mappings and lists with the names of their objects, in place of the objects."""
+    return with_leaves(content, lambda leaf: str(leaf) if isinstance(leaf, Given) else leaf)
+
+
+def with_objects_named(content: Any, objects: Mapping[str, Given]) -> Any:
+    """Reverses `with_names` for some objects."""
+    return with_leaves(content, lambda leaf: objects.get(leaf, leaf) if isinstance(leaf, str) else leaf)
 
 
 def exists(folder: str, name: str, role: Role) -> bool:
@@ -226,8 +257,9 @@ def _with_paths(content: dict[str, Any], change: Callable[[str, str, Role], str]
     def changed(role: Role, key: str, value: Any) -> Any:
         if not isinstance(value, str | Path) or not str(value) or "://" in str(value):
             return value
-        new = change(key, str(value), role)
-        return value if new == str(value) else new
+        name = value if isinstance(value, str) else str(value)
+        new = change(key, name, role)
+        return value if new is name else new
 
     for role, keys in _KEYS.items():
         for key in keys:

@@ -1,6 +1,6 @@
-"""Changes the values of an experiment's mapping whose dotted keys match a pattern."""
+"""Visits the values in an experiment's mapping, and changes those whose dotted keys match a pattern."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 
@@ -24,3 +24,21 @@ def with_changed(content: Any, pattern: str, change: Callable[[str, Any], Any], 
         if first in ("*", str(name)):
             items[name] = with_changed(item, rest, change, f"{key}.{name}".lstrip("."))
     return items if isinstance(content, Mapping) else list(items.values())
+
+
+def leaves(content: Any) -> Iterator[Any]:
+    """Yields the values in nested mappings and lists."""
+    if isinstance(content, Mapping | list | tuple):
+        for item in content.values() if isinstance(content, Mapping) else content:
+            yield from leaves(item)
+    else:
+        yield content
+
+
+def with_leaves(content: Any, change: Callable[[Any], Any]) -> Any:
+    """Returns a copy of nested dictionaries and lists, in which `change(value)` replaces each value."""
+    if isinstance(content, dict):
+        return {key: with_leaves(item, change) for key, item in content.items()}
+    if isinstance(content, list):
+        return [with_leaves(item, change) for item in content]
+    return change(content)

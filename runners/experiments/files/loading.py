@@ -2,6 +2,7 @@
 
 import copy
 import re
+from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
@@ -12,6 +13,7 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 from ....topology import UnknownNameError
+from ....topology._support.input_files import Given
 from ....topology._support.notes import Note, Remedy, in_python
 from ....topology._support.values.mappings import without
 from ...engines.capabilities import EXECUTION_KEYS, runner_uses
@@ -37,11 +39,20 @@ from .code_record import require_same_code
 from .encoder_record import with_recorded_encoders
 from .hub_record import recorded_snapshots
 from .input_record import search_beside, verified_search
-from .inputs import SEARCH, Inputs, Search, locate, normalised
+from .inputs import SEARCH, Inputs, Search, locate, normalised, with_objects_named
 from .namesakes import warn_of_namesakes
-from .overrides import given_by, is_among, override, put_key, unknown_key, with_settings
+from .overrides import (
+    Override,
+    given_by,
+    is_among,
+    override,
+    put_key,
+    setting_key,
+    unknown_key,
+    with_settings,
+)
 from .plain_yaml import YamlError, dump_yaml, read_yaml
-from .python_values import Settings, plain_settings, setting_texts
+from .python_values import Settings, overrides_of, plain_settings
 from .replaced_graph import with_replaced_graph
 from .written_file import is_stored_file, is_written_file, paths_in_settings, pinned_inputs
 
@@ -82,7 +93,7 @@ def load_experiment(
             names a Ray cluster or a remote tracker that `settings` does not confirm.
         NewerVersionError: the file belongs to a run of a newer version.
     """
-    settings = setting_texts(settings)
+    settings = overrides_of(settings)
     if isinstance(source, Experiment):
         return experiment_of(reloadable_content(source), source.name, settings)
     if isinstance(source, Mapping):
@@ -111,7 +122,7 @@ def load_experiment(
 
 def load_stored(
     directory: RunPath,
-    settings: Sequence[str] = (),
+    settings: Sequence[Override] = (),
     *,
     to_play: bool = False,
     needs: tuple[str, ...] = ("",),
@@ -149,7 +160,7 @@ def load_stored(
     return bound_to_run(experiment, directory)
 
 
-def _built_in(name: str, settings: list[str]) -> Experiment:
+def _built_in(name: str, settings: Sequence[Override]) -> Experiment:
     """Loads a built-in experiment, without those of its own keys that the settings leave without effect."""
     text = built_in_text("experiments", name)
     experiment = parse_experiment(text, name, settings)
@@ -158,7 +169,7 @@ def _built_in(name: str, settings: list[str]) -> Experiment:
 
     from ..conditions import ignored_in, review_settings  # It imports SciPy, which loading does not otherwise need.
 
-    asked = {setting.partition("=")[0].strip() for setting in settings} - experiment.variants.keys()
+    asked = {setting_key(setting) for setting in settings} - experiment.variants.keys()
     idle = [key for key in ignored_in(review_settings(experiment)) if not is_among(key, asked)]
     if not idle:
         return experiment
@@ -167,7 +178,9 @@ def _built_in(name: str, settings: list[str]) -> Experiment:
     return experiment_of(without_keys(reloadable_content(experiment), idle), name)
 
 
-def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to_play: bool, source: str) -> Experiment:
+def _load_file(
+    where: RunPath, settings: Sequence[Override] | None, search: Search, *, to_play: bool, source: str
+) -> Experiment:
     require_readable(where.parent, format_of(where.parent))
     try:
         text = where.read_text(encoding="utf-8")
@@ -186,13 +199,15 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
     return experiment
 
 
-def parse_experiment(text: str, source: str = "the experiment", settings: list[str] | None = None) -> Experiment:
+def parse_experiment(
+    text: str, source: str = "the experiment", settings: Sequence[Override] | None = None
+) -> Experiment:
     """Parses an experiment from YAML text; see `experiment_of`."""
     return experiment_of(_read_mapping(text, source), source, settings)
 
 
 def experiment_of(
-    content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
+    content: dict[str, Any], source: str = "the experiment", settings: Sequence[Override] | None = None
 ) -> Experiment:
     """Applies settings to a mapping of plain values, and validates the result as an experiment.
 
@@ -206,7 +221,7 @@ def experiment_of(
     # If the graph was written out with all defaults, only the settings are the user's choice.
     has_defaults = is_written_out(content) and _has(content, "topology", "isolated")
     is_in_file = _has(content, "alpha", "self_weight") and not has_defaults
-    if is_in_file or any(setting.startswith("alpha") and "self_weight" in setting for setting in settings or ()):
+    if is_in_file or any(setting_key(one).startswith("alpha") and "self_weight" in str(one) for one in settings or ()):
         return with_chosen_self_weight(experiment)
     return experiment
 
@@ -215,7 +230,7 @@ def _has(content: Mapping[str, Any], section: str, key: str) -> bool:
     return f"{section}.{key}" in content or (isinstance(content.get(section), dict) and key in content[section])
 
 
-def _with_settings(content: dict[str, Any], source: str, settings: Sequence[str] | None) -> Experiment:
+def _with_settings(content: dict[str, Any], source: str, settings: Sequence[Override] | None) -> Experiment:
     search = _search_in(content, source)
     content = without(content, SEARCH)
     content = _nested(content, source)
@@ -257,18 +272,30 @@ def open_content(experiment: Experiment) -> dict[str, Any]:
 
 
 def reloadable_content(experiment: Experiment) -> dict[str, Any]:
-    """Returns the experiment as a mapping that also lists the folders in which its input files are searched.
+    """Returns the experiment as a mapping that also has its objects, and the folders in which its files are searched.
 
     Given this mapping, `experiment_of` finds the same input files again, even in another process.
     """
-    search = inputs_of(experiment).search
-    return open_content(experiment) | {SEARCH: _SEARCH_TYPE.dump_python(search, mode="json")}
+    inputs = inputs_of(experiment)
+    return open_content(experiment) | {SEARCH: vars(replace(inputs.search, objects=inputs.objects))}
+
+
+def reloadable_text(experiment: Experiment) -> str:
+    """Returns `reloadable_content` as YAML for `parse_experiment`, with the content of each object in Base64."""
+    content = reloadable_content(experiment)
+    search = {key: value for key, value in content[SEARCH].items() if value}
+    search["objects"] = {name: b64encode(one.content()).decode() for name, one in content[SEARCH]["objects"].items()}
+    return dump_yaml(content | {SEARCH: search})
 
 
 def as_written(experiment: Experiment) -> Experiment:
-    """Returns the experiment with its input paths as the user wrote them, for display."""
-    moved = any(one.path != one.name for one in inputs_of(experiment).entries)
-    return Experiment.model_validate(written_content(experiment)) if moved else experiment
+    """Returns the experiment with its objects, and with its input paths as the user wrote them."""
+    inputs = inputs_of(experiment)
+    if all(one.path == one.name for one in inputs.entries):
+        return experiment
+    written = Experiment.model_validate(with_objects_named(written_content(experiment), inputs.objects))
+    written._inputs = Inputs(entries=tuple(one for one in inputs.entries if one.name in inputs.objects))
+    return written
 
 
 def file_name(where: RunPath) -> str:
@@ -300,12 +327,15 @@ def _validated(content: dict[str, Any], search: Search, source: str) -> Experime
 
 def _search_in(content: Mapping[str, Any], source: str) -> Search:
     try:
-        return _SEARCH_TYPE.validate_python(content[SEARCH]) if SEARCH in content else Search()
+        search = _SEARCH_TYPE.validate_python(content.get(SEARCH, {}))
     except ValidationError:
         raise ExperimentError(f"{source}: {unknown_key(SEARCH)}") from None
+    encoded = {name: text for name, text in search.objects.items() if not isinstance(text, Given)}
+    decoded = {name: Given.of_bytes(Path(name).name, b64decode(text)) for name, text in encoded.items()}
+    return replace(search, objects={**search.objects, **decoded})
 
 
-def _require_consent(experiment: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
+def _require_consent(experiment: Experiment, source: str, settings: Sequence[Override], *, observed: bool) -> None:
     """Raises `ExperimentError` if the experiment file names a Ray cluster or remote tracker without user consent.
 
     The user consents by naming the same cluster or tracker in `settings`.
@@ -314,7 +344,7 @@ def _require_consent(experiment: Experiment, source: str, settings: Sequence[str
     """
     allowed: dict[str, Any] = {}
     for setting in settings:
-        if setting.partition("=")[0].strip() not in experiment.variants:
+        if setting_key(setting) not in experiment.variants:
             override(allowed, setting)
     cluster = ClusterSection.model_validate(allowed.get("cluster", {}))
     observe = ObserveSection.model_validate(allowed.get("observe", {}))

@@ -5,7 +5,7 @@ import difflib
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import is_dataclass
 from functools import cache, lru_cache
-from typing import Any, get_type_hints
+from typing import Any, TypeAlias, get_type_hints
 
 import yaml
 from pydantic import BaseModel
@@ -14,7 +14,11 @@ from ....topology._support.units import is_quantity
 from ....topology._support.values.mappings import only
 from ..experiment import Experiment, ExperimentError
 from ..sections.section import Section
+from .inputs import with_names
 from .plain_yaml import YamlError, read_yaml
+
+Override: TypeAlias = str | tuple[str, Any]
+"""A setting, as the text `key=value` of a command, or as the key and the value that a program has given."""
 
 _SYNONYMS = {
     f"{section}.{word}": f"{section}.{key}"
@@ -30,31 +34,48 @@ The short form is expanded when a setting adds options to such a key.
 """
 
 
-def override(content: dict[str, Any], setting: str) -> None:
-    """Applies a setting of the form `key=value` to an experiment's mapping, in place.
+def override(content: dict[str, Any], setting: Override) -> None:
+    """Applies a setting to an experiment's mapping, in place.
 
     The key is dotted, as in `play.moves`. Its last part is enough if no other key ends with it.
 
     Raises:
-        ExperimentError: the key is unknown (the nearest is suggested) or ambiguous, there is no `=`, or the value is
-            not valid YAML.
+        ExperimentError: the key is unknown (the nearest is suggested) or ambiguous; see also `setting_value`.
     """
+    value = setting_value(setting)
+    put_key(content, setting_key(setting), value)
+
+
+def setting_key(setting: Override) -> str:
+    """Returns the key of a setting as it was given."""
+    key = setting.partition("=")[0] if isinstance(setting, str) else setting[0]
+    return key.strip()
+
+
+def setting_value(setting: Override) -> Any:
+    """Returns a copy of the value of a setting.
+
+    Raises:
+        ExperimentError: a text has no `=`, or its value is not valid YAML.
+    """
+    if not isinstance(setting, str):
+        return copy.deepcopy(setting[1])
     key, equals, value = setting.partition("=")
     if not equals:
         raise ExperimentError(f"the setting {setting!r} has no '='; expected key=value, such as play.moves=100")
     try:
-        put_key(content, key.strip(), read_yaml(value, key=key.strip()))
+        return read_yaml(value, key=key.strip())
     except YamlError as error:
         raise ExperimentError(f"the value of {setting!r:.200} is not YAML: {error}") from None
 
 
 def override_text(key: str, value: Any) -> str:
-    """Formats a key and its value as the setting `key=value` that `override` reads."""
-    text = yaml.safe_dump(value, default_flow_style=True, width=10**9, allow_unicode=True)
+    """Formats a key and its value as the setting `key=value` that `override` reads. An object leaves its name."""
+    text = yaml.safe_dump(with_names(value), default_flow_style=True, width=10**9, allow_unicode=True)
     return f"{key}=" + text.removesuffix("...\n").strip()
 
 
-def given_by(settings: Sequence[str], content: Mapping[str, Any]) -> dict[str, Any]:
+def given_by(settings: Sequence[Override], content: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the nested keys that settings give. Of the experiment's mapping, only the variants are used."""
     return with_settings(only(content, ("variants", "chosen")), settings)
 
@@ -68,7 +89,7 @@ def is_among(key: str, names: Iterable[str]) -> bool:
 def full_key(key: str) -> str:
     """Expands a short key to its full dotted key."""
     tree: dict[str, Any] = {}
-    override(tree, f"{key}=0")
+    override(tree, (key, 0))
     return next(iter(dotted_settings(tree)))
 
 
@@ -88,7 +109,7 @@ def overlap(one: str, other: str) -> bool:
     return f"{one}.".startswith(f"{other}.") or f"{other}.".startswith(f"{one}.")
 
 
-def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
+def with_settings(content: dict[str, Any], settings: Sequence[Override]) -> dict[str, Any]:
     """Returns a copy of an experiment's mapping with the settings applied.
 
     Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them.
@@ -98,9 +119,9 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
     chosen: dict[str, str] = {}
     rest = []
     for setting in settings:
-        key, _, value = setting.partition("=")
-        if isinstance(variants, dict) and key.strip() in variants:
-            chosen[key.strip()] = value.strip().strip("'")  # YAML quotes a name such as '10'.
+        if isinstance(variants, dict) and (key := setting_key(setting)) in variants:
+            text = setting if isinstance(setting, str) else override_text(*setting)
+            chosen[key] = text.partition("=")[2].strip().strip("'")  # YAML quotes a name such as '10'.
         else:
             rest.append(setting)
     if chosen:

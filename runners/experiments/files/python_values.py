@@ -1,13 +1,13 @@
-"""Converts settings that are given as Python objects to the values that a file or `--set` would give."""
+"""Converts settings that are given as Python objects to the values that an experiment holds."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from datetime import date
 from functools import partial
 from pathlib import Path
 from typing import Any, TypeAlias
 
 import numpy as np
-import yaml
 
 from ....games.adversaries import Screen, Trust
 from ....topology._support.plugins import reference_to
@@ -15,42 +15,40 @@ from ....topology._support.units import Timed
 from ...network.durations import Duration
 from ..experiment import ExperimentError
 from ..sections.section import given
-from .item_files import with_item_files
-from .object_files import with_object_files
-from .plain_yaml import dump_yaml
+from .data_objects import with_data_objects
+from .key_patterns import leaves
+from .objects import with_objects
+from .overrides import Override
 
-Settings: TypeAlias = Mapping[str, Any] | Sequence[str]
+Settings: TypeAlias = Mapping[str, Any] | Sequence[Override]
 """Overrides, as a dictionary such as `{"play.moves": 20}` or as strings such as `"play.moves=20"`."""
 
 
-def setting_texts(settings: Settings | None) -> list[str]:
-    """Returns overrides as strings `key=value`.
+def overrides_of(settings: Settings | None) -> list[Override]:
+    """Returns settings as a list. Those of a dictionary become pairs of a key and a plain value.
 
     Raises:
-        ExperimentError: a value cannot be stored in a file.
+        ExperimentError: a value cannot be stored with a run.
 
-    >>> setting_texts({"play.moves": np.int64(20), "topology.arguments": {"n": 4}, "gossip.every": None})
-    ['play.moves=20', 'topology.arguments={n: 4}', 'gossip.every=null']
+    >>> overrides_of({"play.moves": np.int64(20), "topology.arguments": {"n": (3, 4)}})
+    [('play.moves', 20), ('topology.arguments', {'n': [3, 4]})]
     """
     if not isinstance(settings, Mapping):
         return [settings] if isinstance(settings, str) and settings else list(settings or ())
-    texts = []
-    for key, value in plain_settings(settings).items():
-        try:
-            text = dump_yaml(value, default_flow_style=True, width=10**9)
-        except yaml.YAMLError:
+    pairs = [(str(key), value) for key, value in plain_settings(settings).items()]
+    for key, value in pairs:
+        if not all(isinstance(leaf, str | int | float | None) for leaf in leaves(value)):
             raise ExperimentError(
                 f"{key} is {value!r:.80}, expected numbers, strings, lists, dictionaries, functions or classes"
-            ) from None
-        texts.append(f"{key}=" + text.removesuffix("\n...\n").strip())
-    return texts
+            )
+    return list(pairs)
 
 
 def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns an experiment or its overrides as plain values. Objects become files, and plug-ins become names."""
+    """Returns an experiment or its overrides with plain values. Data and graphs become `Given`, and plug-ins names."""
     plain = {}
-    for key, value in with_item_files(settings).items():
-        plain[key] = plain_content(with_object_files(value, str(key)), key)
+    for key, value in with_data_objects(settings).items():
+        plain[key] = plain_content(with_objects(value, str(key)), key)
         if isinstance(value, partial) and str(key).endswith(".kind") and value.keywords:
             # The arguments of the partial function are the options beside that key.
             reference = plain[key]
@@ -85,7 +83,7 @@ def plain_content(value: Any, key: object = "") -> Any:
         return [plain_content(inner, key) for inner in value]
     if hasattr(type(value), "tolist"):  # arrays, their scalars, and tensors
         return value.tolist()
-    if isinstance(value, Path):
+    if isinstance(value, Path | date):
         return str(value)
     if not callable(value):
         return value

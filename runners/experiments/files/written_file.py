@@ -10,7 +10,7 @@ from typing import Any
 from ...storage.paths import RunPath
 from ...storage.stored import RUN_FILES, STUDY_FILES, holds_run, holds_study
 from .inputs import Search, is_absolute, locate, normalised
-from .overrides import override, put_key
+from .overrides import Override, override, put_key
 from .plain_yaml import read_yaml
 
 HEADER = "# Edit this file, and pass it to `nashgossip run`."
@@ -33,7 +33,7 @@ def is_stored_file(file: RunPath) -> bool:
     return file.name in (STUDY_FILES if is_study else RUN_FILES)
 
 
-def pinned_inputs(file: RunPath, settings: Sequence[str] = ()) -> dict[str, str]:
+def pinned_inputs(file: RunPath, settings: Sequence[Override] = ()) -> dict[str, str]:
     """Returns the `Search.pinned` of an experiment file. It is empty unless `nashgossip run PATH` wrote the file.
 
     Paths in `settings` are not pinned, because the user gives them relative to the working directory. Neither are
@@ -46,7 +46,7 @@ def pinned_inputs(file: RunPath, settings: Sequence[str] = ()) -> dict[str, str]
     return dict.fromkeys(sorted(_relative_paths(content) - _relative_paths(given)), os.path.abspath(str(file.parent)))
 
 
-def paths_in_settings(settings: Sequence[str]) -> set[str]:
+def paths_in_settings(settings: Sequence[Override]) -> set[str]:
     """Returns the `normalised` relative input paths that settings name."""
     return _relative_paths(_given_keys(settings))
 
@@ -66,7 +66,7 @@ def _written_content(file: RunPath) -> dict[str, Any]:
     return content
 
 
-def _given_keys(settings: Sequence[str]) -> dict[str, Any]:
+def _given_keys(settings: Sequence[Override]) -> dict[str, Any]:
     given: dict[str, Any] = {}
     for setting in settings:
         with suppress(ValueError):  # It chooses a variant, or it is reported when the settings are applied.

@@ -39,7 +39,7 @@ from ....games.variables.variable import Units
 from ....topology._support.user_code.identity import accepting_side_effects
 from ....topology.graph import first_names
 from ...experiments.files.encoder_record import without_recorded_options
-from ...experiments.files.object_files import lists_files
+from ...experiments.files.objects import lists_files
 from ...experiments.sections.data.preprocessors import template_of, unfitted_preprocessors
 from ...experiments.sections.model.personal import personal_sections
 from ...storage.stored import Stored

@@ -75,7 +75,7 @@ class GameCheck:
         yield from _self_weight_failures(experiment)
         inputs = inputs_of(experiment)
         for one in inputs.entries:
-            if one.key == "data.file" and experiment.data.source in OWN_FILES and one.folder is None:
+            if one.key == "data.file" and experiment.data.source in OWN_FILES and one.is_missing:
                 yield f"data.file is {one.name}, which is not in {places_text(inputs.search.places(one.name))}"
         graph = repr((experiment.topology, experiment.changes.kind))
         if graph not in self._of_graphs:

@@ -99,7 +99,7 @@ class _Review:
         if not study.experiment:  # The key is invalid, which has been reported.
             return None
         try:
-            return study.base() | {SEARCH: vars(study_search(source, study.experiment, None)[0])}
+            return study.base() | {SEARCH: vars(study_search(source, study, None)[0])}
         except ValueError as error:
             self.problems += [Problem(text, "experiment") for text in _sentences(error)]
             return None

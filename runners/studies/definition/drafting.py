@@ -3,16 +3,16 @@
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
 from typing import Any
 
 from ....games.data.readers.parsed_files import parsing_once
+from ....topology._support.input_files import Given
 from ...experiments.drafting.draft import Draft, draft_experiment, save_as_new
 from ...experiments.drafting.file_kinds import has_generic_suffix, holds_results, names_data
 from ...experiments.drafting.layout import Layout
 from ...experiments.files.built_in import built_in_list
-from ...experiments.files.overrides import override_text, with_settings
+from ...experiments.files.overrides import Override, setting_key, with_settings
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.sections.data.keys import DataSection
 from ...storage.credentials import without_credentials
@@ -58,7 +58,7 @@ def names_study_data(argument: str) -> bool:
 
 @parsing_once()
 def draft_study(
-    path: Path | Layout, settings: Sequence[str] = (), graphs: dict[str, dict[str, Any]] | None = None
+    path: Path | Layout, settings: Sequence[Override] = (), graphs: dict[str, dict[str, Any]] | None = None
 ) -> StudyDraft:
     """Drafts a paired study for a data file or folder. `settings` are those of `load_study`.
 
@@ -84,18 +84,17 @@ def draft_study(
     fixed += _common_graph(fixed, [*varied, *(pair for graph in graphs.values() for pair in graph.items())])
 
     drafted = {key: values for key, values in listed.items() if _nested(key, values[0]).keys() & _DRAFTED_SECTIONS}
-    first = {key: override_text(key, values[0]) for key, values in drafted.items()}
+    first = {key: (key, values[0]) for key, values in drafted.items()}
     notes: dict[str, None] = {}
 
-    @cache
-    def draft_with(*of_point: str) -> Draft:
+    def draft_with(*of_point: Override) -> Draft:
         draft = draft_experiment(path, [*fixed, *of_point])
         del draft.content["after_play"]  # Trials take no such steps.
         notes.update(dict.fromkeys(draft.notes))
         return draft
 
     def data_at(key: str, value: Any) -> Any:
-        return draft_with(*(first | {key: override_text(key, value)}).values()).content["data"]
+        return draft_with(*(first | {key: (key, value)}).values()).content["data"]
 
     draft = draft_with(*first.values())
     for key, values in drafted.items():
@@ -111,27 +110,27 @@ def draft_study(
     return StudyDraft(content, draft, tuple(notes))
 
 
-def _divided(settings: Sequence[str]) -> tuple[dict[str, Any], list[str]]:
+def _divided(settings: Sequence[Override]) -> tuple[dict[str, Any], list[Override]]:
     """Returns the keys of the study that the settings give, and the settings of its experiment."""
     keys: dict[str, Any] = {}
     others = []
     for setting in settings:
-        if is_study_key(_key(setting)):
+        if is_study_key(setting_key(setting)):
             apply_setting(keys, setting)
         else:
             others.append(setting)
     variants = keys.get("variants")
-    choices = [setting for setting in others if isinstance(variants, dict) and _key(setting) in variants]
+    choices = [setting for setting in others if isinstance(variants, dict) and setting_key(setting) in variants]
     for choice in choices:
         apply_setting(keys, choice)
-    if "model" in map(_key, others):  # Only in `set` does `model={}` give each exchange its own default model.
+    if "model" in map(setting_key, others):  # Only in `set` does `model={}` give each exchange its own default model.
         for setting in others:
-            if "model" in _nested(_key(setting), None):
+            if "model" in _nested(setting_key(setting), None):
                 apply_setting(keys, setting)
     return keys, [setting for setting in others if setting not in choices]
 
 
-def _common_graph(fixed: Sequence[str], varied: Sequence[tuple[str, Any]]) -> list[str]:
+def _common_graph(fixed: Sequence[Override], varied: Sequence[tuple[str, Any]]) -> list[Override]:
     """Returns the settings for the graph from which the varied graphs take their number of players.
 
     That is the first existing file among them, or else a ring, which has no other argument that they could inherit.
@@ -140,9 +139,10 @@ def _common_graph(fixed: Sequence[str], varied: Sequence[tuple[str, Any]]) -> li
     if not isinstance(given, dict) or given.keys() & {"generator", "file"}:
         return []
     sections = [_nested(key, value).get("topology", {}) for key, value in varied]
-    files = [file for section in sections if os.path.isfile(file := str(section.get("file", "")))]
+    named = [section.get("file", "") for section in sections]
+    files = [file for file in named if isinstance(file, Given) or os.path.isfile(str(file))]
     if files and given.keys().isdisjoint({"arguments", "seed"}):
-        return [override_text("topology.file", files[0])]
+        return [("topology.file", files[0])]
     return ["topology.generator=ring"] if any("generator" in section for section in sections) else []
 
 
@@ -154,16 +154,12 @@ def _choices_with_assumptions(
     choices = {}
     is_needed = False
     for value in values:
-        plain = with_settings(draft.content, [override_text(key, value)])["data"]
+        plain = with_settings(draft.content, [(key, value)])["data"]
         own = data_at(key, value)
         differing = [name for name in {**plain, **own} if plain.get(name) != own.get(name)]
         choices[str(value)] = {key: value} | {f"data.{name}": own.get(name, defaults.get(name)) for name in differing}
         is_needed |= bool(differing)
     return choices if is_needed else None
-
-
-def _key(setting: str) -> str:
-    return setting.partition("=")[0].strip()
 
 
 def _nested(key: str, value: Any) -> dict[str, Any]:

@@ -6,7 +6,7 @@ from typing import Any
 
 from ...experiments.files.built_in import built_in_list
 from ...experiments.files.input_record import search_beside, verified_search
-from ...experiments.files.inputs import SEARCH, Input, Search, locate, normalised, places_text
+from ...experiments.files.inputs import SEARCH, Input, Search, locate, normalised, objects_in, places_text
 from ...experiments.files.written_file import pinned_inputs
 from ...storage.paths import RunPath, run_path
 
@@ -34,18 +34,18 @@ def experiment_beside(experiment: Any, study: RunPath) -> Any:
     return experiment
 
 
-def study_search(
-    source: Any, experiment: str | Mapping[str, Any], out: RunPath | str | None
-) -> tuple[Search, str | None]:
+def study_search(source: Any, study: Any, out: RunPath | str | None) -> tuple[Search, str | None]:
     """Returns the folders that are searched for the study's input files, and an error message.
 
     The message is None unless an input file has changed or gone missing since the study began.
 
     Arguments:
         source: the study as the user specified it: a name, a path or a mapping.
-        experiment: the value of `experiment` in the study.
+        study: its `StudyFile`.
         out: the directory of the study, if it is known.
     """
+    experiment = study.experiment
+    objects = objects_in(dict(study))
     given = {} if isinstance(experiment, str) else experiment.get(SEARCH, {})
     folders = list(given.get("folders", ()))
     pinned = dict(given.get("pinned", {}))
@@ -55,11 +55,12 @@ def study_search(
             file = path / "study.yaml" if path.is_dir() else path
             beside = search_beside(file) if file.is_file() else Search()
             folders += beside.folders
+            objects = {**beside.objects, **objects}
             pinned |= pinned_inputs(file)
-    search = Search(list(dict.fromkeys(folders)), pinned)
+    search = Search(list(dict.fromkeys(folders)), pinned, objects=objects)
     return (search, None) if out is None else verified_search(run_path(out), search)
 
 
 def missing_input(where: RunPath, search: Search, inputs: Iterable[Input]) -> str | None:
     """Returns an error message if one of the inputs was recorded by a study, but can no longer be found."""
-    return verified_search(where, search, {normalised(one.name) for one in inputs if one.folder is None})[1]
+    return verified_search(where, search, {normalised(one.name) for one in inputs if one.is_missing})[1]

@@ -36,7 +36,7 @@ def plain_study(content: Mapping[str, Any]) -> dict[str, Any]:
 def _with_object_variants(study: Mapping[str, Any]) -> Mapping[str, Any]:
     """Turns each varied list of graphs or data sets into a variant with the name of its key.
 
-    One data set determines several keys, and tables should show short labels instead of paths in the cache.
+    One data set determines several keys, and tables should show short labels instead of names with hashes.
     """
     vary = study.get("vary")
     variants = study.get("variants", {})

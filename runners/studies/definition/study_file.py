@@ -6,7 +6,6 @@ from collections.abc import Container, Mapping
 from pathlib import Path
 from typing import Annotated, Any, Literal, get_args
 
-import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ....topology import UnknownNameError
@@ -14,8 +13,9 @@ from ....topology._support.names import did_you_mean
 from ....topology._support.notes import has_kind
 from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
-from ...experiments.experiment import Experiment, ExperimentError, needs_simulation
+from ...experiments.experiment import Experiment, ExperimentError, inputs_of, needs_simulation
 from ...experiments.files.built_in import built_in_names, built_in_text
+from ...experiments.files.inputs import objects_in, with_objects_named
 from ...experiments.files.loading import (
     experiment_names,
     experiment_of,
@@ -24,9 +24,9 @@ from ...experiments.files.loading import (
     load_experiment,
     open_content,
 )
-from ...experiments.files.overrides import override_text
+from ...experiments.files.overrides import Override, setting_key, setting_value
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
-from ...experiments.files.python_values import Settings, setting_texts
+from ...experiments.files.python_values import Settings, overrides_of
 from ...experiments.files.written_file import is_stored_file
 from ...experiments.left_out import DEFAULT, DEFAULT_KIND
 from ...experiments.sections.section import Section
@@ -392,10 +392,13 @@ class StudyFile(Section):
         sections = self.model_dump(by_alias=True, include={"settings", "vary", "tune"})
         return experiment_settings(sections | {"variants": variants}, variants)
 
-    def _written_out(self, *settings: str) -> dict[str, Any]:
-        return dict(yaml.safe_load(dump_yaml(with_cache_references(open_content(self._loaded(*settings))))))
+    def _written_out(self, *settings: Override) -> dict[str, Any]:
+        experiment = self._loaded(*settings)
+        content = with_cache_references(open_content(experiment))
+        objects = inputs_of(experiment).objects | objects_in(experiment.variants)
+        return dict(with_objects_named(content, objects))
 
-    def _loaded(self, *settings: str) -> Experiment:
+    def _loaded(self, *settings: Override) -> Experiment:
         """Loads the experiment. As in `nashgossip run`, it may leave its graph to the settings."""
         try:
             return self._loaded_with(*settings)
@@ -403,9 +406,9 @@ class StudyFile(Section):
             lacks_graph = has_kind(error.invalid_keys.get("topology"), "missing key")
             if not lacks_graph or (graph := first_graph(self._settings(self.variants))) is None:
                 raise
-        return self._loaded_with(override_text("topology", graph), *settings)
+        return self._loaded_with(("topology", graph), *settings)
 
-    def _loaded_with(self, *settings: str) -> Experiment:
+    def _loaded_with(self, *settings: Override) -> Experiment:
         if isinstance(self.experiment, str):  # trials join no cluster, and have no trackers
             return load_experiment(self.experiment, list(settings), to_play=False)
         return experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
@@ -516,7 +519,7 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
         what = "nothing" if content is None else type(content).__name__
         raise StudyError(f"{source} holds {what}, expected keys such as experiment and vary")
     tree = plain_study(content)
-    for setting in setting_texts(settings):
+    for setting in overrides_of(settings):
         apply_setting(tree, setting)
     try:
         return StudyFile.model_validate(tree)
@@ -570,21 +573,16 @@ def is_study_key(key: str) -> bool:
     return first in STUDY_KEYS
 
 
-def apply_setting(tree: dict[str, Any], setting: str) -> None:
-    """Applies one setting `key=value` to the mapping of a study, in place.
+def apply_setting(tree: dict[str, Any], setting: Override) -> None:
+    """Applies one setting to the mapping of a study, in place.
 
     If the key belongs to the experiment, it is stored in the study's section `set`.
     """
-    key, equals, text = setting.partition("=")
-    if not equals:
-        raise StudyError(
-            f"the setting {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1"
-        )
+    key = setting_key(setting)
     try:
-        value = read_yaml(text, key=f"set.{key.strip()}")
-    except YamlError as error:
-        raise StudyError(f"the value of {setting!r:.200} is not YAML: {error}") from None
-    key = key.strip()
+        value = setting_value(setting)
+    except ExperimentError as error:
+        raise StudyError(*error.args) from None
     first, _, rest = key.partition(".")
     if not is_study_key(key):
         first, rest = "set", key

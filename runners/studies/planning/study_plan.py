@@ -67,9 +67,9 @@ def plan_study(request: StudyRequest) -> StudyPlan:
     if out is not None:
         require_same_rules(run_path(out), file.base())
     revised = revised_keys(out, file)
-    search, changed_input = study_search(request.source, request.file.experiment, out)
+    search, changed_input = study_search(request.source, request.file, out)
     if revised and not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
-        search = replace(search, pinned=study_search(request.source, request.file.experiment, None)[0].pinned)
+        search = replace(search, pinned=study_search(request.source, request.file, None)[0].pinned)
 
     base = file.base() | {SEARCH: vars(search)}
     sources = Sources()

@@ -13,9 +13,9 @@ import nashgossip as ng
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.overrides import with_settings
-from nashgossip.runners.experiments.files.python_values import setting_texts
+from nashgossip.runners.experiments.files.python_values import overrides_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.own_data.arguments import path_and_settings, tell_assumptions
+from nashgossip.runners.own_data.arguments import data_and_settings, tell_assumptions
 from nashgossip.runners.own_data.options import recipe_settings, with_options
 from nashgossip.topology._support.notes import Remedy
 
@@ -41,7 +41,7 @@ def table():
 
 
 def prepared(data, label=None, player=None, graph=None, settings=()):
-    path, given, changes = path_and_settings(data, label, player, graph, settings)
+    path, given, changes = data_and_settings(data, label, player, graph, settings)
     return prepare(draft_experiment(path, [*given, *changes]).experiment())
 
 
@@ -108,8 +108,8 @@ def test_a_pair_of_test_rows_gets_the_form_of_the_data(table, in_file):
     table = table.drop(columns="site").assign(band=pd.cut(table["v"], 3))
     table.to_csv("table.csv", index=False)
     pair = table.drop(columns="kind"), table["kind"]
-    _, _, (setting,) = path_and_settings("table.csv" if in_file else pair, "kind", None, None, {"data.test": pair})
-    tests = pd.read_parquet(with_settings({}, [setting])["data"]["test"]["file"])
+    _, _, (setting,) = data_and_settings("table.csv" if in_file else pair, "kind", None, None, {"data.test": pair})
+    tests = with_settings({}, [setting])["data"]["test"]["file"].value.to_pandas()
     assert tests[list(table)].astype(str).equals(table.astype(str))
 
 
@@ -137,7 +137,7 @@ def test_a_name_in_a_frame_of_edges_is_no_comment(table):
 
 
 def test_a_whole_section_overrides_only_the_options_that_it_names():
-    settings = setting_texts({"privacy": {"delta": 1e-6}})
+    settings = overrides_of({"privacy": {"delta": 1e-6}})
     privacy = with_settings({}, with_options(recipe_settings(2), settings))["privacy"]
     assert privacy == {"epsilon": 2, "recipe": True, "delta": 1e-6}
 
@@ -193,7 +193,7 @@ def test_remedies_are_worded_for_python(table, caplog):
     with pytest.raises(ValueError, match=r"label=\.\.\.") as refusal:
         ng.run_data(table, label="kind", player="kind")
     assert remedies(refusal.value) == [Remedy("data.label"), Remedy("data.player")]
-    path, given, _ = path_and_settings(table, "kind", None, None)
+    path, given, _ = data_and_settings(table, "kind", None, None)
     tell_assumptions(draft_experiment(path, given).notes)
     assert 'settings={"data.player": None}' in caplog.text
     assert not any("--" in message for message in caplog.messages)

@@ -141,14 +141,10 @@ def test_a_forecast_leaves_no_file(arguments):
     assert not cached_files()
 
 
-def test_a_failed_forecast_leaves_no_file_and_keeps_those_of_runs():
-    ng.load_experiment({"topology": PATH, "data": {"source": sites(), **ROLES}})
-    before = cached_files()
-    assert before
-    for data in (sites(), sites(1)):
-        with pytest.raises(ValueError, match="weighting rule"):
-            ng.forecast(data, **ROLES, settings={"alpha.rule": "learned"})
-    assert cached_files() == before
+def test_a_failed_forecast_leaves_no_file():
+    with pytest.raises(ValueError, match="weighting rule"):
+        ng.forecast(sites(), **ROLES, settings={"alpha.rule": "learned"})
+    assert not cached_files()
 
 
 @pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 import nashgossip as ng
 from nashgossip.runners import ExperimentError
 from nashgossip.runners.experiments import prepare
-from nashgossip.runners.own_data.arguments import path_and_settings
+from nashgossip.runners.own_data.arguments import data_and_settings
 from nashgossip.topology._support.notes import as_note, has_kind
 
 UNITS = 80
@@ -219,7 +219,7 @@ def test_ordinary_indices_change_nothing():
     days = pd.date_range("2024-01-01", periods=UNITS, name="day")[UNIT]
     frames = [rows, pd.concat(halves), pd.concat(halves, keys=["a", "b"], names=["site_id", None])]
     frames += [rows.set_axis(days), rows.set_axis(pd.Index(UNIT / 7, name="dose")), rows.set_axis(SITE)]
-    assert len({path_and_settings(frame, "y", None, None)[0] for frame in frames}) == 1
+    assert len({data_and_settings(frame, "y", None, None)[0] for frame in frames}) == 1
 
 
 @pytest.mark.parametrize("settings", [{"data.columns": ["x", "subject"]}, {"data.plain_split": True}], ids=str)

@@ -1,7 +1,5 @@
 """`run_data` and `study_data` take another kind of data for each site."""
 
-import warnings
-
 import networkx as nx
 import numpy as np
 import pandas as pd
@@ -10,11 +8,10 @@ import pytest
 import nashgossip as ng
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
-from nashgossip.runners.experiments.files.item_files import with_item_files
+from nashgossip.runners.experiments.files.data_objects import with_data_objects
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.own_data.arguments import path_and_settings
-from nashgossip.runners.own_data.sites import is_by_site
+from nashgossip.runners.own_data.arguments import data_and_settings
 
 QUICK = {"play.moves": 3, "play.samples": 400, "play.measure": 0, "after_play": []}
 RING = {"generator": "ring"}
@@ -42,7 +39,7 @@ def three_sites():
 
 
 def game_of(sites, settings=(), label="kind"):
-    path, given, changes = path_and_settings(sites, label, None, None, settings)
+    path, given, changes = data_and_settings(sites, label, None, None, settings)
     return prepare(draft_experiment(path, [*given, *changes]).experiment()).game
 
 
@@ -111,26 +108,13 @@ def test_an_experiment_gives_a_frame_of_words_the_table_model_and_shares_its_num
         {"model": {"players": {"clerk": {"options": {"variables": ["ink"]}}}}},
     ):
         assert "kind" not in experiment_of(
-            with_item_files(plan | keys | {"topology": RING, "name": "two"})
+            with_data_objects(plan | keys | {"topology": RING, "name": "two"})
         ).model.players.get("clerk", {})
 
 
 def test_all_sites_get_the_predictor_if_one_generator_does_not_classify():
     game = game_of(three_sites(), {"model.players.eye.kind": "flow-matching"})
     assert {spec.personal.kind for spec in game.specs.values()} == {"ensemble"}
-
-
-def test_dictionaries_of_variables_are_not_taken_for_sites():
-    x, table, label = rows(0)
-    assert not is_by_site({"x": x, "kind": label}, "kind")
-    assert not is_by_site({"x": x, "numbers": table[["ink"]], "kind": label}, "kind")
-    assert not is_by_site({"features": table, "classes": pd.DataFrame({"kind": label})}, "kind")
-    labelled = table.assign(kind=label)
-    assert not is_by_site({"table": labelled, "extra": label[:, None]}, "kind")
-    assert not is_by_site({"train": labelled, "test": labelled}, "kind")
-    assert is_by_site({"a": labelled, "b": x[:99]}, "kind")
-    with pytest.raises(ValueError, match="may be sites or parts"):
-        is_by_site({"table": labelled, "image": x}, "kind")
 
 
 @pytest.mark.parametrize(
@@ -194,14 +178,14 @@ class Folder:
 
 
 def as_sites(sites, data):
-    path, given, changes = path_and_settings(sites, "label", None, None, {f"data.{key}": data[key] for key in data})
+    path, given, changes = data_and_settings(sites, "label", None, None, {f"data.{key}": data[key] for key in data})
     return draft_experiment(path, [*given, *changes]).experiment()
 
 
 def as_experiment(sites, data):
     data = {"label": "label", "players": {site: {"source": rows} for site, rows in sites.items()}, **data}
     plan = {"name": "species", "topology": {"generator": "complete", "arguments": {"n": 2}}, "data": data}
-    return experiment_of(with_item_files(plan | {"play": {"runner": "rounds"}}))
+    return experiment_of(with_data_objects(plan | {"play": {"runner": "rounds"}}))
 
 
 def labels_of_species(batches):
@@ -235,27 +219,6 @@ def test_each_sites_test_rows_are_matched_by_name():
 def test_data_sets_without_a_common_class_cause_a_warning(entrance):
     with pytest.warns(DatasetWarning, match="0 heron.*0 lynx.*data.classes"):
         entrance({"marsh": Folder("heron", "otter"), "forest": Folder("lynx", "viper")}, {})
-
-
-def test_frames_that_may_be_sites_are_joined_with_a_warning_that_either_explicit_form_avoids():
-    x, table, label = rows(0)
-    bank, shop = table[["ink"]].assign(kind=label), table[["pen"]]
-    with pytest.warns(DatasetWarning, match="'bank', 'shop'"):
-        assert len(game_of({"bank": bank, "shop": shop}).players) == 3
-    with pytest.warns(DatasetWarning, match="'a', 'b'"):
-        path_and_settings({"a": x, "b": x}, None, None, nx.path_graph("ab"))
-
-    with warnings.catch_warnings(action="error", category=DatasetWarning):
-        game = game_of({"bank": {"x": bank}, "shop": {"x": shop}})
-        assert [set(game.space(site).names) for site in ("bank", "shop")] == [{"ink", "kind"}, {"pen", "kind"}]
-        for parts in (pd.concat([bank, shop], axis=1), {"features": table, "classes": bank[["kind"]]}):
-            path_and_settings(parts, "kind", None, None)
-
-
-def test_a_site_that_is_named_like_test_rows_causes_a_warning():
-    frames = [table.assign(kind=label) for _, table, label in map(rows, range(3))]
-    with pytest.warns(DatasetWarning, match="'test'.*data.test"):
-        game_of(dict(zip(("north", "south", "test"), frames, strict=True)))
 
 
 @pytest.mark.slow

@@ -12,8 +12,7 @@ from nashgossip.games.data.errors import DatasetNotFound
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.own_data.arguments import path_and_settings
-from nashgossip.runners.own_data.sites import is_by_site
+from nashgossip.runners.own_data.arguments import data_and_settings
 
 RNG = np.random.default_rng(0)
 COAST = [" ".join(RNG.choice(["tide", "gull", "sail", "rope", "salt"], 8)) + "." for _ in range(40)]
@@ -28,7 +27,7 @@ def _in_a_folder(tmp_path, monkeypatch):
 
 
 def prepared(data, player=None, settings=()):
-    path, given, changes = path_and_settings(data, None, player, None, settings)
+    path, given, changes = data_and_settings(data, None, player, None, settings)
     return prepare(draft_experiment(path, [*given, *changes]).experiment())
 
 
@@ -133,12 +132,6 @@ WORDS = [text.replace(" ", "") for text in COAST]
 @pytest.mark.parametrize("first", [WORDS, WORDS[:30], COAST[:2], np.array(WORDS), pd.Series(WORDS), ["yes", "no"] * 9])
 def test_a_site_with_single_words_or_few_texts_is_kept(first):
     assert models({"a": first, "b": PARK}) == [("TextNgramModel", "text")] * 2
-
-
-def test_strings_beside_texts_are_columns_if_they_are_categories_or_have_a_role():
-    assert not is_by_site({"note": COAST, "kind": ["yes", "no"] * 20}, None)
-    assert not is_by_site({"note": COAST, "kind": PARK}, "kind")
-    assert not is_by_site({"note": COAST, "site": WORDS}, None, "site")
 
 
 @pytest.mark.parametrize("count", [5, 6, 7])

@@ -6,10 +6,9 @@ import pandas as pd
 import pytest
 
 import nashgossip as ng
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
-from nashgossip.runners.own_data.arguments import path_and_settings
+from nashgossip.runners.own_data.arguments import data_and_settings
 from nashgossip.topology._support.notes import Remedy, as_note
 
 SITE = np.arange(300) % 3
@@ -18,7 +17,7 @@ PULSES = [np.zeros(20 + k % 10) for k in range(300)]
 
 
 def drafted(data):
-    path, given, _ = path_and_settings(data, None, None, None)
+    path, given, _ = data_and_settings(data, None, None, None)
     return draft_experiment(path, given)
 
 
@@ -40,11 +39,6 @@ def test_arrays_need_no_label(data, rows):
     assert draft.experiment().data.label is None
     assert list(view_data(draft.experiment()).rows.values()) == rows
     assert remedies(draft).count(Remedy("data.label", "NAME")) == 1
-
-
-def test_like_arrays_of_equal_length_are_joined_with_a_warning():
-    with pytest.warns(DatasetWarning, match="'a', 'b'"):
-        drafted({"a": IMAGES[:150], "b": IMAGES[150:]})
 
 
 def test_the_only_categorical_column_is_named():

@@ -149,4 +149,4 @@ def test_no_other_module_writes_files_for_spreadsheets():
     files = [file for layer in ("topology", "games", "agents", "runners") for file in (root / layer).rglob("*.py")]
     writing = [file.relative_to(root).as_posix() for file in files if writer.search(file.read_text("utf-8"))]
     # The first one caches a graph for our own reader, so its cells must not be escaped.
-    assert sorted(writing) == ["runners/experiments/files/object_files.py", "runners/storage/export.py"]
+    assert sorted(writing) == ["runners/experiments/files/objects.py", "runners/storage/export.py"]

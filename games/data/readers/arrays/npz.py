@@ -1,5 +1,7 @@
 """Loads a user's arrays from a `.npz` file as a data set."""
 
+import io
+import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -11,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.input_files import Given, InputFile, input_file
 from .....topology._support.json_text import load_json
 from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
@@ -25,10 +28,7 @@ _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "va
 _Arrays = dict[str, NDArray[Any]]
 
 COLUMN_ORDERS = ".columns.json"
-"""The suffix of the file beside an archive of a program's frames that holds their `Coding.orders`.
-
-It is a file of its own, because studies and stored runs identify their data by the content of the archive.
-"""
+"""The suffix of the file beside an archive of a program's frames that holds their `Coding.orders`."""
 
 
 def load_npz(
@@ -78,12 +78,15 @@ def load_npz(
         DatasetNotFound: the file cannot be opened.
         DatasetCorrupt: the file is not a valid archive, or contains an array that cannot become a variable.
     """
-    path = Path(file)
-    arrays = _selected(path, read_archive(path), columns, drop, [name for name in (label, player) if name])
+    source = input_file(file)
+    path = Path(source)
+    arrays = _selected(path, read_archive(source), columns, drop, [name for name in (label, player) if name])
     options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
     options["signed_labels"] = signed_labels
     options["numeric_label"] = numeric_label
-    if path.with_suffix(COLUMN_ORDERS).is_file():
+    if isinstance(source, Given):
+        options["orders"] = json.loads(source.beside.get(COLUMN_ORDERS, "[]"))
+    elif path.with_suffix(COLUMN_ORDERS).is_file():
         options["orders"] = load_json(path.with_suffix(COLUMN_ORDERS), list)
     parts = parts_in(arrays)
     if not parts:
@@ -182,8 +185,10 @@ def _type_of(array: NDArray[Any]) -> str:
     return array.dtype.name if array.ndim > 2 and array.dtype.kind in "iu" else array.dtype.kind.replace("u", "i")
 
 
-def read_archive(path: Path) -> dict[str, NDArray[Any]]:
+def read_archive(path: InputFile) -> dict[str, NDArray[Any]]:
     """Returns the arrays of a non-empty `.npz` file by name. Nothing in it is unpickled."""
+    if isinstance(path, Given):
+        return dict(path.value or np.load(io.BytesIO(path.content())))
     return parsed(("archive", path.absolute()), partial(_parsed_archive, path))
 
 

@@ -14,6 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
+from .....topology._support.input_files import Given, InputFile, input_file
 from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
 from ...class_count import require_few_classes
@@ -64,7 +65,7 @@ def load_parquet_images(
     """
     check_image_options(size, binarize, colour)
     path = Path(file)
-    table = read_parquet_table(path)
+    table = read_parquet_table(input_file(file))
     column, images = encoded_images(path, table, column)
     of_classes = None if numeric_label else label
     labels, missing, words, integers = _labels(path, table, of_classes, signed=signed_labels and classes is None)
@@ -139,8 +140,12 @@ def has_images(path: Path) -> bool:
     return False
 
 
-def read_parquet_table(path: Path) -> Any:
+def read_parquet_table(path: InputFile) -> Any:
     """Returns the pyarrow table of a Parquet file that has at least one row."""
+    if isinstance(path, Given):
+        import pyarrow.parquet as pq
+
+        return pq.read_table(io.BytesIO(path.content())) if path.value is None else path.value
     return parsed(("Parquet", path.absolute()), partial(_parsed_table, path))
 
 

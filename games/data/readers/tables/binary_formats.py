@@ -58,12 +58,18 @@ def _is_filled(sheet: Any) -> NDArray[np.bool_]:
 
 def read_parquet(file: TableFile) -> Table:
     """Reads a Parquet file."""
-    import pyarrow as pa
     import pyarrow.parquet as pq
 
     parquet = pq.ParquetFile(io.BytesIO(file.data))
     file.require_width(len(parquet.schema_arrow))
-    table, arrays = split_array_columns(parquet.read())
+    return table_of_arrow(file, parquet.read())
+
+
+def table_of_arrow(file: TableFile, stored: Any) -> Table:
+    """Returns the cells of an Arrow table."""
+    import pyarrow as pa
+
+    table, arrays = split_array_columns(stored)
     if file.is_data_set:
         table = with_missing_labels(table)
     columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]

@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from .....topology._support.input_files import Given, InputFile, input_file
 from ...errors import (
     DatasetCorrupt,
     DatasetError,
@@ -19,7 +20,7 @@ from ...preprocessing.columns.columns import Table, are_codes
 from ...preprocessing.columns.number_cells import number_in
 from ...preprocessing.columns.stored_types import with_types
 from ..parsed_files import parsed
-from .binary_formats import read_labelled, read_parquet, read_workbook
+from .binary_formats import read_labelled, read_parquet, read_workbook, table_of_arrow
 from .delimited import read_delimited
 from .json_records import read_json
 from .statistical_files import STATISTICAL_SUFFIXES
@@ -46,15 +47,22 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `cells_of`. For `wide`, `dropped`,
     `schema`, `decimal` and `detailed_kinds`, see `TableFile`.
     """
-    where = Path(file)
+    where = input_file(file)
     settings = TableFile(where.name, "", b"", **how)
     key = repr(vars(settings) | {"wide": None, "dropped": None})
-    table = parsed(("cells", where.absolute(), key), partial(_parsed_cells, where, how))
+    table = parsed(("cells", os.path.abspath(where), key), partial(_parsed_cells, where, how))
     settings.require_width(table.frame.shape[1])
     return table
 
 
-def _parsed_cells(where: Path, how: Mapping[str, Any]) -> Table:
+def _parsed_cells(where: InputFile, how: Mapping[str, Any]) -> Table:
+    if isinstance(where, Given):
+        content = TableFile(where.name, where.suffix, where.content(), **how)
+        table = read_parquet(content) if where.value is None else table_of_arrow(content, where.value)
+        if not len(table.frame):
+            raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
+        table = replace(table, codes=_codes(table.frame))
+        return with_types(table, from_file=True) if content.detailed_kinds else table
     packed = where.suffix.lower() == ".gz"
     suffix = Path(where.stem if packed else where).suffix.lower()
     if suffix not in _READERS:

@@ -1,13 +1,13 @@
 """The keys of the section `changes`."""
 
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import field_validator
 
 from .....topology import RULES
 from .....topology.schemes import PUBLISHED_SCHEMES
+from ..input_path import InputPath
 from ..section import ColumnRoles, Conflict, NoEffect, Section, key, only_with_kind
 from ..topology.keys import TopologySection
 
@@ -158,11 +158,11 @@ class ChangesSection(Section):
         gt=0,
     )
     seed: int = key(0, "The seed of random changes.", _read_by_kinds("seed"))
-    files: list[tuple[float, Path]] = key(
+    files: list[tuple[float, InputPath]] = key(
         [], "The graphs of `files`: `[[start time, file], …]`.", _read_by_kinds("files")
     )
     events: list[tuple[float, str, str]] = key([], "The joins and leaves of `membership`.", _read_by_kinds("events"))
-    events_file: Path | None = key(None, "A table of such events.", _read_by_kinds("events_file"))
+    events_file: InputPath | None = key(None, "A table of such events.", _read_by_kinds("events_file"))
     events_columns: ColumnRoles = key(
         {},
         "The [roles of its columns](networks.md#file-columns) (inferred).",

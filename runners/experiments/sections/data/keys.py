@@ -17,6 +17,7 @@ from .....games.player_spec import Stream
 from .....topology._support.plugins import split_reference
 from .....topology._support.values.mappings import without
 from ...files.plain_yaml import read_yaml
+from ..input_path import InputPath
 from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
 
 _FILE_KEYS = ("file", "label", "player", "columns", "drop")
@@ -165,7 +166,7 @@ class DataSection(_WithSchema):
         _NOT_WITH_SYNTHETIC,
         _NOT_WITH_MIXED,
     )
-    file: Path | None = key(
+    file: InputPath | None = key(
         None, "Your file.", _NOT_WITH_SYNTHETIC, _taken_by_source("file"), _replaced_by_option("file")
     )
     label: str | None = key(
@@ -396,7 +397,7 @@ class DataSection(_WithSchema):
             return self.options
         keys = {name: getattr(self, name) for name in _file_keys(self.source) if getattr(self, name)}
         if "file" in keys:
-            keys["file"] = str(self.file)
+            keys["file"] = self.file if isinstance(self.file, str) else str(self.file)
         if self.separate:
             keys.pop("label", None)  # It is then the name that all players give their label.
         return {**keys, **self.options}

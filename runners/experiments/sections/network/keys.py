@@ -1,7 +1,6 @@
 """The keys of the section `network`."""
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any, Literal
 
 from pydantic import ValidationError, field_validator, model_validator
@@ -9,6 +8,7 @@ from pydantic import ValidationError, field_validator, model_validator
 from ....network.durations import Duration
 from ....network.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
 from ....network.settings import Churn
+from ..input_path import InputName, InputPath
 from ..section import ColumnRoles, Key, NoEffect, Section, key, only_with_kind
 
 
@@ -79,7 +79,7 @@ class PartitionSection(Section):
 class SitesSection(Section):
     """The physical network, given as a `file` or as a table of `regions`; see `runners.Routes.read`."""
 
-    file: str | None = key(
+    file: InputName | None = key(
         None,
         "The [physical network](networks.md#sites-and-latencies): a latency matrix or list, a map or a public network.",
         label="physical network",
@@ -242,7 +242,7 @@ class NetworkSection(Section):
         },
     )
     events: list[tuple[float, str, str]] = key([], "Scheduled events `[[time, player, event], …]`.")
-    events_file: Path | None = key(None, "A table of time, player and event.")
+    events_file: InputPath | None = key(None, "A table of time, player and event.")
     events_columns: ColumnRoles = key(
         {},
         "The [roles of its columns](networks.md#file-columns) (inferred).",

@@ -1,6 +1,5 @@
 """The keys of the sections `topology` and `alpha`."""
 
-from pathlib import Path
 from typing import Any, Literal
 
 from pydantic import field_validator, model_validator
@@ -8,6 +7,7 @@ from pydantic import field_validator, model_validator
 from .....games import fleet
 from .....games.adversaries import RULES as WEIGHTING_RULES
 from .....topology._support.plugins import check_reference
+from ..input_path import InputPath
 from ..section import ColumnRoles, Conflict, Key, NoEffect, Section, given, key, means_nothing
 
 _NOT_WITH_FILE = Conflict(lambda s, e: s.file, means_nothing("topology.file"))
@@ -61,7 +61,7 @@ class TopologySection(Section):
         ge=0,
         lt=1 << 32,
     )
-    file: Path | None = key(
+    file: InputPath | None = key(
         None, "A [graph file](../guides/graphs.md#use-your-own-graph), instead of a generator.", label="graph file"
     )
     directed: bool | None = key(

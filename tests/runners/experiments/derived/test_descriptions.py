@@ -11,7 +11,7 @@ from nashgossip.games import ModelTags
 from nashgossip.runners import ExperimentError, predict, run_data
 from nashgossip.runners.experiments.default_models import DEFAULTS, Default
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
-from nashgossip.runners.experiments.files.python_values import setting_texts
+from nashgossip.runners.experiments.files.python_values import overrides_of
 from nashgossip.runners.experiments.parallel.choice import with_chosen_engine
 from nashgossip.runners.experiments.parallel.division import Machine
 from nashgossip.runners.experiments.prepare import prepare
@@ -58,7 +58,7 @@ def new_default(monkeypatch):
 
 
 def prepared(folder, keys, *settings):
-    return prepare(experiment(folder, HALVES, *setting_texts(keys), *settings), examined=False)
+    return prepare(experiment(folder, HALVES, *overrides_of(keys), *settings), examined=False)
 
 
 def test_one_table_entry_gives_a_new_default_its_settings_and_an_engine(new_default, tmp_path, monkeypatch):
@@ -115,7 +115,7 @@ def test_support_of_dp_sgd_does_not_lengthen_a_run_without_a_budget(tmp_path):
 
 
 def test_the_arguments_of_a_partial_class_become_its_options(tmp_path):
-    model = experiment(tmp_path, HALVES, *setting_texts({"model.kind": partial(Jitter, width=0.3)})).model
+    model = experiment(tmp_path, HALVES, *overrides_of({"model.kind": partial(Jitter, width=0.3)})).model
     assert (model.kind, model.options) == (f"{__name__}:Jitter", {"width": 0.3})
 
 

@@ -9,7 +9,7 @@ import pytest
 from nashgossip.agents import Source
 from nashgossip.runners import ExperimentError, load_experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
-from nashgossip.runners.experiments.files.python_values import setting_texts
+from nashgossip.runners.experiments.files.python_values import overrides_of
 from nashgossip.runners.experiments.prepare import prepare
 
 from ....summaries import answer_here
@@ -130,7 +130,7 @@ def test_invalid_message_keys_of_a_player_are_refused(setting, tmp_path):
 
 @pytest.mark.parametrize(("make", "value"), [(Constant, 0), (partial(Constant, value=1), 1)])
 def test_a_synthesizer_can_be_given_as_an_object(make, value, tmp_path):
-    settings = setting_texts({"model.players.0": {"kind": "synthesizer", "options": {"make": make}}})
+    settings = overrides_of({"model.players.0": {"kind": "synthesizer", "options": {"make": make}}})
     spec = next(iter(prepared(tmp_path, *settings).game.specs.values()))
     model = spec.model()
     rng = np.random.default_rng(0)
@@ -140,4 +140,4 @@ def test_a_synthesizer_can_be_given_as_an_object(make, value, tmp_path):
 
 @pytest.mark.parametrize("key", ["topology.generator", "alpha.scheme", "model.family", "play.runner"])
 def test_a_key_that_takes_a_name_takes_an_object(key):
-    assert setting_texts({key: Constant}) == [f"{key}={__name__}:Constant"]
+    assert overrides_of({key: Constant}) == [(key, f"{__name__}:Constant")]

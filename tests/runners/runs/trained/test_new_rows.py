@@ -16,7 +16,7 @@ from nashgossip.games.data.errors import DatasetError, DatasetWarning
 from nashgossip.games.data.evaluation_rows import source_tests
 from nashgossip.runners import load_experiment, predict, run_experiment
 from nashgossip.runners.experiments.files.loading import load_stored
-from nashgossip.runners.experiments.files.object_files import table_file
+from nashgossip.runners.experiments.files.objects import given_table
 from nashgossip.runners.experiments.sections.data.loading import prepared_data
 from nashgossip.runners.runs.trained.classify import _predictor
 
@@ -109,7 +109,7 @@ def played(name, data=None, **sections):
 
 def as_test_rows(data, file, **options):
     if data["source"] == "npz" and not isinstance(file, str):
-        file = table_file(file)  # Beside an archive, a test frame stands for the array x.
+        file = given_table(file)  # Beside an archive, a test frame stands for the array x.
     test = {"file": file, **options} if isinstance(file, str) else file
     return source_tests(prepared_data(load_experiment(content(**data, test=test, plain_split=True)), [0, 1]))[0]
 

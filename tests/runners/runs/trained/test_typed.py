@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 from nashgossip import generate, predict, run_experiment
-from nashgossip.runners.experiments.files.item_files import with_item_files
+from nashgossip.runners.experiments.files.data_objects import with_data_objects
 
 K = np.arange(60) % 2
 X = pd.DataFrame({"u": 20.0 * K + np.arange(60) / 60, "v": np.arange(60) % 7 / 2})
@@ -102,7 +102,7 @@ def test_predict_ignores_the_other_entries_of_a_dictionary():
 
 
 def test_column_names_leave_the_archive_as_it_was_released():
-    named, plain = (with_item_files({"data": {"source": (x, K)}})["data"] for x in (X, X.to_numpy()))
+    named, plain = (with_data_objects({"data": {"source": (x, K)}})["data"] for x in (X, X.to_numpy()))
     assert named == plain
     assert list(named) == ["source", "file", "label"]  # Their order is part of the identity of a study's trials.
 

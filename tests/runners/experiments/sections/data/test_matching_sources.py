@@ -14,7 +14,7 @@ from nashgossip import run_experiment
 from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import classify
-from nashgossip.runners.experiments.files.item_files import with_item_files
+from nashgossip.runners.experiments.files.data_objects import with_data_objects
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.sections.data.entries import groups_of
 from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests, prepared_data
@@ -102,7 +102,7 @@ def plan(data, **sections):
         "model": {"kind": "low-rank-mixture"},
         "play": {"runner": "rounds", "moves": 1, "measure": 20},
     }
-    return experiment_of(with_item_files(content | sections))
+    return experiment_of(with_data_objects(content | sections))
 
 
 def private_sets(data, **sections):

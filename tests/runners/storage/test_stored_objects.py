@@ -1,4 +1,4 @@
-"""Python objects in the cache are usable in another place: without the same folder, and without a GPU."""
+"""A run stores the objects that it was given, and they are usable in another place: without the cache or a GPU."""
 
 import json
 import shutil
@@ -14,7 +14,7 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip import read_run, run_experiment, study
-from nashgossip.runners import build_game, compare, write_report
+from nashgossip.runners import compare, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.storage.cache_references import with_cache_paths
 from nashgossip.runners.storage.model_cache import cache_model, cached_model
@@ -59,25 +59,32 @@ def extend(directory, moves=2):
     return CliRunner().invoke(app, ["resume", directory, "--moves", str(moves)], catch_exceptions=False)
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive_after(1)
-@pytest.mark.parametrize("experiment", [ARRAYS, TABLE])
-def test_a_run_does_not_store_the_folder_of_the_cache_and_resumes_with_another(experiment, tmp_path, monkeypatch):
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("experiment", [TABLE, ARRAYS])
+def test_a_run_holds_its_objects_and_resumes_in_another_place(experiment):
     run = run_experiment(experiment, out="run")
-    assert Path(run.experiment.data.file).is_file()
-    assert build_game(run.experiment).players
-    write_report(run)
+    assert Path("run", run.experiment.data.file).is_file()
+    assert [file for file in cache_folder("").rglob("*") if file.is_file()] == []
     assert revealing("run") == []
 
-    cache = cache_folder("")
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "other Secretname"))
-    assert "was given as a Python object" in extend("run").stderr
-    shutil.move(cache, cache_folder(""))
-    assert extend("run").exit_code == 0
-    assert revealing("run") == []
+    again = run_experiment(run.experiment, out="again")
+    assert again.summary["mmd"] == run.summary["mmd"]
+    shutil.rmtree("run")
+    shutil.move("again", "moved")
+    assert extend("moved").exit_code == 0
+
+    shutil.rmtree("moved/inputs")
+    assert "inputs/" in extend("moved", 3).stderr
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
+def test_a_run_at_a_url_holds_its_objects(tmp_path):
+    url = f"memory://{tmp_path.name}/run"
+    run_experiment(TABLE, out=url)
+    assert extend(url).exit_code == 0
+
+
+@pytest.mark.slow
 def test_a_study_and_a_comparison_do_not_store_the_folder_of_the_cache():
     vary = {"topology": [nx.path_graph(2), nx.path_graph(3)], "data.test.file": [NEW[:10], NEW[10:]]}
     definition = {"experiment": TABLE, "vary": vary, "seeds": 1}
@@ -94,27 +101,25 @@ def test_a_study_and_a_comparison_do_not_store_the_folder_of_the_cache():
 
 
 @pytest.mark.slow
-def test_a_run_of_format_6_with_paths_in_the_cache_resumes():
+@pytest.mark.parametrize("is_reference", [True, False])
+def test_a_run_whose_objects_are_in_the_cache_resumes(is_reference):
     run_experiment(TABLE, out="run")
-    for name in ("experiment.yaml", "inputs.json"):
-        file = Path("run", name)
-        file.write_text(file.read_text().replace("cache:", f"{cache_folder('')}/"), "utf-8")
-    about = json.loads(Path("run/about.json").read_text())
-    Path("run/about.json").write_text(json.dumps(about | {"format": 6}))
+    shutil.move("run/inputs", cache_folder("datasets"))
+    place = "cache:datasets/" if is_reference else f"{cache_folder('datasets')}/"
+    file = Path("run/experiment.yaml")
+    file.write_text(file.read_text().replace("inputs/", place), "utf-8")
     assert extend("run").exit_code == 0
     assert read_run("run").experiment.play.moves == 2
 
 
 @pytest.mark.slow
-def test_an_unchanged_study_with_paths_in_the_cache_is_no_new_revision():
-    definition = {"experiment": TABLE, "seeds": 1}
-    study(definition, out="study", jobs=1)
-    for name in ("study.yaml", "played.yaml", "inputs.json"):
-        file = Path("study", name)
-        file.write_text(file.read_text().replace("cache:", f"{cache_folder('')}/"), "utf-8")
-    for source in (definition, "study"):
-        study(source, out="study", jobs=1)
-    assert not Path("study/earlier").exists()
+@pytest.mark.parametrize("out", ["study", "memory://stored-objects/study"])
+def test_a_study_holds_its_objects_and_resumes_from_its_directory(out):
+    first = study({"experiment": TABLE, "seeds": 1}, out=out, jobs=1)
+    assert [file for file in cache_folder("").rglob("*") if file.is_file()] == []
+    more = study(out, settings={"seeds": 2}, jobs=1)
+    assert not more.failed
+    assert set(first.frame()["seconds"]) < set(more.frame()["seconds"])
 
 
 def test_a_reference_cannot_lead_out_of_the_cache():

@@ -55,7 +55,7 @@ def test_test_rows_are_a_setting_of_their_own(key):
     experiment = {"topology": PAIR, "data": {"source": table(0, ["red", "blue"]), "label": "label"}}
     for value in (tests, {"file": tests}) if key == "data.test" else (tests,):
         pd.testing.assert_frame_equal(
-            pd.read_parquet(load_experiment(experiment, {key: value}).data.test["file"]), tests
+            load_experiment(experiment, {key: value}).data.test["file"].value.to_pandas(), tests
         )
 
 
@@ -69,8 +69,7 @@ def test_a_frame_of_numbers_is_an_array_unless_a_key_names_a_column():
 def test_test_rows_get_the_order_of_a_frame_that_is_an_array():
     x = pd.DataFrame({"u": [0.5, 1.5], "v": [2.5, 3.5]})
     keys = plain_settings({"data.source": (x, [0, 1]), "data.test": (x[["v", "u"]], [0, 1])})
-    with np.load(keys["data.test"]["file"]) as archive:
-        np.testing.assert_array_equal(archive["x"], x)
+    np.testing.assert_array_equal(keys["data.test"]["file"].value["x"], x)
 
 
 def test_an_array_holds_measured_times():

@@ -152,7 +152,7 @@ def test_changing_graphs_may_be_objects():
         ({"topology.kind": "ring"}, "did you mean 'topology.generator'"),
         ({"topology.generator": nx.path_graph(2)}, "is a networkx graph; give it as topology"),
         ({"model": LogisticRegression()}, "cannot generate rows.*model.personal"),
-        ({"data.file": pd.DataFrame({"a": [1, "b"]})}, "the table cannot be saved"),
+        ({"data.file": pd.DataFrame({"a": [1, "b"]})}, "the table cannot be used"),
     ],
 )
 def test_mistakes_get_a_remedy(settings, message):

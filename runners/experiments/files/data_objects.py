@@ -1,13 +1,9 @@
-"""Saves the data objects of an experiment as files, so that it can be stored, resumed and distributed."""
+"""Converts the data objects in the section `data` of an experiment to tables and arrays, which are `Given` inputs."""
 
-import hashlib
-import json
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
-
-import numpy as np
 
 from ....games.data.coding import ColumnOrders, numbered_alike, renumbered
 from ....games.data.dataset import has_items
@@ -26,13 +22,10 @@ from ....games.data.python_data import (
     with_levels,
 )
 from ....games.data.readers.arrays.items import class_numbers, published_classes, warn_of_numberings
-from ....games.data.readers.arrays.npz import COLUMN_ORDERS
 from ....games.data.readers.tables.hugging_face import class_names, is_hugging_face
-from ....topology._support.cache import private_folder
-from ...storage.atomic import private_file
 from ..experiment import ExperimentError
 from ..sections.data.loading import as_experiment_errors
-from .object_files import lists_files, table_file
+from .objects import given_arrays, given_table, lists_files
 
 _UNNAMED = object()
 """The label of an experiment without the key `data.label`. None states that there is no label."""
@@ -74,10 +67,9 @@ class Training:
         return self.label if isinstance(self.label, str) else "label"
 
 
-def with_item_files(content: Mapping[str, Any], training: Training | None = None) -> dict[str, Any]:
-    """Returns an experiment's mapping in which files replace the objects in `data` and in its entries of players.
+def with_data_objects(content: Mapping[str, Any], training: Training | None = None) -> dict[str, Any]:
+    """Returns an experiment's mapping with `Given` inputs for the objects in `data` and in its entries of players.
 
-    The files are in the user's cache, where only the user can read them, because a run directory holds no private rows.
     `training` describes training rows that were given apart from the mapping.
     """
     training = training or Training()
@@ -88,8 +80,8 @@ def with_item_files(content: Mapping[str, Any], training: Training | None = None
 
 
 @as_experiment_errors()
-def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[str, str], Training]:
-    """Saves rows. Returns the keys of `data` that read them, and what test rows need to know of them.
+def given_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[str, Any], Training]:
+    """Returns the keys of `data` that hold some rows, and what test rows need to know of them.
 
     A frame that an array cannot represent is a table even without `as_table`.
     """
@@ -99,11 +91,11 @@ def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
     training = replace(training, persons=training.persons | person_levels(parts))
     parts = with_levels(parts, training.persons)
     rows = table_of_parts(parts, name) if is_joined else arrays_of_parts(parts, training.orders)
-    keys = _default_label(data, rows) if training.label is _UNNAMED else {}
+    keys: dict[str, Any] = _default_label(data, rows) if training.label is _UNNAMED else {}
     label = keys.get("label", training.label)
     if is_joined:
         is_text = set(rows) - {label} - training.persons == {"text"}  # A table would drop free text.
-        keys = {"source": "text" if is_text else "table", "file": table_file(rows), **keys}
+        keys = {"source": "text" if is_text else "table", "file": given_table(rows), **keys}
         return keys, replace(training, source="table")
 
     classes = class_numbers(data, rows[label]) if label in rows else None
@@ -111,7 +103,7 @@ def saved_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
         rows[label] = in_numbering(rows[label], classes, training.classes)
     orders = training.orders or column_orders(parts)  # Test rows have been put in the order of the training rows.
     title = type(data).__name__ if has_items(data) else "arrays"
-    keys = {"source": "npz", "file": archive_file(rows, orders, title), **keys}
+    keys = {"source": "npz", "file": given_arrays(rows, orders, title), **keys}
     return keys, replace(training, label=label, source="npz", orders=orders, classes=training.classes or classes)
 
 
@@ -163,7 +155,7 @@ def _with_files(section: Mapping[str, Any], prefix: str, training: Training) -> 
         value = keys[name]
         if _FILE_KEY.fullmatch(key) and is_data(value) and not lists_files(value):
             own = _with_keys(training, keys, name.removesuffix("file"), _OWN_KEYS)
-            keys[name] = saved_rows(value, own, as_table=is_table(value) or own.source == "table")[0]["file"]
+            keys[name] = given_rows(value, own, as_table=is_table(value) or own.source == "table")[0]["file"]
         if _SECTION.fullmatch(key) and isinstance(value, Mapping):
             inherited = _with_keys(training, value, "", _ROLES) if key == "data" else training
             keys[name] = _with_files(value, f"{key}.", inherited)
@@ -171,7 +163,7 @@ def _with_files(section: Mapping[str, Any], prefix: str, training: Training) -> 
 
 
 def _file_keys(training: Training, test: Any, *, of_player: bool) -> dict[str, Any]:
-    """Saves the objects in `data.source` and `data.test`, and returns the keys of `data` that replace them."""
+    """Converts the objects in `data.source` and `data.test`, and returns the keys of `data` that replace them."""
     keys: dict[str, Any] = {}
     source = training.source
     if is_data(source):
@@ -180,12 +172,12 @@ def _file_keys(training: Training, test: Any, *, of_player: bool) -> dict[str, A
         as_table = is_table(source) and (
             of_player or is_hugging_face(source) or any(name in roles for name in frame_of(source))
         )
-        keys, training = saved_rows(source, replace(training, source=None), as_table=as_table)
+        keys, training = given_rows(source, replace(training, source=None), as_table=as_table)
     if is_data(test):
         if training.source not in ("table", "npz", None):
             raise ExperimentError("data.test is a frame, a set of arrays or a Dataset, so data.source must be one too")
         as_table = training.source == "table" or (training.source is None and has_columns(test))
-        keys["test"] = {"file": saved_rows(test, training, as_table=as_table)[0]["file"]}
+        keys["test"] = {"file": given_rows(test, training, as_table=as_table)[0]["file"]}
     return keys
 
 
@@ -195,18 +187,3 @@ def _default_label(source: Any, names: Collection[str]) -> dict[str, str]:
         return {"label": "label"}
     candidates = [name for name in class_names(source) if name in names] if is_hugging_face(source) else []
     return {"label": candidates[0]} if len(candidates) == 1 else {}
-
-
-def archive_file(arrays: dict[str, Any], orders: ColumnOrders, title: str) -> str:
-    """Writes arrays to a file that is named after the `title` and their content, and returns its path."""
-    checksum = hashlib.sha256()
-    for name, array in arrays.items():
-        checksum.update(repr((name, array.dtype.str, array.shape)).encode())
-        checksum.update(np.ascontiguousarray(array).view(np.uint8).data)
-    path = private_folder("datasets") / f"{title}-{checksum.hexdigest()[:16]}.npz"
-    if not path.is_file():
-        with private_file(path) as file:
-            np.savez(file, **arrays)
-    with private_file(path.with_suffix(COLUMN_ORDERS)) as file:  # The same values may have had other names before.
-        file.write(json.dumps(orders).encode())
-    return str(path)

@@ -1,28 +1,32 @@
-"""Replaces the graphs, tables and models in an experiment's dictionary by references to files in the user's cache.
+"""Gives the graphs, tables, arrays and models in an experiment's dictionary the form in which an experiment holds them.
 
-Each reference ends with a hash of the content, so a changed object gives a different experiment. A Hugging Face
-data set is a table if each cell holds one value, and otherwise a set of arrays.
+Graphs, tables and arrays become `Given` inputs. A model is saved in the user's cache, and replaced by its name. Each
+name ends with a hash of the content, so a changed object gives a different experiment.
 """
 
 import csv
 import hashlib
 import io
+import json
 import re
 from collections.abc import Mapping
 from dataclasses import is_dataclass
+from functools import partial
 from inspect import isclass, isfunction
 from pathlib import PurePath
 from typing import Any
 
 import networkx as nx
+import numpy as np
 
+from ....games.data.coding import ColumnOrders
 from ....games.data.python_data import frame_of, has_columns, has_rows, person_levels, table_of_parts, with_levels
+from ....games.data.readers.arrays.npz import COLUMN_ORDERS
 from ....games.data.readers.tables.array_columns import with_array_columns
 from ....topology import write_graph
-from ....topology._support.cache import private_folder
 from ....topology._support.extras import is_instance
+from ....topology._support.input_files import Given
 from ....topology._support.plugins import reference_to
-from ...storage.atomic import private_file
 from ...storage.model_cache import cache_model
 from ..experiment import ExperimentError
 
@@ -37,14 +41,14 @@ _SHORT_TITLE = re.compile(r"[^:@<\n]{1,70}")
 """A `repr` that suits a table. One with `<` may hold a memory address, which differs between processes."""
 
 
-def with_object_files(value: Any, key: str) -> Any:
-    """Returns the value of a dotted key, with references in place of the objects in it.
+def with_objects(value: Any, key: str) -> Any:
+    """Returns the value of a dotted key, with a `Given` or a name in place of each object in it.
 
     Raises:
         ValueError: an object cannot be saved, or its key takes no graph.
     """
     if isinstance(value, nx.Graph):
-        return _graph_reference(value, key)
+        return _given_graph(value, key)
     if _MODEL_KEY.fullmatch(key) and (_is_network(value) or _is_estimator(value)):
         name = _model_name(value)
         return name if key.endswith(".kind") else {"kind": name}
@@ -53,33 +57,49 @@ def with_object_files(value: Any, key: str) -> Any:
     if _NAME_KEY.fullmatch(key) and (isfunction(value) or isclass(value)):
         return reference_to(value)["kind"]
     if has_rows(value) and _NETWORK_FILE_KEY.fullmatch(key) and not lists_files(value):
-        return _csv_file(value)
+        return _given_csv(value)
     if _FILE_KEY.fullmatch(key) and has_columns(value):
         parts = with_levels({"": frame_of(value)}, person_levels(value))
-        return table_file(table_of_parts(parts, "label"))
+        return given_table(table_of_parts(parts, "label"))
     if isinstance(value, Mapping):
-        return {name: with_object_files(inner, f"{key}.{name}") for name, inner in value.items()}
+        return {name: with_objects(inner, f"{key}.{name}") for name, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [with_object_files(inner, key) for inner in value]
+        return [with_objects(inner, key) for inner in value]
     return value
 
 
-def table_file(frame: Any, arrays: Mapping[str, Any] | None = None, title: str = "table") -> str:
-    """Saves a pandas frame as Parquet, with any `arrays` of the same rows, and returns the path.
+def given_table(frame: Any, arrays: Mapping[str, Any] | None = None, title: str = "table") -> Given:
+    """Returns a copy of a pandas frame, with any `arrays` of the same rows, whose name begins with the `title`."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
 
-    The name of the file begins with the `title`.
-    """
-    frame = frame.rename(columns=str)
+    frame = frame.rename(columns=str).copy()
     for name, dtype in frame.dtypes.items():
         if dtype == "category" and dtype.categories.inferred_type == "interval":  # Parquet cannot hold bins of `cut`.
             frame[name] = frame[name].cat.rename_categories(str)
+    content = io.BytesIO()
     try:
-        content = _with_arrays(frame, arrays) if arrays else frame.to_parquet(index=False)
+        table = _as_in_parquet(pa.Table.from_pandas(frame, preserve_index=False))
+        if arrays:
+            table = with_array_columns(table, {name: array.copy() for name, array in arrays.items()})
+        pq.write_table(table, content)
     except (ValueError, TypeError, NotImplementedError) as error:
         raise ExperimentError(
-            f"the table cannot be saved ({error!s:.200}); give each column its own name and values of one type"
+            f"the table cannot be used ({error!s:.200}); give each column its own name and values of one type"
         ) from error
-    return _cached_file(content, "datasets", title + "-{}.parquet")
+    return _given(title + "-{}.parquet", content.getvalue(), table)
+
+
+def given_arrays(arrays: Mapping[str, Any], orders: ColumnOrders, title: str) -> Given:
+    """Returns a copy of some arrays, whose name begins with the `title`. `orders` has the columns of former frames."""
+    copies = {name: np.array(array, order="C") for name, array in arrays.items()}
+    columns = json.dumps(orders).encode()
+    checksum = hashlib.sha256(columns)
+    for name, array in copies.items():
+        checksum.update(repr((name, array.dtype.str, array.shape)).encode())
+        checksum.update(array.reshape(-1).view(np.uint8).data)
+    name = f"{title}-{checksum.hexdigest()[:16]}.npz"
+    return Given(name, copies, partial(np.savez, **copies), {COLUMN_ORDERS: columns})
 
 
 def lists_files(value: Any) -> bool:
@@ -88,17 +108,23 @@ def lists_files(value: Any) -> bool:
     return is_sequence and all(isinstance(one, str | PurePath | None) or has_columns(one) for one in value)
 
 
-def _with_arrays(frame: Any, arrays: Mapping[str, Any]) -> bytes:
+def _as_in_parquet(table: Any) -> Any:
+    """Gives the columns of an Arrow table the types with which they are read from a Parquet file."""
     import pyarrow as pa
-    import pyarrow.parquet as pq
 
-    content = io.BytesIO()
-    pq.write_table(with_array_columns(pa.Table.from_pandas(frame, preserve_index=False), arrays), content)
-    return content.getvalue()
+    for k, field in enumerate(table.schema):
+        stored = field.type
+        if pa.types.is_dictionary(stored) and stored.value_type not in (pa.string(), pa.large_string()):
+            stored = stored.value_type
+        if pa.types.is_timestamp(stored) and stored.unit == "s":
+            stored = pa.timestamp("ms", stored.tz)
+        if stored != field.type:
+            table = table.set_column(k, field.with_type(stored), table.column(k).cast(stored))
+    return table
 
 
-def _csv_file(table: Any) -> str:
-    """Saves a frame or an array of edges, events or times, or a matrix, and returns the path."""
+def _given_csv(table: Any) -> Given:
+    """Returns a frame or an array of edges, events or times, or a matrix, as an input that is read like a CSV file."""
     import pandas as pd
 
     cells = table.toarray() if hasattr(table, "toarray") else table
@@ -114,24 +140,21 @@ def _csv_file(table: Any) -> str:
     has_names = not isinstance(frame.columns, pd.RangeIndex)
     is_matrix = has_names and set(frame.index) == set(frame.columns)
     text = frame.to_csv(index=is_matrix, header=has_names, quoting=csv.QUOTE_NONNUMERIC)
-    return _cached_file(text.encode(), "graphs", "table-{}.csv")
+    return _given("table-{}.csv", text.encode())
 
 
-def _graph_reference(graph: Any, key: str) -> str | dict[str, str]:
+def _given_graph(graph: Any, key: str) -> Given | dict[str, Given]:
     is_section = _GRAPH_SECTION.fullmatch(key)
     if not is_section and not _FILE_KEY.fullmatch(key):
         raise ExperimentError(f"{key} is a networkx graph; give it as topology, or as topology.file beside other keys")
     content = io.BytesIO()
     write_graph(graph, content)
-    path = _cached_file(content.getvalue(), "graphs", "graph-{}.graphml")
-    return {"file": path} if is_section else path
+    given = _given("graph-{}.graphml", content.getvalue(), graph.copy())
+    return {"file": given} if is_section else given
 
 
-def _cached_file(content: bytes, folder: str, pattern: str) -> str:
-    path = private_folder(folder) / pattern.format(hashlib.sha256(content).hexdigest()[:16])
-    with private_file(path) as file:
-        file.write(content)
-    return str(path)
+def _given(pattern: str, content: bytes, value: Any = None) -> Given:
+    return Given.of_bytes(pattern.format(hashlib.sha256(content).hexdigest()[:16]), content, value)
 
 
 def _is_network(value: Any) -> bool:

@@ -18,8 +18,7 @@ from ..reports.plots.weights import draw_weights
 from ..runs.run import Run
 from ..scoring.player_scores import population_columns
 from ..storage.atomic import write_whole
-from ..storage.export import write_latex, write_table
-from ..storage.latex import fitting_columns
+from ..storage.export import write_table
 from ..storage.paths import RunPath, run_path
 from ..storage.stored import Stored
 from ..studies.columns.clock_columns import RATES
@@ -30,6 +29,7 @@ from ..studies.page import along_axis
 from ..studies.plots.printing import PAGE, fit_for_print
 from ..studies.results import MAIN_COLUMNS, Study, leading_columns
 from ..studies.table_texts import TableTexts
+from .latex import fitting_columns, write_latex
 from .source import run_or_study
 
 _MOST_PLAYERS = 50
@@ -57,7 +57,7 @@ def save_for_paper(source: Stored, folder: RunPath | str, *, axis: Axis | None =
 
     Each figure has the width of one or two columns of a paper. A CSV file has the whole table, and a LaTeX file has
     the main columns that fit across a page. Text is escaped so that it cannot become a spreadsheet formula or a LaTeX
-    command. A warning is logged if escaping changes how a text reads.
+    command.
 
     The figures of a study are exported without the notes below their axes. `captions.txt` has a caption for each, which
     includes these notes.

@@ -25,7 +25,7 @@ from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
 from ..experiments.conditions import ignored_in, stand_in_warning
 from ..experiments.experiment import Experiment, inputs_of, releases_folder
-from ..experiments.files.encoder_record import record_encoders
+from ..experiments.files.code_record import record_encoders
 from ..experiments.files.hub_record import record_revisions
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.loading import (

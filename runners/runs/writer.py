@@ -146,7 +146,7 @@ class RunWriter:
         """Appends one line to `written.jsonl`, with the texts that players generate at this time."""
         if texts := written(samples, examiner):
             line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
-            append_line(self._run.folder / WRITTEN, f"{line}\n".encode())
+            append_line(self._run.folder / WRITTEN, line)
             self._run._clear_cache()
 
     def write_results(self, outcome: Outcome) -> dict[str, Exception]:

@@ -123,21 +123,12 @@ def encoder_options(run: RunPath, kind: str) -> dict[str, str]:
     return {"pooling": pooling} if pooling and version_of(run) == "0.5.0" else {}
 
 
-def current_code_entry(entry: Any, run: RunPath, *, has_state: bool) -> Mapping[str, Any]:
-    """Returns an entry of `code.json` or `encoders.json` with a `source`, and the `versions` that its digest needs.
-
-    Before format 11, the digest covered the state of random generators. If the code `has_state` of that kind, a
-    different digest proves nothing under any versions.
-    """
+def current_code_entry(entry: Any) -> dict[str, Any]:
+    """Returns an entry of `code.json` or `encoders.json`. No `environment` reproduces an older kind of digest."""
     if not isinstance(entry, dict):
         entry = {"digest": entry}
-    if "versions" in entry:
-        return dict(entry)
-    about = load_json(run / "about.json", dict)
-    versions = without(about["versions"], "nashgossip")
-    versions |= {"python": about["python"].rpartition(".")[0], "sklearn": versions.get("scikit-learn")}
     source = None if entry.get("source") == sha256().hexdigest()[:32] else entry.get("source")
-    return {"digest": entry["digest"], "source": source, "versions": {} if has_state else versions}
+    return {"environment": [], **entry, "source": source}
 
 
 def version_of(folder: RunPath) -> str | None:

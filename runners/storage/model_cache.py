@@ -19,7 +19,6 @@ from typing import IO, Any, final
 
 from ...topology._support.cache import cache_folder
 from ...topology._support.extras import is_instance
-from ...topology._support.ignored import warn_caller
 from ...topology._support.names import UnknownNameError, UntrustedModuleError, trust, trusted
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
@@ -52,13 +51,13 @@ def cache_model(model: Any, title: str) -> str:
     """Saves the present state of a model, trusts the user's modules that define it, and returns its name.
 
     Raises:
-        ValueError: the model cannot be pickled.
+        ValueError: the model cannot be pickled, or its copies would behave differently.
     """
     import cloudpickle
 
     allow_pickling_torch_code()
     if is_instance(model, "torch.nn", "Module"):
-        _warn_of_views(model)
+        _require_no_views(model)
     body = io.BytesIO()
     pickler = _Pickler(body)
     try:
@@ -88,14 +87,13 @@ def cache_model(model: Any, title: str) -> str:
     return name
 
 
-def _warn_of_views(network: Any) -> None:
+def _require_no_views(network: Any) -> None:
     from ...agents.models.neural.adapting.copying import views_of_parameters
 
     if names := views_of_parameters(network):
-        warn_caller(
+        raise ValueError(
             f"another tensor of this {type(network).__name__} shares the memory of its parameter {names[0]}, but will "
-            "not follow it in the players' copies; give the class of the module instead of an object",
-            UserWarning,
+            "not follow it in the players' copies; give the class of the module instead of an object"
         )
 
 

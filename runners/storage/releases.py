@@ -6,10 +6,9 @@ from typing import Any
 
 from ...games import PlayerSpec
 from ...games.privacy import PrivacyError
-from .atomic import whole_file
 from .directory import NewerVersionError
 from .paths import RunPath
-from .tree_files import EncodedTree, read_tree
+from .tree_files import read_tree, write_tree
 
 RELEASES = "releases.safetensors"
 """The name of the file. It holds the releases and their public settings, and no noise, seed or checksum of rows."""
@@ -18,8 +17,7 @@ RELEASES = "releases.safetensors"
 def write_releases(folder: Path, specs: Mapping[Hashable, PlayerSpec], releases: Mapping[Hashable, Any]) -> None:
     """Writes the releases of the given players atomically, and synchronises them to disk."""
     entries = {str(p): {"settings": _settings(specs[p]), "release": release} for p, release in releases.items()}
-    with whole_file(folder / RELEASES) as file:
-        EncodedTree({"players": entries}).write(file)
+    write_tree(folder / RELEASES, {"players": entries})
 
 
 def read_releases(folder: RunPath, specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, Any]:

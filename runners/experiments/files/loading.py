@@ -35,8 +35,7 @@ from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from ..sections.topology.graph import with_chosen_self_weight
 from .built_in import built_in_list, built_in_names, built_in_text
-from .code_record import require_same_code
-from .encoder_record import with_recorded_encoders
+from .code_record import require_same_code, with_recorded_encoders
 from .hub_record import recorded_snapshots
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised, with_objects_named

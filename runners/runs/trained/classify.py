@@ -38,7 +38,7 @@ from ....games.model_hooks import HasLimits, implements
 from ....games.variables.variable import Units
 from ....topology._support.user_code.identity import accepting_side_effects
 from ....topology.graph import first_names
-from ...experiments.files.encoder_record import without_recorded_options
+from ...experiments.files.code_record import without_recorded_options
 from ...experiments.files.objects import lists_files
 from ...experiments.sections.data.preprocessors import template_of, unfitted_preprocessors
 from ...experiments.sections.model.personal import personal_sections

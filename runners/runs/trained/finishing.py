@@ -1,12 +1,13 @@
 """Decides what the players of a run directory store themselves, and how many generated rows they return."""
 
 from dataclasses import replace
+from functools import partial
 
 from ....agents.metrics.finishing import Finishing
 from ...engines.measurements import Measurements
 from ...experiments.prepare import Prepared
 from ...scoring.examiner import MOST_COMPARED
-from ...storage.model_files import ModelFiles
+from ...storage.model_files import store_model
 from ...storage.paths import RunPath
 from ..directory import MODELS, PERSONAL_MODELS
 from ..samples import MOST_SHOWN
@@ -20,7 +21,8 @@ def measurements_for(ready: Prepared, run: RunPath) -> Measurements:
     finishing = Finishing()
     if ready.experiment.data.where == "driver":  # Remote models may hold private rows.
         finishing = Finishing(
-            store_generator=ModelFiles(run / MODELS).store, store_personal=ModelFiles(run / PERSONAL_MODELS).store
+            store_generator=partial(store_model, run.absolute() / MODELS),
+            store_personal=partial(store_model, run.absolute() / PERSONAL_MODELS),
         )
     examiner = ready.examiner
     # An evaluation classifier exists only in the driver, and needs all rows.

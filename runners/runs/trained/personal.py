@@ -23,7 +23,7 @@ from ...experiments.files.loading import load_stored
 from ...experiments.sections.model.personal import personal_of, personal_sections
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore
-from ...storage.model_files import ModelFiles, index_entry
+from ...storage.model_files import index_entry, state_of
 from ...storage.paths import RunPath
 from ...storage.stored import Stored
 from ..directory import PERSONAL_MODELS, RunDirectoryError
@@ -76,7 +76,7 @@ def personal_at(run: Stored | Outcome, node: Hashable) -> Any:
                 space, label, state = (
                     Space(tuple(Variable(**v) for v in entry["space"])),
                     entry["label"],
-                    ModelFiles(stored.path / PERSONAL_MODELS).state_of(entry),
+                    state_of(stored.path / PERSONAL_MODELS, entry),
                 )
         except (LookupError, TypeError, ValueError) as error:
             raise RunDirectoryError(f"{store.folder} is damaged ({error}); restore it, or play the run again") from None

@@ -28,7 +28,7 @@ from ...experiments.sections.data.players import model_entries
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
-from ...storage.model_files import ModelFiles, index_entry
+from ...storage.model_files import index_entry, state_of
 from ...storage.paths import RunPath
 from ..continuing import refusal, stored_rules
 from ..directory import MODELS, RunDirectoryError
@@ -202,13 +202,12 @@ def _from_models(
     """
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
     names, players = [entry["name"] for entry in tree["players"]], []
-    files = ModelFiles(run.path / MODELS)
     settings = model_entries(experiment, names)
     for k, entry in enumerate(tree["players"]):
         latents = _latents(experiment, settings.get(entry["name"], {}))
         space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself
         new_model = partial(_new_model, experiment, names, k, space, entry)
-        described = files.state_of(entry), entry["label"], entry.get("encoders", {})
+        described = state_of(run.path / MODELS, entry), entry["label"], entry.get("encoders", {})
         players.append(StoredPlayer(k, entry["name"], entry["owner"], space, new_model, *described, latents))
     return players, read_columns(run.folder, read_preprocessors(run.folder, experiment, names))
 

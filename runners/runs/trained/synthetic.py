@@ -116,8 +116,7 @@ class Synthetic:
         variables are written to `others.npz` in the folder, in the order of these numbers.
 
         In CSV and TSV files, an apostrophe is put before any text that a spreadsheet would interpret as a formula, as
-        OWASP advises. The reader removes the apostrophe again. Numbers are not changed. A warning is logged if text
-        or names had to be changed.
+        OWASP advises. The reader removes the apostrophe again. Numbers are not changed.
 
         Raises:
             GenerationError: the file exists, its suffix is unknown, or the format cannot hold the rows.
@@ -183,10 +182,9 @@ class Synthetic:
 
     def _write_table(self, where: Path) -> None:
         like = self._joined([self._frame("", _placeholder(space)) for space in self._spaces])
-        words = [word for column in self.columns if column.name in like for word in column.words]
         typed = partial(typed_frame, columns=self.columns, suffix=where.suffix.lower())
         try:
-            require_fit(where, self._rows, like.shape[1], [*like, *words, *(self.batches if self._owner else ())])
+            require_fit(where, self._rows, like.shape[1])
             where.parent.mkdir(parents=True, exist_ok=True)
             if isinstance(self.batches, DeferredBatches):
                 write_table(where, map(typed, self._frames(list(like))), like=typed(like), sheet="synthetic")

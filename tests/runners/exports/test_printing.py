@@ -9,7 +9,7 @@ import pytest
 
 from nashgossip import runners
 from nashgossip.runners import save_for_paper
-from nashgossip.runners.storage.latex import fitting_columns
+from nashgossip.runners.exports.latex import fitting_columns
 from nashgossip.runners.studies import draw_curves, draw_lines
 from nashgossip.runners.studies.definition.study_file import FigureSection
 from nashgossip.runners.studies.plots.printing import COLUMN, fit_for_print

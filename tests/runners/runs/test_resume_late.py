@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners.storage.checkpoints import CheckpointStore
+from nashgossip.runners.storage.tree_files import write_tree
 
 from ..cli.pictures import no_pictures as no_pictures
 from .test_resume import call, timeless
@@ -101,6 +102,6 @@ def test_an_older_checkpoint_finds_the_poisoner_from_the_remaining_records(tmp_p
     store = CheckpointStore(tmp_path / "run", "checkpoints")
     number, saved = store.latest()
     del saved["evaluation"]
-    store.replace(saved, number)
+    write_tree(store.file(number), saved)
     diagnosis = results(tmp_path / "run", "resume", "run", "--moves=20")["diagnosis"]
     assert [s["players"] for s in diagnosis["signatures"] if s["name"] == "misleading sender"] == [["1"]]

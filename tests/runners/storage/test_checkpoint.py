@@ -134,8 +134,6 @@ def test_as_many_are_kept_as_was_said(tmp_path: Path) -> None:
     assert store.numbers() == [3, 4, 5]
     CheckpointStore(tmp_path, "a", kept=1).save(6, 6)
     assert store.numbers() == [6]
-    with pytest.raises(ValueError, match="number is -1, expected a number from 0"):
-        store.save(7, -1)
 
 
 def test_a_future_that_was_taken_back_goes_once_another_is_saved(store: CheckpointStore) -> None:

@@ -12,8 +12,9 @@ import pytest
 from python_calamine import CalamineWorkbook
 
 from nashgossip.runners import run_path
+from nashgossip.runners.exports.latex import write_latex
 from nashgossip.runners.storage.atomic import whole_folder
-from nashgossip.runners.storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_latex, write_table
+from nashgossip.runners.storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
 
 FORMULAS = ["=1+1", "+x", "-2+3", "@sum(a1)", "\t=a1", "\r=a1", '=""', "-1*A:A", "-cmd|' /c x'!A0"]
 HARMLESS = ["-3.5", "+1e-3", "-3 kg", "-", "+", "a=b"]
@@ -27,23 +28,26 @@ def rows_of(file, separator=","):
 
 @pytest.mark.parametrize(("suffix", "separator"), [(".csv", ","), (".tsv", "\t")])
 @pytest.mark.parametrize("dtype", [object, "string", "category"])
-def test_formulas_stay_text_and_negative_numbers_stay_numbers(suffix, separator, dtype, tmp_path, caplog):
+def test_formulas_stay_text_and_negative_numbers_stay_numbers(suffix, separator, dtype, tmp_path):
     frame = pd.DataFrame({"=name": pd.Series([*FORMULAS, *HARMLESS], dtype=dtype), "x": -1.5})
     write_table(file := tmp_path / f"t{suffix}", [frame])
     expected = [*(f"'{text}" for text in FORMULAS), *HARMLESS]
     assert rows_of(file, separator) == [["'=name", "x"], *([text, "-1.5"] for text in expected)]
-    assert caplog.messages == [f"t{suffix}: text that looks like a formula begins with an apostrophe, as in '=name'"]
     assert frame["=name"].tolist() == [*FORMULAS, *HARMLESS]
 
 
-def test_line_breaks_in_cells_do_not_split_rows(tmp_path, caplog):
+def test_integers_beside_gaps_stay_integers(tmp_path):
+    write_table(tmp_path / "t.csv", [pd.DataFrame({"a": pd.Series([1, None], dtype=object), "b": "x"})])
+    assert rows_of(tmp_path / "t.csv") == [["a", "b"], ["1", "x"], ["", "x"]]
+
+
+def test_line_breaks_in_cells_do_not_split_rows(tmp_path):
     write_table(tmp_path / "t.csv", [pd.DataFrame({"a\rb": AWKWARD, "n": 1})] * 2)
     assert rows_of(tmp_path / "t.csv") == [["a\rb", "n"], *([text, "1"] for text in AWKWARD * 2)]
     assert (tmp_path / "t.csv").read_bytes().startswith(b'"a\rb",n\n"a\rb",1\n')
-    assert not caplog.messages
 
 
-def test_a_workbook_is_valid_xml_and_keeps_control_characters(tmp_path, caplog):
+def test_a_workbook_is_valid_xml_and_keeps_control_characters(tmp_path):
     texts = [*AWKWARD[:6], *AWKWARD[7:], "=1+1"]
     write_table(tmp_path / "t.xlsx", [pd.DataFrame({"a\x02": texts, "b": "\uffff"})])
     with zipfile.ZipFile(tmp_path / "t.xlsx") as archive:
@@ -51,22 +55,19 @@ def test_a_workbook_is_valid_xml_and_keeps_control_characters(tmp_path, caplog):
     assert not any(part.findall(".//{*}f") for part in parts)
     read = CalamineWorkbook.from_path(str(tmp_path / "t.xlsx")).get_sheet_by_index(0).to_python()
     assert [row[0] for row in read] == ["a\x02", *texts]
-    (note,) = caplog.messages
-    assert "control characters are stored as Excel's escapes" in note
 
 
 def test_limits_of_excel_are_exact_and_apply_to_no_other_format(tmp_path):
-    require_fit(tmp_path / "t.xlsx", 1_048_575, 16_384, ["a" * 32_767])
+    require_fit(tmp_path / "t.xlsx", 1_048_575, 16_384)
     for arguments, message in [
         ((1_048_576, 1), "1,048,576 rows below the header, but Excel holds at most 1,048,575"),
         ((1, 16_385), "16,385 columns, but Excel holds at most 16,384"),
-        ((1, 1, ["😀" * 16_384]), "32,768 characters in a cell, but Excel holds at most 32,767"),
     ]:
         with pytest.raises(TableLimitError, match=f"{message}; write .csv or .parquet instead"):
             require_fit(tmp_path / "t.XLSX", *arguments)
         require_fit(tmp_path / "t.csv", *arguments)
     with pytest.raises(TableLimitError):
-        write_table(tmp_path / "t.xlsx", [pd.DataFrame({"a": ["a" * 32_768]})])
+        write_table(tmp_path / "t.xlsx", [pd.DataFrame({"a": ["😀" * 16_384]})])
     assert not list(tmp_path.iterdir())
 
 
@@ -127,9 +128,9 @@ def test_latex_tables_have_wrapped_headings_and_symbols_that_pdflatex_accepts(tm
     ]
 
 
-def test_no_text_is_a_latex_command(tmp_path, caplog):
+def test_no_text_is_a_latex_command(tmp_path):
     frame = pd.DataFrame({"a_b%": [r"\input{x}", "[1]", "*", "a<b", "a\n\nb\x01"], "x": -1.5})
-    write_latex(tmp_path / "t.tex", frame)
+    write_latex(tmp_path / "t.tex", frame, "")
     lines = (tmp_path / "t.tex").read_text("utf-8").splitlines()
     assert [line.partition(" & ")[0] for line in lines if " & " in line] == [
         r"a\_b\%",
@@ -139,7 +140,6 @@ def test_no_text_is_a_latex_command(tmp_path, caplog):
         r"a\textless{}b",
         r"a\textbackslash n\textbackslash nb\textbackslash x01",
     ]
-    assert caplog.messages == [r"t.tex: control characters became escapes, as in 'a\n\nb\x01'"]
 
 
 @pytest.mark.slow

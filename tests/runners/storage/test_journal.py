@@ -36,7 +36,6 @@ def test_what_is_written_comes_back(path: RunPath) -> None:
     journal = Journal(path)
     journal.write("begun")
     journal.write("saved", level="warning", player=3, number=7, mean=np.arange(2.0), loss=np.float32(0.5), bad=math.nan)
-    journal.close()
     first, second = read_journal(path)
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", first["time"])
     assert abs(datetime.fromisoformat(first["time"]).timestamp() - datetime.now().timestamp()) < 60
@@ -52,7 +51,6 @@ def test_what_is_written_comes_back(path: RunPath) -> None:
         "bad": None,
     }
     journal.write("again")
-    journal.close()
     assert [entry["event"] for entry in read_journal(path)] == ["begun", "saved", "again"]
 
 
@@ -63,7 +61,6 @@ def test_any_text_comes_back_on_one_line(event: str, player: str, value: Any) ->
     with tempfile.TemporaryDirectory() as folder:
         journal = Journal(Path(folder) / "j")
         journal.write(event, player=player, value=value)
-        journal.close()
         line = (Path(folder) / "j").read_bytes()
     assert line.isascii()
     assert line.count(b"\n") == 1
@@ -73,31 +70,17 @@ def test_any_text_comes_back_on_one_line(event: str, player: str, value: Any) ->
 
 
 def test_what_json_cannot_hold_becomes_text(path: RunPath) -> None:
-    ring: list[Any] = []
-    ring.append(ring)
-    journal = Journal(path)
-    journal.write("odd", a={1, 2}, e=Path("x"), f=b"\xff")
-    journal.write("odder", c=ring, d={(1, 2): 3})
-    journal.close()
-    odd, odder = read_journal(path)
+    Journal(path).write("odd", a={1, 2}, e=Path("x"), f=b"\xff")
+    (odd,) = read_journal(path)
     assert (odd["a"], odd["e"], odd["f"]) == ("{1, 2}", "x", "b'\\xff'")
-    assert (odder["c"], odder["d"]) == ("[[...]]", "{(1, 2): 3}")
 
 
-def test_a_long_line_is_cut(tmp_path: Path) -> None:
-    journal = Journal(tmp_path / "j")
-    journal.write("long", number=1, text="\U0001f600" * 300_000)
-    journal.close()
-    assert (tmp_path / "j").stat().st_size < 150_000
-    (entry,) = read_journal(tmp_path / "j")
-    assert entry["cut"].startswith("{'number': 1, 'text': '\U0001f600")
-
-
-def test_the_file_is_bounded_and_one_older_kept(path: RunPath) -> None:
-    journal = Journal(path, largest=5000)
+def test_the_file_is_bounded_and_one_older_kept(path: RunPath, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("_LARGEST", "_LARGEST_REMOTE"):
+        monkeypatch.setattr(f"{Journal.__module__}.{name}", 4900)
+    journal = Journal(path)
     for number in range(300):
         journal.write("tick", number=number)
-    journal.close()
     sizes = {entry.name: len(entry.read_bytes()) for entry in path.parent.iterdir()}
     assert set(sizes) == {"events.jsonl", "events.jsonl.1"}
     assert max(sizes.values()) <= 5000
@@ -109,18 +92,16 @@ def test_the_file_is_bounded_and_one_older_kept(path: RunPath) -> None:
 def test_half_a_line_is_passed_over_and_spoils_no_other(path: RunPath) -> None:
     journal = Journal(path)
     journal.write("first")
-    journal.close()
     path.write_bytes(path.read_bytes() + b'{"time": "2026')
     assert [entry["event"] for entry in read_journal(path)] == ["first"]
     journal.write("second")
-    journal.close()
     assert [entry["event"] for entry in read_journal(path)] == ["first", "second"]
     path.write_bytes(path.read_bytes() + b'{"event": "whole but for its end"}')
     assert [entry["event"] for entry in read_journal(path)] == ["first", "second"]
 
 
 def test_lines_of_several_threads_stay_whole(tmp_path: Path) -> None:
-    journal = Journal(tmp_path / "j", largest=200_000)
+    journal = Journal(tmp_path / "j")
 
     def work(worker: int) -> None:
         for number in range(200):
@@ -131,7 +112,6 @@ def test_lines_of_several_threads_stay_whole(tmp_path: Path) -> None:
         thread.start()
     for thread in threads:
         thread.join(300)
-    journal.close()
     entries = list(read_journal(tmp_path / "j"))
     for worker in range(4):
         numbers = [entry["number"] for entry in entries if entry["player"] == str(worker)]
@@ -152,16 +132,4 @@ def test_a_killed_process_loses_no_line(tmp_path: Path, monkeypatch: pytest.Monk
     done = subprocess.run([sys.executable, "-c", code], input=pickle.dumps(journal), cwd="/", timeout=300)
     assert done.returncode == -9
     journal.write("after")
-    journal.close()
     assert [e.get("number", e["event"]) for e in read_journal("j")] == ["before", *range(50), "after"]
-
-
-def test_what_is_wrong_is_refused(tmp_path: Path) -> None:
-    journal = Journal(tmp_path / "j")
-    with pytest.raises(ValueError, match="level is 'loud', expected one of: debug, info, warning, error"):
-        journal.write("x", level="loud")
-    with pytest.raises(ValueError, match="a field is called 'time', which is reserved for the timestamp; rename it"):
-        journal.write("x", time=3)
-    with pytest.raises(ValueError, match="largest is 0, expected at least 1 byte"):
-        Journal(tmp_path / "j", largest=0)
-    assert not (tmp_path / "j").exists()

@@ -1,7 +1,8 @@
 """Splits a Python value into the values that determine what it computes."""
 
-import copyreg
+import dis
 import hashlib
+import inspect
 import io
 import logging
 import random
@@ -10,118 +11,167 @@ import sys
 import threading
 import types
 import weakref
+from collections.abc import Iterator
 from concurrent.futures import Executor
+from contextlib import suppress
 from functools import cached_property
 from pathlib import PurePath
-from typing import Any
+from typing import Any, TypeVar
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 
 from ..extras import is_instance
-from .ownership import is_users, library_name
-from .references import definitions, referenced_values
+from .ownership import OWN_PACKAGE, is_users
 
 _WITHOUT_EFFECT = (logging.Logger, logging.Handler, Executor, type(threading.Lock()), type(threading.RLock()))
 
-_GLOBAL_GENERATORS = (vars(random)["_inst"], vars(np.random.mtrand)["_rand"])
+_GLOBAL_GENERATORS = (id(vars(random)["_inst"]), id(vars(np.random.mtrand)["_rand"]))
 """The objects behind `random.random` and `numpy.random.normal`, whose state belongs to the library."""
 
 _BOOKKEEPING = re.compile(
     r"_abc_impl|__(annotations|dict|doc|firstlineno|module|signature|slotnames|weakref)__"
+    r"|__(builtins|cached|file|loader|name|package|path|spec|warningregistry)__"
     r"|__pydantic_(core_schema|decorators|parent_namespace|serializer|validator)__"
 )
-"""Attributes of a class that only describe it, or that are derived from its other attributes."""
+"""Attributes of a class or a module that only describe it, or that are derived from its other attributes."""
 
 _ATTRIBUTES: dict[type, str] = {
     types.CodeType: "co_code co_consts co_names co_varnames co_argcount co_kwonlyargcount co_flags co_exceptiontable",
-    types.MethodType: "__func__ __self__",
-    types.GetSetDescriptorType: "__qualname__",
-    staticmethod: "__func__",
-    classmethod: "__func__",
-    property: "fget fset fdel",
     cached_property: "func",
 }
-"""The parts of Python's own objects that `pickle` refuses, or stores only by name."""
+"""The parts of the objects whose pickle would hold line numbers or a lock."""
 
-_IMMUTABLE_TYPE = 1 << 8
+_COMPILED = 1 << 8
 """The bit of `type.__flags__` that marks a compiled class."""
+
+_LOADERS = re.compile(r"\b(__import__|exec|(exec|import|run)_module|run_path|sys modules|sys path)\b")
 
 
 def parts_of(value: Any) -> list[Any]:
-    """Returns the kind of a value, followed by its parts. An object of an unknown class has the parts of its pickle.
+    """Returns the parts of a value. They are those of its pickle, unless that would differ between processes.
 
     Raises:
         Exception: the parts are unknown. The class of the error depends on the object.
     """
     kind = type(value)
+    if kind is LookupError:  # It stands for code that `_references` cannot find.
+        raise value
     if kind in (list, tuple):
-        return [kind.__name__, *value]
+        return list(value)
     if kind in (set, frozenset):
-        return [kind.__name__, *sorted(value, key=_sort_key)]
-    if kind in (dict, types.MappingProxyType):
-        return [kind.__name__, *value.keys(), *value.values()]
+        return sorted(value, key=_sort_key)
+    if kind is dict:
+        return [*value, *value.values()]
     if kind in _ATTRIBUTES:
-        return [kind.__name__, *(getattr(value, name) for name in _ATTRIBUTES[kind].split())]
+        return [getattr(value, name) for name in _ATTRIBUTES[kind].split()]
     if kind is types.FunctionType:
-        return ["function", *_of_function(value)]
-    if isinstance(value, type):
-        return ["class", *_of_class(value)]
+        return _of_function(value)
     if isinstance(value, types.ModuleType):
-        return ["module", definitions(vars(value)) if is_users(value.__name__) else value.__name__]
-    if _has_no_effect(value):
-        return ["without effect"]
-    if is_instance(value, "torch.nn", "Module"):
-        return [kind, *_of_network(value)]
-    if is_users(str(kind.__module__)):  # Its own `__getstate__` may leave out a part that matters, such as a network.
-        return [kind, object.__getstate__(value), *_of_instance(value)]
+        return [_definitions(vars(value)) if is_users(value.__name__) else value.__name__]
+    if isinstance(value, type):
+        if not value.__flags__ & _COMPILED and not _is_of_library(value):
+            return [value.__name__, kind, value.__bases__, _definitions(vars(value))]
+        return [_library_name(value)]
+    if isinstance(value, _WITHOUT_EFFECT) or id(value) in _GLOBAL_GENERATORS or _is_output(value):
+        return []
     return [kind, *_of_instance(value)]
 
 
+def varies_between_imports(value: Any, is_trained: bool) -> bool:
+    """Returns whether a value is a random generator, a device, or a weight that training replaces."""
+    if is_instance(value, "torch.nn", "Parameter"):
+        return is_trained and value.requires_grad
+    if is_instance(value, "torch", "Generator") or is_instance(value, "torch", "device"):
+        return True
+    return isinstance(value, random.Random | np.random.Generator | np.random.RandomState)
+
+
 def _of_function(function: types.FunctionType) -> list[Any]:
-    if name := library_name(function):
-        return [name]
     code = function.__code__
-    closure = [_content(cell) for cell in function.__closure__ or ()]
-    values = [function.__defaults__, function.__kwdefaults__, closure, vars(function)]
-    module = str(function.__globals__.get("__name__"))  # A decorator copies `__module__` from the function it wraps.
-    if not is_users(module):
-        return [module, code, *values]
-    constants = tuple(None if one is function.__doc__ else one for one in code.co_consts)
-    return [code.replace(co_consts=constants), *values, *referenced_values(code, function.__globals__)]
+    values = [function.__defaults__, function.__kwdefaults__, function.__closure__, vars(function)]
+    if is_users(str(function.__globals__.get("__name__"))):  # A decorator copies `__module__`, but not the globals.
+        constants = tuple(None if one is function.__doc__ else one for one in code.co_consts)
+        return [code.replace(co_consts=constants), *values, *_references(code, function.__globals__)]
+    if not _is_of_library(function):  # A library made it for the user.
+        return [code, *values]
+    return [_library_name(function)]
 
 
-def _of_class(kind: type) -> list[Any]:
-    if name := library_name(kind):
-        return [name]
-    if kind.__flags__ & _IMMUTABLE_TYPE:
-        return [kind.__qualname__]
-    attributes = {name: one for name, one in sorted(vars(kind).items()) if not _BOOKKEEPING.fullmatch(name)}
-    return [kind.__name__, type(kind), kind.__bases__, attributes]
+def _is_of_library(value: Any) -> bool:
+    """Returns whether a library defines a function or a class under its name."""
+    found = sys.modules.get(value.__module__)
+    for name in value.__qualname__.split("."):
+        found = inspect.getattr_static(found, name, None)
+    return found is value and not is_users(value.__module__)
+
+
+def _library_name(value: Any) -> str:
+    module = str(value.__module__)
+    if module.startswith(f"{OWN_PACKAGE}."):  # A later version may define it in another module.
+        module = OWN_PACKAGE
+    return f"{module}:{value.__qualname__}"
+
+
+def _references(code: types.CodeType, namespace: dict[str, Any]) -> Iterator[Any]:
+    """Yields what a function, or a function inside it, reads from its globals or imports from the user's modules."""
+    steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
+    names = [str(step.argval) for step in steps if step.opcode in dis.hasname or step.opcode in dis.haslocal]
+    if _LOADERS.search(" ".join(names)):
+        yield LookupError(f"{code.co_name} loads code while it runs")
+    for position, step in enumerate(steps):
+        name = step.argval
+        if step.opname == "IMPORT_NAME":  # An import follows its level and its list of names.
+            level = steps[position - 2].argval
+            if level or is_users(name):
+                with suppress(ImportError):  # The function may not need the module.
+                    yield __import__(name, namespace, None, steps[position - 1].argval, level)
+        elif step.opname in ("LOAD_GLOBAL", "LOAD_NAME"):
+            value = namespace.get(name, _definitions(namespace) if name in ("eval", "globals") else None)
+            following = steps[position + 1]
+            is_users_module = isinstance(value, types.ModuleType) and is_users(value.__name__)
+            if is_users_module and following.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+                value = vars(value).get(following.argval, value)
+            yield value
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            yield from _references(constant, namespace)
+
+
+def _definitions(namespace: Any) -> dict[str, Any]:
+    return {name: namespace[name] for name in sorted(namespace) if not _BOOKKEEPING.fullmatch(name)}
 
 
 def _of_instance(value: Any) -> list[Any]:
-    if isinstance(value, PurePath | np.dtype):
+    from cloudpickle import Pickler
+
+    if isinstance(value, PurePath | np.dtype | TypeVar):
         return [str(value)]
     if isinstance(value, weakref.ref):
         return [value()]
     if isinstance(value, nx.Graph):  # Its pickle holds the views that happen to have been used.
         return [value.graph, list(value.nodes(data=True)), list(value.edges(data=True))]
-    if type(value) in (np.ndarray, np.memmap):
-        return _of_array(value)
+    if type(value) in (np.ndarray, np.memmap):  # Its pickle would copy the data.
+        if value.dtype.kind in "OV":
+            return [value.dtype, value.tolist()]
+        return [value.dtype, value.shape, hashlib.sha256(np.ascontiguousarray(value).view(np.uint8)).digest()]
     if is_instance(value, "torch", "Tensor"):  # Its pickle holds a memory address.
         return _of_tensor(value)
-    return _of_pickle(value)
+    if is_instance(value, "torch.nn", "Module"):  # The numbers of its hooks count across all modules.
+        return [
+            (name, list(one.values()) if "_hooks" in name and isinstance(one, dict) else one)
+            for name, one in vars(value).items()
+        ]
 
-
-def _of_array(array: NDArray[Any]) -> list[Any]:
-    if array.dtype.names:  # The bytes between the fields are arbitrary.
-        return [{name: array[name] for name in array.dtype.names}]
-    if array.dtype.hasobject:
-        return [array.shape, array.tolist()]
-    content = np.ascontiguousarray(array).reshape(-1).view(np.uint8)
-    return [array.shape, array.dtype.str, hashlib.sha256(content.data).digest()]
+    reducer = Pickler.dispatch_table.get(type(value))
+    reduced: Any = reducer(value) if reducer else value.__reduce_ex__(4)
+    if isinstance(reduced, str):  # It is pickled by name, like a cached or a compiled function.
+        if not reduced.replace(".", "").isidentifier() and not hasattr(value, "__wrapped__"):
+            raise TypeError(f"the code of {reduced} cannot be read")
+        return [reduced, getattr(value, "__wrapped__", None)]
+    # The user's own `__getstate__` may leave out a part that matters, such as a network.
+    state = object.__getstate__(value) if is_users(str(type(value).__module__)) else None
+    return [state, *reduced[:3], *(list(items or ()) for items in reduced[3:5])]
 
 
 def _of_tensor(tensor: Any) -> list[Any]:
@@ -131,57 +181,15 @@ def _of_tensor(tensor: Any) -> list[Any]:
     values = tensor.detach().cpu()
     values = values.dequantize() if values.is_quantized else values.to_dense()
     content = values.reshape(-1).clone(memory_format=torch.contiguous_format).view(torch.uint8).numpy()
-    return [tuple(tensor.shape), str(tensor.dtype), tensor.requires_grad, *_of_array(content)]
+    return [tuple(tensor.shape), str(tensor.dtype), tensor.requires_grad, hashlib.sha256(content).digest()]
 
 
-def _of_network(network: Any) -> list[Any]:
-    """Returns the attributes of a torch module, without the numbers of its hooks, which count across all modules."""
-    attributes = dict(vars(network))
-    for name, value in attributes.items():
-        if name.startswith("_") and "_hooks" in name and isinstance(value, dict):
-            attributes[name] = list(value.values())
-    return [attributes]
-
-
-def _of_pickle(value: Any) -> list[Any]:
-    reducer = copyreg.dispatch_table.get(type(value))
-    reduced: Any = reducer(value) if reducer else value.__reduce_ex__(4)
-    if isinstance(reduced, str):
-        return _of_named(value, reduced)
-    items = [list(iterator or ()) for iterator in reduced[3:5]]
-    return [*reduced[:3], *items]
-
-
-def _of_named(value: Any, name: str) -> list[Any]:
-    """Returns the parts of an object that is pickled by its name, such as a cached or a compiled function."""
-    if not callable(value):
-        return [name]
-    module = getattr(value, "__module__", None)
-    is_of_library = module is None or not is_users(module)
-    if is_of_library and all(part.isidentifier() for part in name.split(".")):
-        return [module, name]
-    if hasattr(value, "__wrapped__"):
-        return [value.__wrapped__]
-    raise TypeError(f"the code of {name} cannot be read")
-
-
-def _has_no_effect(value: Any) -> bool:
+def _is_output(value: Any) -> bool:
     if value is sys.stdout or value is sys.stderr or is_instance(value, "torch.utils.hooks", "RemovableHandle"):
         return True
-    if isinstance(value, io.IOBase):
-        return value.closed or not value.readable()
-    return isinstance(value, _WITHOUT_EFFECT) or any(value is generator for generator in _GLOBAL_GENERATORS)
-
-
-def _content(cell: types.CellType) -> list[Any]:
-    try:
-        return [cell.cell_contents]
-    except ValueError:  # The variable has not been assigned.
-        return []
+    return isinstance(value, io.IOBase) and (value.closed or not value.readable())
 
 
 def _sort_key(member: Any) -> str:
     """Orders the members of a set independently of their hashes, which differ between processes."""
-    if isinstance(member, frozenset):
-        return repr(sorted(map(_sort_key, member)))
-    return repr(member)
+    return repr(sorted(map(_sort_key, member)) if isinstance(member, frozenset) else member)

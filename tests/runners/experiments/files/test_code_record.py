@@ -17,7 +17,6 @@ from nashgossip.runners import ExperimentError, audit_run, classify, generate, l
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.topology._support import names
-from nashgossip.topology._support.user_code.identity import identify
 
 from ...cli.pictures import no_pictures as no_pictures
 
@@ -102,7 +101,7 @@ def edit_json(file, change):
 
 def as_of_python_2():
     """Gives the run the record that another version of Python, with other bytecode, would have written."""
-    other = {"digest": "0" * 32, "versions": {"python": "2.7"}}
+    other = {"digest": "0" * 32, "environment": ["cpython-27"]}
     edit_json("run/code.json", lambda record: {name: entry | other for name, entry in record.items()})
 
 
@@ -226,15 +225,11 @@ def test_a_moved_module_with_an_unseeded_network_is_unchanged(monkeypatch):
     del sys.modules["own_net"]
 
 
-def test_a_record_of_format_10_decides_only_under_its_versions(notebook, caplog):
+def test_a_run_with_an_older_kind_of_digest_generates(notebook, caplog):
     run = played(notebook.Normal)
-    Path("run/code.json").write_text(json.dumps({"cells:Normal": identify(notebook.Normal).digest}))
-    rows(run)
-    execute(EDITED)
-    with changed("cells:Normal"):
-        rows(run)
-    edit_json("run/about.json", lambda about: about | {"python": "2.7.18"})
-    rows(run)
+    before = rows(run)
+    Path("run/code.json").write_text(json.dumps({"cells:Normal": "0" * 32}))
+    assert rows(run).equals(before)
     assert "cells:Normal cannot be checked" in caplog.text
 
 

@@ -12,7 +12,7 @@ from nashgossip.runners import generate, load_experiment, play, run_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.trained import finishing
 from nashgossip.runners.storage.checkpoints import CheckpointError
-from nashgossip.runners.storage.model_files import ModelFiles
+from nashgossip.runners.storage.model_files import store_model
 from nashgossip.topology import attach_alpha, generate_graph
 
 EXPERIMENT = {
@@ -75,5 +75,5 @@ def test_generate_repeats_the_warning_of_copied_rows():
 
 
 def test_a_process_that_cannot_see_the_run_leaves_its_model_to_the_driver():
-    assert ModelFiles(Path("elsewhere/models")).store(0, {"mean": np.zeros(2)}) is None
+    assert store_model(Path("elsewhere/models"), 0, {"mean": np.zeros(2)}) is None
     assert not Path("elsewhere").exists()

@@ -125,7 +125,7 @@ def test_an_encoder_that_cannot_be_checked_is_not_cached(caplog):
     run_experiment(content(), out="run")
     classify("run", "t.csv", player=0)
     assert "so its features are not cached" in caplog.text
-    assert "cannot be checked for edits since run was played" in caplog.text
+    assert "data.encoders.text cannot be checked for edits" in caplog.text
     assert not list(Path("cache").rglob("*.sqlite"))
 
 

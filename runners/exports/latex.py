@@ -1,8 +1,14 @@
-"""Typesets the LaTeX tables from pandas, so that they compile with pdfLaTeX and read well in print."""
+"""Writes LaTeX tables that compile with pdfLaTeX and read well in print."""
 
 import re
 import textwrap
+from functools import partial
 from typing import Any
+
+from ...topology._support.characters import NOT_PRINTED, escaped
+from ..storage.atomic import write_whole
+from ..storage.export import map_texts
+from ..storage.paths import RunPath
 
 _HEADING_WIDTH = 16
 """The number of characters after which a column heading continues on a new line."""
@@ -10,50 +16,33 @@ _HEADING_WIDTH = 16
 _CHARACTER, _COLUMN_GAP = 5.0, 12.0
 """The width of a digit in a font of 10 points, and the space that `tabular` adds to each column, in points."""
 
-_MATHEMATICS = {
-    "α": "alpha",
-    "β": "beta",
-    "γ": "gamma",
-    "δ": "delta",
-    "ε": "varepsilon",
-    "η": "eta",
-    "θ": "theta",
-    "λ": "lambda",
-    "μ": "mu",
-    "π": "pi",
-    "ρ": "rho",
-    "σ": "sigma",
-    "τ": "tau",
-    "±": "pm",
-    "÷": "div",
-    "×": "times",
-    "≤": "leq",
-    "≥": "geq",
-    "≈": "approx",
-    "∞": "infty",
-}
+_NOT_IN_LATEX = re.compile(rf"{NOT_PRINTED.pattern}|[\t\n\r]")
+
+_SYMBOLS = "αβγδεηθλμπρστ±÷×≤≥≈∞"
+_COMMANDS = "alpha beta gamma delta varepsilon eta theta lambda mu pi rho sigma tau pm div times leq geq approx infty"
 """The LaTeX commands for mathematical symbols. pdfLaTeX stops with an error at most of these characters."""
 
 _SIGNS = str.maketrans(
     {"<": r"\textless{}", ">": r"\textgreater{}", "|": r"\textbar{}", "−": "$-$"}
-    | {sign: rf"$\{command}$" for sign, command in _MATHEMATICS.items()}
+    | {sign: rf"$\{command}$" for sign, command in zip(_SYMBOLS, _COMMANDS.split(), strict=True)}
 )
 """Replacements for the characters that pandas leaves unchanged, and that LaTeX misprints or rejects."""
 
 
-def typeset(table: str, note: str = "") -> str:
-    """Wraps the long headings of an escaped `tabular`, and sets its symbols, minus signs and exponents in math mode.
+def write_latex(path: RunPath, frame: Any, note: str) -> None:
+    """Writes a pandas frame atomically as a booktabs `tabular`, with `note` as a comment in the first line.
 
-    Arguments:
-        table: the output of `DataFrame.to_latex` with `escape=True`.
-        note: a line of text. The line becomes a comment above the table.
+    Text is escaped, so that it cannot run a command. Long headings are wrapped, and symbols, minus signs and exponents
+    are set in math mode.
     """
+    frame = map_texts(frame, partial(escaped, characters=_NOT_IN_LATEX))
+    table = frame.to_latex(index=False, escape=True, float_format="%.4g", na_rep="–")
     table = re.sub(r"(?<=\\toprule\n).*(?= \\\\\n)", lambda row: " & ".join(map(_wrapped, row[0].split(" & "))), table)
     # After the `\\` of the previous row, LaTeX would read `[` and `*` as arguments.
     table = re.sub(r"(?m)^(?= *[\[*])", "{}", table)
     table = re.sub(r"(?<=[\d)])e([-+]\d\d+)\b", lambda power: rf"${{}}\times 10^{{{int(power[1])}}}$", table)
     table = re.sub(r"(?m)(?:^|(?<=[ (]))-(?=\d)", "−", table)
-    return (f"% {note}\n" if note else "") + table.translate(_SIGNS)
+    write_whole(path, f"% {note}\n{table.translate(_SIGNS)}".encode())
 
 
 def fitting_columns(frame: Any, inches: float, *, at_least: int) -> Any:

@@ -1,7 +1,6 @@
 """Chooses the keys of the section `data` for a layout, and explains each choice."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, final
 
@@ -23,7 +22,7 @@ from .image_form import common_size, has_colour, needs_features, require_common_
 from .layout import FOLDERS_ARE_CLASSES, FOLDERS_ARE_SITES, Layout, class_names
 from .roles import is_named_like_label, label_column, site_column
 from .sites import Site
-from .texts import file_options, row_length, text_column
+from .texts import choose_texts
 from .withheld_labels import has_one_class, lack_of_labels
 
 TEST_SHARE = 0.2
@@ -88,7 +87,7 @@ class DataDraft:
         else:
             self._choose_label()
             self._choose_site_column()
-            self._choose_texts()
+        self.notes += choose_texts(self.keys, given, private=private)
         self._choose_test_rows()
         self._hold_out_once()
         self._choose_image_form()
@@ -158,10 +157,8 @@ class DataDraft:
             )
         classes = sorted({name for site in self._sites for name in class_names(site.train)})
         if self._layout.kind is Kind.TEXT:
-            options = self.keys["options"] = file_options([site.train for site in self._sites])
-            self._use_texts(f"each {'line' if options['by'] == 'line' else 'file'} is one text")
             if classes:  # Sites may have different classes, or only one.
-                options["label"] = FOLDER
+                self.keys["options"] = {"label": FOLDER}
                 self.keys["classes"] = classes
         elif self._layout.nested or not classes:
             self._encode("x", None)  # With this key, files are read at any depth.
@@ -227,33 +224,6 @@ class DataDraft:
             self.notes.append(
                 Note(f"assumed: {column!r} names the sites; ", Remedy("data.player", None), " simulates sites instead")
             )
-
-    def _choose_texts(self) -> None:
-        """Reads a column of texts as bytes in each table that has no other feature."""
-        import pandas as pd
-
-        player = self._given.get("player", self.keys.get("player"))
-        texts: list[str] = []
-        for sites in [(site,) for site in self._sites] if self._layout.separate else [self._sites]:
-            tables = [table for site in sites if (table := self._contents(site.train).table)]
-            if not tables or self._given.keys() & {"encoders", "schema"} or "kinds" in self._given.get("options", {}):
-                continue
-            frame = pd.concat([table.frame for table in tables])
-            features = [name for name in frame if self._is_feature(name) and key_of(name) != key_of(player or "")]
-            if (column := text_column(replace(tables[0], frame=frame[features]), tables)) is None:
-                continue
-            self._use_texts(f"{column!r} holds the texts, as no other column can be modelled; very long ones are cut")
-            self._encode(column, None)
-            texts += map(str, frame[column].dropna())
-            keys = self.keys["players"][sites[0].name] if self._layout.separate else self.keys
-            keys["columns"] = [column]
-        if texts:
-            self.keys["options"] = {"length": row_length(texts)}
-
-    def _use_texts(self, assumption: str) -> None:
-        if self._private:
-            raise ExperimentError("the data are texts, which no default generator can learn with epsilon; leave it out")
-        self.notes.append(f"assumed: {assumption}")
 
     def _choose_test_rows(self) -> None:
         if "test" in self._given or (self._layout.separate and self._tests):

@@ -1,7 +1,7 @@
 """Finds the texts in a table that has nothing else to learn from, and chooses how texts become rows."""
 
 import warnings
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -10,8 +10,13 @@ import numpy as np
 
 from ....games.data.dataset import dataset_of
 from ....games.data.free_texts import is_texts, require_enough_texts
-from ....games.data.preprocessing.columns.columns import Table, words_of
+from ....games.data.preprocessing.columns.columns import Table, key_of, words_of
 from ....games.data.preprocessing.columns.identifiers import names_individuals
+from ....games.data.readers.media.images import medium_of_paths
+from ....games.data.readers.tables.cells import read_cells
+from ....games.data.readers.tables.column_names import width_options
+from ....topology._support.values.mappings import only
+from ..experiment import ExperimentError
 
 FEWEST_DOCUMENTS = 10
 _LONGEST_DOCUMENT = 10_000
@@ -20,6 +25,58 @@ _LONGEST_DOCUMENT = 10_000
 _LONGEST_ROW = 1000
 _SHORTEST_SENTENCE = 20
 """The most bytes in a row, and the mean number of bytes from which repeated texts are no categories."""
+
+
+def choose_texts(keys: dict[str, Any], given: Mapping[str, Any], *, private: bool) -> list[str]:
+    """Adds the keys that read texts to a drafted section `data`, and returns notes on what was assumed.
+
+    Arguments:
+        keys: the section, with its `source`, its files, its `label` and its `player`.
+        given: the keys of the section that the user has set.
+        private: whether a player has a privacy budget.
+    """
+    entries = list(keys.get("players", {}).values()) or [keys]
+    notes = []
+    if keys["source"] == "text":
+        options = file_options([Path(entry["file"]) for entry in entries])
+        keys["options"] = options | keys.get("options", {})
+        notes.append(f"assumed: each {'line' if options['by'] == 'line' else 'file'} is one text")
+    elif not given.keys() & {"encoders", "schema"} and "kinds" not in given.get("options", {}):
+        notes += _choose_columns(keys, given, entries)
+    if notes and private:
+        raise ExperimentError("the data are texts, which no default generator can learn with epsilon; leave it out")
+    return notes
+
+
+def _choose_columns(keys: dict[str, Any], given: Mapping[str, Any], entries: list[dict[str, Any]]) -> list[str]:
+    """Reads a column of texts as bytes in each table that has no other feature."""
+    import pandas as pd
+
+    options = given.get("options", {}) | only(given, ("columns", "drop"))
+    reading = only(options, ("header", "encoding", "sheet", "decimal")) | width_options(options)
+    roles = (keys.get("label"), given.get("player", keys.get("player")), given.get("group"), *given.get("drop", ()))
+    excluded = {key_of(name) for name in roles if name}
+    are_separate = "source" in entries[0]
+    notes = []
+    texts: list[str] = []
+    for group in [[entry] for entry in entries] if are_separate else [entries]:
+        if group[0].get("source", keys["source"]) != "table":
+            continue
+        tables = [read_cells(entry["file"], **reading) for entry in group]
+        frame = pd.concat([table.frame for table in tables])
+        if tables[0].arrays or any(medium_of_paths(cells) for _, cells in frame.items()):
+            continue
+        kept = set(map(key_of, given.get("columns") or frame)) - excluded
+        features = [name for name in frame if key_of(name) in kept]
+        if (column := text_column(replace(tables[0], frame=frame[features]), tables)) is None:
+            continue
+        notes.append(f"assumed: {column!r} holds the texts, as no other column can be modelled; very long ones are cut")
+        keys.setdefault("encoders", {})[column] = None
+        texts += map(str, frame[column].dropna())
+        (group[0] if are_separate else keys)["columns"] = [column]
+    if texts:
+        keys["options"] = {"length": row_length(texts)}
+    return notes
 
 
 def text_column(table: Table, sites: Sequence[Table]) -> str | None:

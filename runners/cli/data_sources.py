@@ -8,8 +8,7 @@ from ...games import Dataset
 from ...topology._support.json_text import load_json
 from ...topology._support.notes import Note, has_kind
 from ..experiments.data_view import DataView, view_data, view_file
-from ..experiments.drafting.draft import draft_experiment, has_site_files
-from ..experiments.drafting.file_kinds import data_files, names_data
+from ..experiments.drafting.draft import draft_experiment
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.loading import experiment_names, load_experiment, load_stored
 from ..experiments.files.overrides import with_settings
@@ -30,27 +29,14 @@ def view_source(source: str, settings: Sequence[str], *, for_schema: bool) -> Da
         return view_data(load_experiment(source, settings, to_play=False))
     if not path.exists():
         raise ExperimentError(f"there is no file {source}, and no built-in experiment of this name")
-    if has_site_files(path, settings):
-        return _view_draft(path, settings)
-    if for_schema or not _is_drafted(path, settings):
+    given = with_settings({}, settings).get("data")
+    if (for_schema and path.is_file()) or (isinstance(given, Mapping) and "source" in given):
         return view_file(source, settings)
     try:
-        return _by_owner(_view_draft(path, settings))
+        draft = draft_experiment(path, settings)
+        return _by_owner(replace(view_data(draft.experiment()), drafted=draft.notes))
     except ValueError as refusal:
         return _view_refused(path, settings, refusal)
-
-
-def _is_drafted(path: Path, settings: Sequence[str]) -> bool:
-    """Returns whether a path has a kind of data that drafts read, and the user has not chosen its loader."""
-    given = with_settings({}, settings).get("data")
-    if isinstance(given, Mapping) and "source" in given:
-        return False
-    return bool(data_files(path)) if path.is_dir() else names_data(str(path.absolute()))
-
-
-def _view_draft(path: Path, settings: Sequence[str]) -> DataView:
-    draft = draft_experiment(path, settings)
-    return replace(view_data(draft.experiment()), drafted=draft.notes)
 
 
 def _by_owner(view: DataView) -> DataView:

@@ -31,10 +31,9 @@ from ..sections.privacy.keys import PrivacySection
 from .checked import with_checked_data
 from .contents import Inspect, contents_of
 from .data_section import DataDraft
-from .file_kinds import MEDIA, Kind, data_files, has_generic_suffix, stem_of
+from .file_kinds import MEDIA, stem_of
 from .image_form import needs_pixels
 from .layout import Layout, find_layout
-from .part_names import part_named
 from .passed_over import passed_over
 from .simulated_sites import SIMULATED_SITES, simulate_sites
 
@@ -148,29 +147,6 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         content = with_table_models(content, numeric_too=True)
     content, assumptions = with_checked_data(content)
     return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
-
-
-def has_site_files(path: Path, settings: Sequence[Override] = ()) -> bool:
-    """Returns whether a folder clearly holds several sites or parts, so that no single loader reads it whole."""
-    if not path.is_dir():
-        return False
-    given = _given_keys(_name_of(path), settings).get("data", {})
-    if "source" in given:
-        return False
-    files = data_files(path)
-    if Kind.TEXT in files or any(map(has_generic_suffix, files.get(Kind.TABLE, ()))):  # One loader reads all texts.
-        return False
-    try:
-        layout = find_layout(path, inspect=_inspector(given))
-    except ExperimentError:
-        return False
-    if len(layout.sites) > 1 or layout.nested:
-        return True
-    (site,) = layout.sites
-    if not (site.test or site.validation):
-        return False
-    is_found_by_loader = site.train.parent == path and part_named(site.train.name) == "train"
-    return layout.kind not in MEDIA or not is_found_by_loader
 
 
 def _name_of(path: Path) -> str:

@@ -23,7 +23,7 @@ from ...storage.atomic import whole_file, write_json, write_whole
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.paths import RunPath, listing
 from ..experiment import ExperimentError
-from .inputs import Input, Search, exists, is_absolute, normalised, objects_in, places_text
+from .inputs import Input, Inputs, Search, exists, is_absolute, normalised, objects_in, places_text
 
 _FILE = "inputs.json"
 
@@ -217,7 +217,25 @@ def _has_checksum(folder: str, name: str, checksum: str) -> bool:
         return False
 
 
-def have_same_content(folder: str, other: str, name: str) -> bool:
+def require_unambiguous(inputs: Inputs, given: Collection[str]) -> None:
+    """Refuses a relative path that means different files in the working directory and in the experiment's folder.
+
+    `given` holds the `normalised` paths that come from settings, which refer to the working directory.
+    """
+    for one in inputs.entries:
+        name = normalised(one.name)
+        is_public_folder = one.role == "unchecked" and not os.path.isfile(one.path)  # All its copies are alike.
+        if one.folder is None or is_public_folder or name in given or name in inputs.search.pinned:
+            continue
+        folders = [place for place in inputs.search.places(name) if exists(place, name, one.role)]
+        if len(folders) > 1 and not folders[0] and not _have_same_content(folders[0], folders[1], name):
+            raise ExperimentError(
+                f"{one.key} is {one.name}, which may be {one.location} or {os.path.join(folders[1], name)}, and these "
+                "differ; give the full path of one"
+            )
+
+
+def _have_same_content(folder: str, other: str, name: str) -> bool:
     """Returns whether an input is the same in two folders. Inputs that cannot be compared count as the same."""
     try:
         if os.path.samefile(os.path.join(folder, name), os.path.join(other, name)):

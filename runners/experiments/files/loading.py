@@ -37,9 +37,8 @@ from ..sections.topology.graph import with_chosen_self_weight
 from .built_in import built_in_list, built_in_names, built_in_text
 from .code_record import require_same_code, with_recorded_encoders
 from .hub_record import recorded_snapshots
-from .input_record import search_beside, verified_search
+from .input_record import require_unambiguous, search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised, with_objects_named
-from .namesakes import warn_of_namesakes
 from .overrides import (
     Override,
     given_by,
@@ -68,8 +67,8 @@ def load_experiment(
 ) -> Experiment:
     """Loads a built-in experiment, a YAML file or a dictionary, and applies settings to it.
 
-    A relative path of an input is looked up in the working directory, and then in the folder of the YAML file. The
-    order is reversed for a file that `nashgossip run PATH` wrote. A warning reports different files in the two places.
+    A relative path of an input is looked up in the working directory and in the folder of the YAML file. If these
+    hold different files, it is refused, but a file that `nashgossip run PATH` wrote takes the one in its own folder.
 
     A file may use dotted keys, such as `play.moves`. If `settings` choose another engine, the keys of the file that
     only control the execution on its own engine, such as `play.rate` and `cluster`, are dropped. So are the keys of
@@ -115,7 +114,7 @@ def load_experiment(
     experiment = _load_file(where, settings, search, to_play=to_play, source=source)
     only_describes_run = not to_play and is_stored_file(where)  # Its checksums choose among namesakes.
     if experiment.data.where != "players" and not only_describes_run:  # This process must not read the players' files.
-        warn_of_namesakes(inputs_of(experiment), paths_in_settings(settings))
+        require_unambiguous(inputs_of(experiment), paths_in_settings(settings))
     return experiment
 
 

@@ -15,7 +15,7 @@ from PIL import Image
 from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.data_view import view_data
-from nashgossip.runners.experiments.drafting.draft import draft_experiment, has_site_files
+from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.drafting.file_kinds import names_data
 from nashgossip.runners.experiments.sections.data.loading import load_tests
 from nashgossip.runners.experiments.sections.topology.graph import topology_graph
@@ -244,20 +244,6 @@ def test_draft_names_all_that_it_passes_over():
     write("train.npz test.npz val.npz sample_submission.csv old/more.zip old/less.zip README.md")
     assert passed_over(draft_experiment(ROOT)) == {"val.npz", "sample_submission.csv", "old"}
     assert {"test.npz", "val.npz"} <= passed_over(draft_experiment(ROOT, ["data.test_share=0.1"]))
-
-
-@pytest.mark.parametrize(
-    ("names", "expected"),
-    [
-        ("cardTrain.csv cardTest.csv", True),
-        ("a/Imgs b/Imgs", True),
-        ("train/a train/b test/a", False),
-        ("a.txt b.txt test.txt", False),
-    ],
-)
-def test_data_command_needs_a_draft_for_parts_that_no_loader_finds(names, expected):
-    write(names)
-    assert has_site_files(ROOT) == expected
 
 
 @pytest.mark.slow_after(3)

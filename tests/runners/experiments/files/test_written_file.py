@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
@@ -42,19 +41,18 @@ def month_of(experiment):
     return experiment.data.file.resolve().parent.name
 
 
-@pytest.mark.parametrize(
-    ("header", "read", "other"),
-    [
-        (HEADER_OF_0_6, "january", "march"),
-        (f"# Mine.\n\n{HEADER_OF_0_6}", "january", "march"),
-        ("", "march", "january"),
-    ],
-)
-def test_header_decides_which_file_is_read_and_a_warning_names_the_other(file, header, read, other):
+@pytest.mark.parametrize("header", [HEADER_OF_0_6, f"# Mine.\n\n{HEADER_OF_0_6}"])
+def test_written_file_reads_the_data_beside_it(file, header):
     file.write_text(header + KEYS)
-    with pytest.warns(DatasetWarning, match=f"{read}/rows.npz is read, and not .*{other}/rows.npz"):
-        experiment = load_experiment(file)
-    assert month_of(experiment) == month_of(load_experiment(experiment, ["seed=1"])) == read
+    experiment = load_experiment(file)
+    assert month_of(experiment) == month_of(load_experiment(experiment, ["seed=1"])) == "january"
+
+
+def test_other_file_is_refused_if_two_inputs_have_its_path(file):
+    file.write_text(KEYS)
+    with pytest.raises(ValueError, match=r"march/rows\.npz or .*january/rows\.npz"):
+        load_experiment(file)
+    assert month_of(load_experiment(file, ["data.file=rows.npz"])) == "march"
 
 
 def test_draft_writes_the_header(file):
@@ -62,10 +60,10 @@ def test_draft_writes_the_header(file):
     assert text.startswith(HEADER_OF_0_6.partition(" docs/")[0])
 
 
-@pytest.mark.filterwarnings("error")
-def test_equal_copy_causes_no_warning(file):
+def test_equal_copy_is_accepted(file):
+    file.write_text(KEYS)
     Path("rows.npz").write_bytes(file.with_name("rows.npz").read_bytes())
-    load_experiment(file)
+    assert month_of(load_experiment(file)) == "march"
 
 
 @pytest.mark.filterwarnings("error")

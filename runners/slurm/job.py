@@ -4,6 +4,7 @@ import contextlib
 import math
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -18,10 +19,9 @@ from ..engines.cluster.session import nodes, start_reaper
 from ..runs.interruption import PATIENCE_VARIABLE
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import run_path
-from .head_address import head_address
 from .inheritance import RESOURCE_VARIABLES, stale_variables
 from .notice import seconds_to_save
-from .queries import QueryError, job_fields
+from .queries import QueryError, fields, job_fields, show
 
 _INTERRUPTED = 130
 """The exit status of a command that was asked to stop."""
@@ -199,3 +199,24 @@ def _requeue() -> int:
 
 def _say(text: str) -> None:
     print(f"job {os.environ.get('SLURM_JOB_ID', 'script')}: {text}", file=sys.stderr, flush=True)
+
+
+def head_address() -> str:
+    """Returns the address of the interface through which this node reaches another node of the job.
+
+    Raises:
+        StartError: there is no route to that node.
+    """
+    try:
+        names = show("hostnames", os.environ["SLURM_JOB_NODELIST"]).split()
+        other = next(name for name in names if name != os.environ["SLURMD_NODENAME"])
+        found = socket.getaddrinfo(fields("node", other).get("NodeAddr", other), 1, type=socket.SOCK_DGRAM)
+        family, kind, _, _, target = min(found, key=lambda one: one[0] != socket.AF_INET)
+        with socket.socket(family, kind) as probe:
+            probe.connect(target)  # This selects a route, and sends nothing.
+            return str(probe.getsockname()[0])
+    except OSError as error:
+        raise StartError(
+            f"the name of this node resolves to loopback, and no route to the other nodes was found ({error}); ask "
+            "the site to correct /etc/hosts, or use --nodes 1"
+        ) from None

@@ -1,11 +1,14 @@
 """The learned weighting rule, which schedules the fits of the weights and selects the peers to pull from."""
 
 from collections.abc import Hashable, Iterable, Mapping
+from math import isqrt
 from typing import Any, final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....games import ExponentialFamily, PlayerSpec
+from ....games.families.base import Array
 from ....games.folds import independent_rows
 from ....games.learned_weights import LearnedWeights
 from ....games.peer_sampling import PeerContext
@@ -14,9 +17,9 @@ from ....games.specs.classes import label_of
 from ...models.exponential_family import ExponentialFamilyModel
 from ...models.protocol import GenerativeModel
 from ..rules import WeightContext
-from .choice import peers_to_ask, sparse_weights
 from .history import History
 from .moments import Moments
+from .objective import Objective
 from .statistics import Statistics, SufficientStatistics
 
 _LONGEST_INTERVAL = 10
@@ -36,6 +39,14 @@ Beyond this ratio, finite differences of the natural parameters lose too much pr
 
 _NEGLIGIBLE = 0.01
 """The fraction of the uniform weight below which a learned weight is set to 0."""
+
+
+_SWITCH = 1.1
+"""The threshold for switching to a new set of neighbours.
+
+The player switches only if the new set improves the objective by more than this multiple of the current set's
+improvement.
+"""
 
 
 @final
@@ -164,3 +175,51 @@ def _statistics_of(spec: PlayerSpec, model: GenerativeModel) -> Statistics:
         if not ((spread > 0) & (np.abs(values.mean(axis=0)) > _FAR_FROM_ZERO * spread)).any():
             return SufficientStatistics(model.family, spec.parts[0], model.smoothing)
     return Moments(spec.parts, model.space, spec.label or label_of(model.space))
+
+
+def sparse_weights(objective: Objective, least: float, limit: int, present: NDArray[np.int64]) -> Array:
+    """Returns weights, `[k + 1]`, that approximately minimise the objective with at most `limit` neighbours.
+
+    The weights are fitted repeatedly. After each fit, the neighbours are ranked by weight, and the lower half is
+    removed, except that at least `limit` neighbours are kept. This heuristic need not find the best subset. The
+    selected subset replaces the neighbours in `present` only if it is clearly better.
+
+    Arguments:
+        objective: the cross-validation error, as a function of the weights of the private rows and of all k candidates.
+        least: the lower bound on the self-weight.
+        limit: the largest number of neighbours.
+        present: the indices, among the sources of `objective`, of the neighbours that the last move used.
+    """
+
+    def fit(neighbours: NDArray[np.int64]) -> Array:
+        sources, weights = np.r_[0, neighbours], np.zeros(len(objective.variances))
+        weights[sources] = objective.restrict(sources).minimise(least)
+        return weights
+
+    best = objective.minimise(least)
+    if np.count_nonzero(best[1:]) <= limit:
+        return best
+    while (count := np.count_nonzero(best[1:])) > limit:
+        best = fit(1 + np.argsort(-best[1:], kind="stable")[: max(limit, int(count) // 2)])
+    unchanged = fit(present)
+    return best if objective.improvement(best) > _SWITCH * objective.improvement(unchanged) else unchanged
+
+
+def peers_to_ask(
+    kept: NDArray[np.bool_], asked: NDArray[np.int64], limit: int, move: int, rng: np.random.Generator
+) -> NDArray[np.int64]:
+    """Returns the positions of at most `limit` candidates from which to request a message.
+
+    A player explores until it has sent a request to each candidate once. It explores again at moves 9, 16, 25, …,
+    because the models of its peers change. When it explores, it picks the candidates that it has not asked for the
+    longest time. At other moves it first picks the neighbours in `kept`, and uses any remaining requests to explore.
+
+    Arguments:
+        kept: a mask of the neighbours that had a positive weight in the last move, `[k]`.
+        asked: the move at which each candidate was last sent a request, or −1 if it never was, `[k]`.
+        limit: the largest number of requests.
+        move: the number of moves that the player has made.
+        rng: the random generator that breaks ties.
+    """
+    explores = (asked < 0).any() or (move >= 9 and isqrt(move) ** 2 == move)
+    return np.sort(np.lexsort((rng.random(len(asked)), asked, ~kept | explores))[:limit])

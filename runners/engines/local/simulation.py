@@ -11,10 +11,10 @@ the `DeferredCalls` block ends, or as soon as their values are needed. `Request.
 
 import math
 import time as wall
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache, partial
-from typing import Any
+from typing import Any, final
 
 import numpy as np
 
@@ -33,9 +33,9 @@ from ..observation import Observation
 from .event_queue import MOVE
 from .executor import Executor, OnDelivery
 from .local_executor import LocalExecutor
-from .traffic import Traffic
+from .transfers import Payload
 from .waiting import Mode, require_mode
-from .world import ROUNDING, Event, World
+from .world import ROUNDING, Delivery, Event, World
 
 
 class Simulation:
@@ -318,3 +318,41 @@ def _work_of(executor: Executor, network: Network, name: Hashable) -> float:
     if work.examples:
         return work.examples * network.example_time / network.compute.average
     return 1.0 + work.further_examples * network.example_time / network.compute.average
+
+
+@final
+class Traffic:
+    """Counts messages without making models generate their deferred rows.
+
+    Arguments:
+        message_size: the number of bytes that is charged for each message, or None for its true size.
+    """
+
+    def __init__(self, message_size: float | None) -> None:
+        self._message_size = message_size
+        self._messages = 0
+        self._bytes = 0
+        self._unsized: deque[Payload] = deque()  # Their sizes are known once their rows are generated.
+
+    def add(self, deliveries: Sequence[Delivery]) -> None:
+        """Counts the messages that have arrived at one moment."""
+        self._messages += len(deliveries)
+        if self._message_size is not None:
+            self._bytes += len(deliveries) * math.ceil(self._message_size)
+            return
+        last = None
+        size = 0
+        for _, _, message, _ in deliveries:
+            if message is not last:  # The receivers of a message often follow each other.
+                if message.size_is_pending:
+                    self._unsized.append(message)
+                    continue
+                last = message
+                size = message.nbytes
+            self._bytes += size
+        while self._unsized and not self._unsized[0].size_is_pending:
+            self._bytes += self._unsized.popleft().nbytes
+
+    def counts(self) -> dict[str, int]:
+        """Returns the totals `delivered` and `bytes`. Call it after the deferred rows have been generated."""
+        return {"delivered": self._messages, "bytes": self._bytes + sum(one.nbytes for one in self._unsized)}

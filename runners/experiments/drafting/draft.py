@@ -35,7 +35,6 @@ from .file_kinds import MEDIA, stem_of
 from .image_form import needs_pixels
 from .layout import Layout, find_layout
 from .passed_over import passed_over
-from .simulated_sites import SIMULATED_SITES, simulate_sites
 
 _MOST_COMPLETE = 20
 """The most sites on a complete graph, which needs the fewest moves but a quadratic number of messages."""
@@ -43,6 +42,17 @@ _MOST_COMPLETE = 20
 _ENGINE_KEYS_OF_PLAY = frozenset(
     {"runner", "mode", "clock", "deadline", "time_limit", "rate", "patience", "workers", "precision"}
 )
+
+
+SIMULATED_SITES = 3
+"""The number of sites among which one data set is divided. The time of a run grows with its square."""
+
+_CONCENTRATION = 0.5
+"""The parameter of the label skew, as in NIID-Bench."""
+
+_FEWEST_ROWS = 5
+_FEWEST_GROUPS = 2
+"""The smallest numbers of rows and of groups that leave each site some to train on and some to hold out."""
 
 
 @dataclass(frozen=True)
@@ -246,3 +256,17 @@ def _create_or_match(file: Path, text: bytes) -> bool:
     except FileExistsError:
         return file.is_file() and file.read_bytes() == text
     return True
+
+
+def simulate_sites(data: dict[str, Any], layout: Layout, *, has_label: bool) -> str:
+    """Adds the default split to the section `data`, and returns the note that says so."""
+    split = data.get("split", {})
+    method = "by data.split" if split else "at random into equal parts (IID), which differ only by chance"
+    if has_label and split.get("kind", "dirichlet") == "dirichlet":
+        minimum = _FEWEST_GROUPS if data.get("group") else _FEWEST_ROWS
+        options = {"concentration": _CONCENTRATION, "minimum": minimum, **split.get("options", {})}
+        data["split"] = {"kind": "dirichlet", **split, "options": options}
+        method = f"at random, with label skew (Dirichlet {options['concentration']})"
+    by_column = Note("add ", Remedy("data.player", "COLUMN"), ", or use one file per site")
+    remedy = "use folders SITE/CLASS, or SITE/FILE" if layout.kind in MEDIA else by_column
+    return Note(f"the sites are simulated: the rows are divided {method}; for real sites, ", remedy)

@@ -18,7 +18,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.trained.synthetic import GenerationError
-from nashgossip.runners.studies.columns.measures.smoothing import smoothed_log_likelihood
+from nashgossip.runners.studies.columns.measures.scores import smoothed_log_likelihood
 
 FAMILY = Bernoulli((40,))
 MEANS = np.random.default_rng(0).uniform(0.1, 0.9, 40)

@@ -20,7 +20,7 @@ from nashgossip.runners.experiments.files.loading import experiment_of  # noqa: 
 from nashgossip.runners.experiments.prepare import prepare  # noqa: E402
 from nashgossip.runners.experiments.sections.model.devices import device_notes, devices_of, idle_gpu_notes  # noqa: E402
 from nashgossip.runners.runs.trained.generate import generate  # noqa: E402
-from nashgossip.runners.studies.playing.idle_gpus import study_gpu_notes  # noqa: E402
+from nashgossip.runners.studies.playing.resources import study_gpu_notes  # noqa: E402
 from nashgossip.runners.studies.run import study  # noqa: E402
 
 from .test_moving import command, write_rows  # noqa: E402

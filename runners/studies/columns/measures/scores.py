@@ -8,6 +8,8 @@ import numpy as np
 
 from .....agents.metrics.declaration import FRACTION, NON_NEGATIVE, Count, Declaration, Number
 from .....agents.metrics.measures import HELD_OUT
+from .....games import PlayerSpec
+from .....games.folds import folds_of
 from ....answers.columns import PLAYER_COLUMNS, Column, aggregated_players, player_columns
 from ....evaluation.outcome import Outcome
 from ....evaluation.player_outcome import PlayerOutcome
@@ -15,7 +17,6 @@ from ....scoring.honest_scores import honest, honest_measurements
 from ..curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
 from .declaration import Figures, fills
 from .played import Played
-from .smoothing import smoothed_log_likelihood
 
 PLAYER_NUMBERS: dict[str, Column[PlayerOutcome]] = {c.name: c for c in PLAYER_COLUMNS if c.kind in (Number, Count)} | {
     c.name: replace(c, kind=Number, read=lambda p: p.regret_estimate and p.regret_estimate.gain)
@@ -27,6 +28,10 @@ PLAYER_NUMBERS: dict[str, Column[PlayerOutcome]] = {c.name: c for c in PLAYER_CO
 
 _GROUPS = 10
 """The maximum number of groups of test rows that get an accuracy column."""
+
+
+_FOLDS = 10
+_PSEUDO_COUNTS = np.geomspace(0.125, 512, 25)
 
 
 def _mean_over_players(metric: Declaration) -> Declaration:
@@ -107,3 +112,28 @@ def measure_players(played: Played, *, single: bool = False) -> Figures:
         if single and any(value is not None for value in each.values()):
             row |= {f"{name}_{player}": value for player, value in each.items()}
     return row
+
+
+def smoothed_log_likelihood(spec: PlayerSpec) -> float | None:
+    """Returns the mean held-out log-likelihood of a player's family, fitted to its exact private rows alone.
+
+    The pseudo-count maximises the likelihood of the training rows in ten-fold cross-validation. The result is None
+    unless the player has a family, at least two training rows or groups, and held-out rows.
+    """
+    family, n = spec.family, spec.rows
+    if family is None or not spec.parts or not spec.holdout:
+        return None
+    rows = spec.parts[0]
+    (fold_of_row,) = folds_of([rows], _FOLDS)
+    if not fold_of_row.any():
+        return None
+    folds = [rows.select(fold_of_row == k) for k in np.unique(fold_of_row)]
+    sizes = np.array([[len(fold)] for fold in folds])
+    held, mean = np.stack([family.mean_statistics(fold) for fold in folds]), family.mean_statistics(rows)
+
+    def score(pseudo_count: float) -> float:
+        fitted = (n * mean - sizes * held + pseudo_count * family.reference) / (n - sizes + pseudo_count)
+        theta = family.natural(fitted)
+        return float(sizes[:, 0] @ ((theta * held).sum(axis=1) - family.log_partition(theta)))
+
+    return float(family.log_density(spec.holdout, family.smooth(mean, n, max(_PSEUDO_COUNTS, key=score))).mean())

@@ -7,9 +7,9 @@ import pytest
 from scipy.optimize import minimize
 
 from nashgossip.agents import ExponentialFamilyModel, Source
-from nashgossip.agents.weighting.learned.choice import peers_to_ask, sparse_weights
 from nashgossip.agents.weighting.learned.moments import Moments
 from nashgossip.agents.weighting.learned.objective import Objective
+from nashgossip.agents.weighting.learned.rule import peers_to_ask, sparse_weights
 from nashgossip.agents.weighting.learned.statistics import SufficientStatistics
 from nashgossip.games import Space, Variable
 from nashgossip.games.families.registry import FAMILIES, family_for, synthetic_anchor, synthetic_family

@@ -13,9 +13,8 @@ from nashgossip.runners.experiments.experiment import Experiment
 from nashgossip.runners.experiments.files.overrides import _keys
 from nashgossip.runners.studies import StudyError, draw_figure
 from nashgossip.runners.studies.columns.declarations import DECLARED, is_prediction
-from nashgossip.runners.studies.columns.key_labels import _LABELS
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
-from nashgossip.runners.studies.columns.titles import Titles
+from nashgossip.runners.studies.columns.titles import _LABELS, Titles
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
 from nashgossip.runners.studies.plots.captions import caption_of

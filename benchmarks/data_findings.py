@@ -10,13 +10,12 @@ import sys
 import warnings
 from pathlib import Path
 
-from nashgossip.games.data.checks.findings import findings_of
 from nashgossip.games.data.readers.tables.cells import TABLE_SUFFIXES, read_cells
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.drafting.file_kinds import names_data
 from nashgossip.runners.experiments.experiment import Experiment
 from nashgossip.runners.experiments.files.loading import experiment_names, load_experiment
-from nashgossip.runners.experiments.sections.data.loading import checked_tests, prepared_data
+from nashgossip.runners.experiments.sections.data.loading import data_findings, prepared_data
 from nashgossip.runners.experiments.sections.topology.graph import topology_graph
 
 
@@ -42,10 +41,7 @@ def experiment_for(name: str) -> Experiment:
 def messages_of(experiment: Experiment) -> list[str]:
     if experiment.data.source == "synthetic":
         return ["not checked: synthetic rows"]
-    players = list(topology_graph(experiment))
-    prepared = prepared_data(experiment, players)
-    findings = [*findings_of(prepared), *checked_tests(experiment, players, prepared)[1]]
-    return [finding.message for finding in findings]
+    return data_findings(experiment, prepared_data(experiment, list(topology_graph(experiment))))
 
 
 if __name__ == "__main__":

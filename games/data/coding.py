@@ -1,12 +1,15 @@
 """What the numbers in a source stood for, so that several sources can be compared after they were read."""
 
-from collections.abc import Callable, Mapping, Sequence
+import logging
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.phrases import abridged
+from ...topology._support.values.mappings import by_position
 from ..variables.pixels import WHITE
 
 ColumnOrders: TypeAlias = Sequence[Sequence[str]]
@@ -145,6 +148,34 @@ def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:
     names = {name for name, _ in pairs}
     labels = {label for _, label in pairs}
     return len(pairs) == len(names) == len(labels)
+
+
+def common_numbering(numberings: Iterable[Mapping[str, int]], listed: object) -> Mapping[str, int]:
+    """Returns one number for each class name that any source publishes. `listed` is the value of `data.classes`.
+
+    The numbering is alphabetical only if neither that list nor a given numbering has all names.
+
+    >>> common_numbering([{"elm": 0, "oak": 1}, {"ash": 0}], None)
+    {'ash': 0, 'elm': 1, 'oak': 2}
+    """
+    given = list(numberings)
+    merged = {name: label for numbering in given for name, label in numbering.items()}
+    if merged and isinstance(listed, list | tuple) and merged.keys() <= set(listed):
+        return by_position(listed)
+    if numbered_alike(given):
+        return merged
+    common = max(given, key=len)
+    if len(common) < len(merged):
+        common = by_position(sorted(merged))
+    if all(len(set(map(str.casefold, numbering))) == len(numbering) for numbering in given):  # `Ash` is `ash`.
+        positions = by_position(sorted(set(map(str.casefold, common))))
+        if len(positions) < len(common):
+            common = {name: positions[name.casefold()] for name in common}
+    logging.getLogger(__name__).warning(
+        "the classes of the players are matched by name; predictions, settings and unnamed classes use the numbers %s",
+        abridged([f"{label} {name}" for name, label in common.items()], 20),
+    )
+    return common
 
 
 def renumbered(labels: NDArray[Any], old: Mapping[str, int], new: Mapping[str, int]) -> NDArray[Any]:

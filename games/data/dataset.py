@@ -10,11 +10,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.notes import Note, as_note
+from ...topology._support.notes import Note, as_note, not_about
 from ...topology._support.phrases import counted
 from ..metadata.columns import Column
-from ..space import Batch, describe_variables
-from ..variables.variable import is_numeric_scalar
+from ..space import Batch, Space, batch_with_pixels, describe_variables
+from ..variables.variable import Variable, is_numeric_scalar
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_option
 from .origin import Origin
@@ -150,6 +150,10 @@ class Dataset:
     def origin(self, name: str) -> Origin:
         """Returns how the file stores a variable."""
         return self.origins.get(name, Origin())
+
+    def column(self, name: str) -> Column | None:
+        """Returns the metadata of a variable, or None if it is no column of a table and has no named categories."""
+        return next((column for column in self.columns if column.variable == name), None)
 
     def select(self, rows: NDArray[Any]) -> "Dataset":
         """Returns the data set restricted to the rows with these indices."""
@@ -394,6 +398,71 @@ def with_values(dataset: Dataset, parts: Iterable[Values], **changes: Any) -> Da
     """Returns a data set that has these variables in place of its own, and other fields as in `changes`."""
     batch, gaps = batch_with_gaps(list(parts))
     return replace(dataset, batch=batch, gaps=gaps, **changes)
+
+
+def with_variable(dataset: Dataset, part: Values, column: Column | None, **changes: Any) -> Dataset:
+    """Returns a data set with other data and metadata of one variable. New classes come first, and others last."""
+    name = part.variable.name
+    first = {name: part} if name not in dataset.batch.space and part.variable.kind == "categorical" else {}
+    parts = first | values_by_name(dataset) | {name: part}
+    columns = [column if one.variable == name else one for one in dataset.columns]
+    if dataset.column(name) is None:
+        columns.insert(0 if part.variable.kind == "categorical" else len(columns), column)
+    return with_values(dataset, parts.values(), columns=tuple(filter(None, columns)), **changes)
+
+
+def with_variables(dataset: Dataset, variables: Iterable[Variable]) -> Dataset:
+    """Returns a data set with the same values under other definitions of its variables. Bytes stay bytes."""
+    space = Space(tuple(variables))
+    if space == dataset.batch.space:
+        return dataset
+    return replace(dataset, batch=batch_with_pixels(space, dataset.batch.compact))
+
+
+def with_gaps(dataset: Dataset, name: str, missing: NDArray[np.bool_]) -> Dataset:
+    """Returns a data set in which a scalar variable is also missing in the rows of a mask."""
+    variable, values, own = values_by_name(dataset)[name]
+    return with_variable(dataset, Values(variable, np.where(missing, 0, values), own | missing), dataset.column(name))
+
+
+def without_variable(dataset: Dataset, name: str) -> Dataset:
+    """Returns a data set without a variable, its missing-value indicator, its column and its notes."""
+    parts = [part for part in values_of(dataset) if name not in (part.variable.name, part.variable.gap_of)]
+    columns = tuple(column for column in dataset.columns if column.variable != name)
+    return with_values(dataset, parts, notes=not_about(name, dataset.notes), columns=columns)
+
+
+def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
+    """Returns a data set in which the variable `old` is called `new`."""
+    if old == new:
+        return dataset
+    if new in dataset.batch.space:
+        raise DatasetOptionError(f"{old!r} of {dataset.name} cannot be called {new!r}, as another variable is")
+
+    def name_of(name: Any) -> Any:
+        return new if name == old else name
+
+    def keyed(mapping: Mapping[str, Any]) -> dict[str, Any]:
+        return {name_of(name): value for name, value in mapping.items()}
+
+    def noted(note: str) -> str:
+        return as_note(note).renamed(new) if as_note(note).about == old else note
+
+    variables = (replace(v, name=name_of(v.name), gap_of=name_of(v.gap_of)) for v in dataset.batch.space)
+    return replace(
+        dataset,
+        batch=batch_with_pixels(Space(tuple(variables)), keyed(dataset.batch.compact)),
+        label=name_of(dataset.label),
+        target=name_of(dataset.target),
+        notes=tuple(map(noted, dataset.notes)),
+        columns=tuple(
+            replace(c, name=new, variable=new, note=noted(c.note)) if c.variable == old else c for c in dataset.columns
+        ),
+        encoders=keyed(dataset.encoders),
+        missing_cells=keyed(dataset.missing_cells),
+        origins=keyed(dataset.origins),
+        coding=replace(dataset.coding, scales=keyed(dataset.coding.scales)),
+    )
 
 
 def label_column(words: Sequence[str], called: str) -> Column:

@@ -2,7 +2,7 @@
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Hashable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -112,3 +112,41 @@ def numbered(words: Sequence[str], most: int = 6) -> str:
     if all(word == str(k) for k, word in enumerate(words)):
         return abridged(words, most)
     return abridged([f"{word} as {k}" for k, word in enumerate(words)], most)
+
+
+_MOST_CLASSES = 10_000
+
+_NEARLY_ALL = 0.8
+"""The ratio of classes to rows above which a label is taken for a measurement or an identifier."""
+
+_ONE_ROW_EACH = 2_000
+"""The number of classes that one file may have with a single row each, as a test file or a small site may."""
+
+
+def require_few_classes(
+    place: object,
+    label: str,
+    labels: Collection[Hashable],
+    *,
+    most: int = _MOST_CLASSES,
+    one_row_each: int = _ONE_ROW_EACH,
+) -> None:
+    """Raises `DatasetCorrupt` if a label has too many classes, or nearly as many classes as rows.
+
+    Arguments:
+        place, label: the names of the data and of its label, for the message.
+        labels: the class of each row that has one, `[n]`.
+        most: the largest number of classes.
+        one_row_each: the number of classes up to which the number of rows does not matter.
+    """
+    classes = len(set(labels))
+    if classes > most:
+        expected = f"at most {most:,}"
+    elif classes > max(one_row_each, _NEARLY_ALL * len(labels)):
+        expected = "several rows of each"
+    else:
+        return
+    raise DatasetCorrupt(
+        f"the label {label!r} of {place} has {classes:,} classes in {len(labels):,} rows, expected {expected}; choose "
+        "another label, or group its values into fewer classes. If it is an amount, declare it real in the option kinds"
+    )

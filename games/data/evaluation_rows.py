@@ -3,20 +3,23 @@
 import logging
 from collections.abc import Hashable, Sequence
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 
 from .dataset import Dataset
-from .errors import DataSpecError
+from .errors import DataSpecError, abridged
 from .partition.common_tests import common_tests
 from .partition.parts import training_rows
 from .partition.repeats import Selection, new_rows
 from .pipeline import PreparedData
-from .preprocessing.agreement.further_rows import unmatched_rows
-from .preprocessing.conversion import converted, person_arrays
+from .preprocessing.classes import with_classes
+from .preprocessing.conversion import converted, person_arrays, with_noise
 from .preprocessing.equal_rows import with_digests
 from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
 from .preprocessing.preprocessor import Preprocessor
+from .preprocessing.targets import with_same_target
+from .readers.parsed_files import parsed
 from .readers.sources import read
 from .readers.task import with_task
 from .spec import DataSpec
@@ -29,6 +32,10 @@ def source_tests(prepared: PreparedData) -> list[Dataset | None]:
 
     The rows depend only on the specification, so all methods are evaluated on the same rows.
     """
+    return parsed(("tests", prepared), partial(_source_tests, prepared))
+
+
+def _source_tests(prepared: PreparedData) -> list[Dataset | None]:
     spec = prepared.spec
     shares = zip(prepared.datasets, prepared.test_shares, strict=True)
     found = [_or_none(_scorable(dataset.select(rows))) for dataset, rows in shares]
@@ -74,7 +81,19 @@ def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
             continue
         raw = read(source.test, spec)
         rows = converted(raw, spec, person_arrays([raw], spec))
-        found.append(_scorable(unmatched_rows(rows, spec)))
+        if rows.predicted is None and spec.classes != 0:
+            raise DataSpecError(f"the test rows of {rows.name} have no {spec.label}; give them labels")
+        if loose := [c.name for c in rows.columns if c.words and not c.public and c.variable != spec.label]:
+            raise DataSpecError(
+                f"the categories of {abridged(loose, 6)} in {rows.name} cannot be matched with data.where=players; "
+                "declare them in data.schema"
+            )
+        rows = with_noise(rows, source.test, spec)
+        if rows.target is not None:
+            (rows,) = with_same_target([rows], spec)
+        elif spec.classes:
+            rows = with_classes(rows, spec.label, spec.classes)
+        found.append(_scorable(rows))
     _log_imputation(found, ROW_MEAN)
     return _by_player(found, spec)
 
@@ -103,7 +122,7 @@ def _by_player(tests: Sequence[Dataset | None], spec: DataSpec) -> list[Dataset 
 
 
 def _log_imputation(tests: Sequence[Dataset | None], method: str) -> None:
-    notes = [note for rows in tests if rows is not None for note in imputation_notes(rows, method)]
+    notes = [note for rows in tests if rows and rows.missing_cells for note in imputation_notes(rows, method)]
     for note in dict.fromkeys(notes):
         _LOG.warning("test rows: %s", note)
 

@@ -18,10 +18,8 @@ from ..variables.variable import is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
 from .free_texts import strings_in
-from .preprocessing.agreement.further_rows import no_variable
 from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
-from .preprocessing.matching import with_parts
 from .preprocessing.preprocessor import Preprocessor
 from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, split_arrays, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
@@ -115,9 +113,7 @@ class NewRows:
         name = self._variable_for(medium, files[0])
         items = [read_text(file) if medium == "text" and isinstance(file, Path) else file for file in files]
         raw = RawValues(medium, items, lambda k: str(files[k]))
-        values = self.preprocessor.media_values(name, raw, None, self.preprocessor.source)
-        rows = with_parts(Dataset(raw.place(0), self.space.empty()), {name: values}, self.space)
-        return list(map(str, files)), values_of(rows)
+        return list(map(str, files)), [self.preprocessor.media_values(name, raw, None, self.preprocessor.source)]
 
     def _rows(self, item: Any) -> Rows:
         """Transforms a table or arrays like the test rows of a separate source."""
@@ -179,7 +175,9 @@ class NewRows:
     def _arrays(self, given: Mapping[str, Any], place: Path) -> Dataset:
         arrays = arrays_of_parts(only(given, self.space.names), self.preprocessor.template.coding.orders)
         if not arrays:
-            raise no_variable(place, self.preprocessor.template)
+            raise DatasetCorrupt(
+                f"{place} has none of {abridged(self.space.names, 12)}; give its columns or arrays these names"
+            )
         how = only(self.options, ("binarize", "channels_first"))
         # An array cannot hold recordings or texts, so such a variable already holds their features.
         encoded = {name: one.identity for name, one in self.encoders.items() if one.takes in ("audio", "text")}

@@ -6,14 +6,12 @@ from functools import partial
 
 import numpy as np
 
-from .class_count import require_few_classes
 from .dataset import Dataset
-from .errors import abridged
+from .errors import abridged, require_few_classes
 from .partition.parts import Part, partition
 from .partition.splits import Rows
 from .preprocessing.chosen_categories import with_chosen
-from .preprocessing.fitting import fit_transform
-from .preprocessing.preprocessor import Preprocessor
+from .preprocessing.preprocessor import Preprocessor, fit_transform
 from .readers.parsed_files import parsed, parsing_once
 from .readers.separation import with_separation
 from .readers.sources import read

@@ -91,6 +91,8 @@ class Preprocessing:
         task_is_assumed: whether nothing declares the task, and the values of the label would allow the other one.
         inferred_targets: the undeclared labels that become targets: all `likely` amounts, only the `clear` ones, which
             have fractions or at least 100 values, or `none`.
+        repairs: whether a user's data is `repaired`, and numeric classes are sorted by value. It is false
+            only for a stored run that was played without this.
     """
 
     separate: bool = False
@@ -114,6 +116,7 @@ class Preprocessing:
     task: Task | None = None
     task_is_assumed: bool = False
     inferred_targets: InferredTargets = "likely"
+    repairs: bool = True
 
     @property
     def compares_sources(self) -> bool:

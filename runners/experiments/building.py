@@ -8,7 +8,6 @@ import numpy as np
 
 from ...agents.garbage import allocating_in_bulk
 from ...games import FleetGame, Game, PlayerSpec
-from ...games.data.checks.findings import findings_of
 from ...games.data.pipeline import PreparedData
 from ...games.data.readers.parsed_files import parsing_once
 from ...games.data.streams import Purpose, spawned_rng
@@ -24,7 +23,7 @@ from .derived.notice import tell_caller
 from .experiment import Experiment, ExperimentError, inputs_of, releases_folder
 from .players import specs_and_data
 from .sections.data.family_rows import family_of_synthetic
-from .sections.data.loading import warn_of
+from .sections.data.loading import require_no_findings
 from .sections.data.players import model_entries
 from .sections.data.task import target_notice
 from .sections.player_names import reporting_ambiguities
@@ -36,18 +35,18 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     """Builds the game of an experiment, with derived values for the settings that it leaves out.
 
     The random streams for the data and the split are spawned from the experiment's seed, and are independent of those
-    used in play. The derived settings are logged as a warning, once per process. Each finding of the checks of the data
-    is a `DatasetWarning`.
+    used in play. The derived settings are logged as a warning, once per process.
 
     Raises:
-        ExperimentError: a setting has no effect, or `data.where` is `players`; see `build_lean_game`.
+        ExperimentError: a setting has no effect, the data has findings, or `data.where` is `players`; see
+            `build_lean_game`.
         ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
     with reporting_ambiguities(), collecting_ignored() as of_models:
         game, prepared, derived = game_and_data(experiment)
+    require_no_findings(experiment, prepared)
     require_effect({**review_settings(experiment), **of_models})
     if prepared is not None:
-        warn_of(findings_of(prepared))
         tell_caller(target_notice(prepared.preprocessors))
     of_game = {key: value for key, value in derived.play.items() if key == "samples"}  # The caller chooses the rest.
     tell_caller(replace(derived, play=of_game).notes())

@@ -10,8 +10,7 @@ from typing import Any
 import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
-from ...games.data.checks.findings import findings_of
-from ...games.data.errors import PICKLE_SUFFIXES, warn_misread
+from ...games.data.errors import PICKLE_SUFFIXES
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.partition.repeats import noun_of
@@ -34,7 +33,7 @@ from .default_models import DATA_ONLY
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
 from .sections.data.family_rows import synthetic_shards
-from .sections.data.loading import as_experiment_errors, checked_tests, prepared_data, warn_of
+from .sections.data.loading import as_experiment_errors, data_findings, load_tests, prepared_data
 from .sections.data.spec import spec_of_groups
 from .sections.data.task import task_notes
 from .sections.model.entries import unavailable_kinds
@@ -140,7 +139,6 @@ def _view_data(experiment: Experiment) -> DataView:
         return _view_synthetic(experiment, players)
 
     prepared = prepared_data(experiment, players)
-    warn_of(findings_of(prepared))
     datasets = tuple(prepared.datasets)
     unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
     rows = {}
@@ -151,6 +149,7 @@ def _view_data(experiment: Experiment) -> DataView:
     spare = max(0, sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values()))
 
     notes = _remarks(datasets, data_notes(prepared)) + _test_notes(experiment, players, prepared)
+    notes += tuple(Note("a run would refuse this data: ", one) for one in data_findings(experiment, prepared))
     if any(source.kind == "table" for source in prepared.spec.sources):
         for kind in unavailable_kinds(experiment):
             notes += (
@@ -177,9 +176,8 @@ def _test_notes(experiment: Experiment, players: Sequence[str], prepared: Prepar
     if not sources:
         return ()
     try:
-        tests, _ = checked_tests(experiment, players, prepared)
-    except ValueError as error:  # The description of the players' columns helps to correct the test file.
-        warn_misread(f"a run would refuse the test rows: {error}")
+        tests = load_tests(experiment, players, prepared)
+    except ValueError:  # It is among the findings.
         return ()
     found = [tests[source.players[0]] for source in sources] if tests else []
     return tuple(

@@ -85,6 +85,8 @@ class Experiment(Section):
 
     _inputs: Inputs = PrivateAttr(default_factory=Inputs)
     _releases: RunPath | None = PrivateAttr(default=None)
+    _is_stored: bool = PrivateAttr(default=False)
+    _repairs: bool = PrivateAttr(default=True)
     _preprocessing: Preprocessing | None = PrivateAttr(default=None)
     _sites: Mapping[str, str | None] | None = PrivateAttr(default=None)
     _left_out: LeftOut = PrivateAttr(default_factory=LeftOut)
@@ -203,6 +205,19 @@ def bound_to_run(experiment: Experiment, folder: RunPath) -> Experiment:
     bound = experiment.model_copy()
     bound._releases = folder.absolute()
     return bound
+
+
+def as_stored(experiment: Experiment, *, repairs: bool) -> Experiment:
+    """Returns an experiment whose data is not checked again, given the `Preprocessing.repairs` of its run."""
+    stored = experiment.model_copy()
+    stored._is_stored = True
+    stored._repairs = repairs
+    return stored
+
+
+def is_stored(experiment: Experiment) -> bool:
+    """Returns whether an experiment was loaded by `load_stored`."""
+    return experiment._is_stored
 
 
 def releases_folder(experiment: Experiment) -> RunPath | None:

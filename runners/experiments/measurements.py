@@ -6,7 +6,7 @@ import numpy as np
 
 from ...games import Batch, Dataset, Space
 from ...games.data.partition.private_rows import by_variables
-from ...games.data.preprocessing.noise import unbounded
+from ...games.data.preprocessing.conversion import unbounded
 from ...games.data.streams import Purpose, spawned_rng
 from ...topology import require_name
 from ..engines.measurements import Measurements

@@ -8,7 +8,6 @@ from typing import Any, Literal
 
 from ...agents.parts import require_parts
 from ...games import FleetGame, Game, PlayerSpec
-from ...games.data.checks.findings import findings_of
 from ...games.data.pipeline import PreparedData
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.readers.parsed_files import forget_parsed, parsing_once
@@ -48,7 +47,7 @@ from .data_view import data_notes
 from .derived.choice import DerivedSettings
 from .derived.training_time import final_training_time
 from .examiner import build_examiner, with_groups
-from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, known_sites, with_all_given
+from .experiment import Experiment, ExperimentError, has_auto_moves, inputs_of, is_stored, known_sites, with_all_given
 from .forecasting import forecast_moves
 from .measurements import measurements_with
 from .remote_rows import SpecReader, forget_specs, lean_plan_and_game, spec_sources, summaries, summary_here
@@ -58,7 +57,7 @@ from .sections.changes.building import build_changes
 from .sections.changes.graph_files import contact_notes
 from .sections.changes.recurring import on_mean_graph
 from .sections.data.entries import selects_categories
-from .sections.data.loading import checked_tests, warn_of
+from .sections.data.loading import load_tests, require_no_findings
 from .sections.data.players import names_in
 from .sections.data.preprocessors import summarised_preprocessors
 from .sections.network.building import build_network, network_notes
@@ -86,7 +85,6 @@ class Prepared:
             read, and which events are covered.
         derived: the values that were chosen for keys that the experiment left out.
         preprocessors: the fitted preprocessor of each data source.
-        findings: the warnings of the checks of the data.
         schema_draft: the columns that `privacy.recipe` has inferred, as a schema for review, or None.
     """
 
@@ -100,7 +98,6 @@ class Prepared:
     timing_notes: tuple[str, ...] = ()
     derived: DerivedSettings = field(default_factory=DerivedSettings)
     preprocessors: tuple[Preprocessor, ...] = field(default=(), repr=False)
-    findings: tuple[str, ...] = ()
     schema_draft: SchemaDraft | None = field(default=None, repr=False)
     _rows: dict[str, Any] = field(default_factory=dict, kw_only=True, repr=False)
     """The result of `rows_in_use`. It counts no test rows without an `examiner`."""
@@ -138,8 +135,6 @@ def prepare(
 ) -> Prepared:
     """Builds the game, the engine and the evaluation of an experiment, and reports errors before any file is written.
 
-    Each finding in the data causes a `DatasetWarning`.
-
     Arguments:
         experiment: the experiment.
         read: reads the data in other processes, for `data.where: players`; see `reading`.
@@ -147,7 +142,7 @@ def prepare(
         examined: whether to evaluate generated rows. This may need an evaluation classifier, which is trained here.
 
     Raises:
-        ExperimentError: a key conflicts with others. The message names the remedy.
+        ExperimentError: a key conflicts with others, or the data has findings. The message names the remedy.
         ValueError: an error of `topology`, `games` or the engines.
     """
     with inputs_of(experiment).naming_places(), parsing_once(), reporting_ambiguities():
@@ -213,7 +208,7 @@ def _prepare(
     if not examined:
         return replace(ready, _rows=rows_in_use(data, None))
 
-    tests, findings = checked_tests(experiment, game.players, data)
+    tests = load_tests(experiment, game.players, data)
     if data is None:
         examiner = build_examiner(experiment, game)
     else:
@@ -222,19 +217,15 @@ def _prepare(
         ready,
         measurements=measurements_with(experiment, game.players, tests),
         examiner=examiner,
-        findings=(*ready.findings, *(finding.message for finding in findings)),
         _rows=rows_in_use(data, tests),
     )
 
 
 def _with_data(ready: Prepared, data: PreparedData | None) -> Prepared:
-    """Checks the data, and adds the notes on it and its preprocessors."""
+    """Adds the notes on the data, and its preprocessors."""
     if data is None:
         return replace(ready, preprocessors=summarised_preprocessors(ready.experiment, ready.game))
-    findings = findings_of(data)
-    warn_of(findings)
-    messages = tuple(finding.message for finding in findings)
-    ready = replace(ready, notes=data_notes(data), preprocessors=tuple(data.preprocessors), findings=messages)
+    ready = replace(ready, notes=data_notes(data), preprocessors=tuple(data.preprocessors))
     return replace(ready, schema_draft=draft_for_review(data.unrestricted or data))
 
 
@@ -248,6 +239,7 @@ def _build_game(
             players = list(topology_graph(experiment))
             experiment = with_chosen_categories(experiment, players, range(len(players)))
         game, data, derived = game_and_data(experiment)
+        require_no_findings(experiment, data)
         return derived.applied_to(experiment), game, derived, data
     if read is None:
         raise ExperimentError(
@@ -295,13 +287,15 @@ def reading(experiment: Experiment) -> Iterator[SpecReader | None]:
         return
     require_game(experiment)
     deployment = deployment_of(experiment)
+    checks = not is_stored(experiment)
 
     def read(experiment_yaml: str, players: list[Hashable] | None, draws: bool = True) -> list[PlayerSpec]:
         if players is None:
-            arguments = [experiment_yaml, draws]
+            arguments = [experiment_yaml, draws, checks]
             specs: list[PlayerSpec] = call_where_players_live(summaries, {None: arguments}, deployment)[0]
             return specs
-        return call_where_players_live(summary_here, {p: [experiment_yaml, p, draws] for p in players}, deployment)
+        by_player = {p: [experiment_yaml, p, draws, checks] for p in players}
+        return call_where_players_live(summary_here, by_player, deployment)
 
     with ray_session(deployment):
         yield read

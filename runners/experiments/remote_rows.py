@@ -13,7 +13,6 @@ from typing import Any, TypeAlias
 
 from ...agents.releases import release_of
 from ...games import Game, PlayerSpec
-from ...games.data.checks.findings import findings_of
 from ...games.data.readers.task import declared_task
 from ...games.data.spec import Task
 from ...games.specs.lean import with_release, without_rows
@@ -25,7 +24,7 @@ from .experiment import Experiment, ExperimentError, releases_folder, with_sites
 from .files.loading import parse_experiment, reloadable_text
 from .players import player_specs, specs_and_data
 from .sections.data.entries import groups_of, label_name, reads_separately
-from .sections.data.loading import warn_of
+from .sections.data.loading import require_no_findings
 from .sections.data.players import data_spec
 from .sections.data.summaries import agreed_classes, agreed_task, require_summaries_agree
 from .sections.data.task import assumption_note, keys_declaring
@@ -153,22 +152,22 @@ def _by_player(graph: Any, specs: Sequence[PlayerSpec]) -> dict[Hashable, Player
     return dict(zip(graph, specs, strict=True))
 
 
-def summaries(experiment_yaml: str, draws: bool = True) -> list[PlayerSpec]:
+def summaries(experiment_yaml: str, draws: bool = True, checks: bool = True) -> list[PlayerSpec]:
     """Reads all data in this process, and returns all specifications without rows, in the order of the graph.
 
-    `draws` is as for `SpecReader`.
+    `draws` is as for `SpecReader`. With `checks`, findings in the data are refused.
 
     Raises:
         ValueError: the experiment, a loader, the split or a model rejects a setting.
     """
     experiment, players, _ = _read_experiment(experiment_yaml)
-    return [_summary(spec, draws) for spec in _checked_specs(experiment, players, range(len(players))).values()]
+    return [_summary(spec, draws) for spec in _checked_specs(experiment, players, range(len(players)), checks).values()]
 
 
-def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True) -> PlayerSpec:
+def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True, checks: bool = True) -> PlayerSpec:
     """Reads one player's data set in this process, and returns the player's specification without its rows.
 
-    The rows are not cached. `draws` is as for `SpecReader`.
+    The rows are not cached. `draws` is as for `SpecReader`. With `checks`, findings in the data are refused.
 
     Raises:
         ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
@@ -176,7 +175,7 @@ def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True) -> 
     experiment, players, groups = _read_experiment(experiment_yaml)
     [node] = PlayerNames(players).nodes([str(player)], "data.where")
     members = next(members for members in groups if players.index(node) in members)
-    return _summary(_checked_specs(experiment, players, members)[node], draws)
+    return _summary(_checked_specs(experiment, players, members, checks)[node], draws)
 
 
 def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
@@ -213,12 +212,12 @@ def forget_specs() -> None:
 
 
 def _checked_specs(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], checks: bool
 ) -> dict[Hashable, PlayerSpec]:
-    """Builds specifications, and warns of findings in this process, because the driver must not learn them."""
+    """Builds specifications, and checks their rows in this process."""
     specs, prepared = specs_and_data(experiment, players, wanted)
-    if prepared is not None:
-        warn_of(findings_of(prepared))
+    if checks:
+        require_no_findings(experiment, prepared)
     return specs
 
 

@@ -8,10 +8,10 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ...games.data.coding import common_numbering
 from ...games.data.dataset import has_items
 from ...games.data.errors import abridged
 from ...games.data.free_texts import strings_in
-from ...games.data.preprocessing.agreement.class_numbers import common_numbering
 from ...games.data.python_data import (
     arrays_of_parts,
     frame_of,

@@ -7,7 +7,6 @@ from typing import Any
 
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
-from ...games.data.errors import warn_misread
 from ...games.data.readers.parsed_files import parsing_once
 from ...topology._support.cache import leaving_no_rows
 from ...topology._support.values.mappings import only
@@ -15,8 +14,7 @@ from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.python_values import Settings, overrides_of
-from ..experiments.prepare import Prepared, prepare, prepare_for_forecast
-from ..experiments.sections.data.loading import checked_tests
+from ..experiments.prepare import prepare, prepare_for_forecast
 from ..forecasts.forecasting import forecast_study
 from ..forecasts.result import Forecast
 from ..storage.paths import RunPath
@@ -154,7 +152,6 @@ def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
         file = parse_study(draft.content)
     require_no_problems(draft.content, file)
     ready = prepare(_first_experiment(file), examined=False)
-    _check_test_files(ready)
     caveats = privacy_caveats(ready.game) if isinstance(ready.game, Game) else ()
     return [*data_lines(ready.game, ready.notes, more), *caveats]
 
@@ -168,10 +165,6 @@ def forecast_data_notes(draft: StudyDraft, more: str) -> list[str]:
         ready = prepare_for_forecast(_first_experiment(parse_study(draft.content)), None)
     except ValueError:
         return []
-    try:
-        _check_test_files(ready)
-    except ValueError as error:  # A forecast does not need them.
-        warn_misread(f"a run would refuse the test rows: {error}")
     return data_lines(ready.game, ready.notes, more)
 
 
@@ -179,12 +172,6 @@ def _first_experiment(file: StudyFile) -> Experiment:
     whole = file.whole()
     base = whole.base()
     return experiment_of(base, settings=plan_trials(whole, base)[0].settings)
-
-
-def _check_test_files(ready: Prepared) -> None:
-    """Reads the test rows that have their own files, and warns of their faults, as a run does."""
-    if any(preprocessor.source.test for preprocessor in ready.preprocessors):
-        checked_tests(ready.experiment, ready.game.players)
 
 
 def _data_command(data: Any) -> str:

@@ -91,14 +91,12 @@ def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Req
     with writer.lock():
         text = without_credentials(dump_experiment(ready.experiment))
         ignored = [*ignored_in(ready.review).values(), stand_in_warning(ready.experiment)]
-        findings = () if ready.experiment.privacy.has_budget else ready.findings  # No budget covers them.
         clock = Clock.of(ready.engine)
         writer.describe(
             text,
             ready.game,
             ready.experiment.seed,
             ignored=list(filter(None, ignored)),
-            findings=findings,
             clock=clock,
             requests=requests,
             left_out=ready.derived.left_out,

@@ -30,7 +30,7 @@ from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
 from .continuing import rows_hash
 from .directory import DRIVER_SCORES, INCOMPLETE, MODELS, PERSONAL_MODELS, SCHEMA_DRAFT, UNFULFILLED, WRITTEN
-from .provenance import FINDINGS, IGNORED, LEFT_OUT, ROWS_HASH, about
+from .provenance import IGNORED, LEFT_OUT, ROWS_HASH, about
 from .requests import Request, requests_in
 from .results import RESULTS, expected_errors
 from .run import Run
@@ -89,15 +89,14 @@ class RunWriter:
         seed: int,
         *,
         ignored: Sequence[str] = (),
-        findings: Sequence[str] = (),
         clock: Clock | None = None,
         requests: Collection[Request] = (),
         left_out: Collection[str] = (),
     ) -> None:
         """Writes the files that describe a run before play starts: the experiment, versions, seed and graph.
 
-        `experiment` is YAML text. `ignored` and `findings` hold the warnings about settings and about the
-        data, which `Run.notes` later returns. `clock` holds the time units. `left_out` holds the keys whose values
+        `experiment` is YAML text. `ignored` holds the warnings about settings,
+        which `Run.notes` later returns. `clock` holds the time units. `left_out` holds the keys whose values
         in `experiment` are defaults. For a `FleetGame` with more than 10,000 players, the graph is omitted, since it
         can be regenerated from the experiment.
 
@@ -111,7 +110,7 @@ class RunWriter:
         facts = about(seed) | {ROWS_HASH: rows_hash(game)}
         if clock is not None:
             facts |= asdict(clock)
-        lists = {IGNORED: ignored, FINDINGS: findings, REQUESTS: sorted(requests), LEFT_OUT: sorted(left_out)}
+        lists = {IGNORED: ignored, REQUESTS: sorted(requests), LEFT_OUT: sorted(left_out)}
         facts |= {key: list(values) for key, values in lists.items() if values}
         self._write("about.json", facts)
         write_consent(self._run.folder)

@@ -275,6 +275,12 @@ def with_caveats(privacy: Mapping[str, Any], *, has_own_files: bool) -> dict[str
     return {"not_covered_in_rows": in_rows, **privacy, "not_covered": caveats}
 
 
+def was_repaired(run: RunPath) -> bool:
+    """Returns whether a run was played with `Preprocessing.repairs`, which releases up to 0.10 did not have."""
+    file = run / "preprocessor.json"
+    return file.is_file() and b'"repairs": true' in file.read_bytes()
+
+
 def current_preprocessors(stored: Mapping[str, Any], *, reads_texts: bool) -> dict[str, Any]:
     """Returns the content of `preprocessor.json` with the current keys and values.
 

@@ -18,10 +18,12 @@ Kind: TypeAlias = Literal[
     # Findings in prepared data; see `games/data/checks/findings.py`
     "amounts as classes",
     "differing codes",
+    "differing scales",
     "extreme targets",
     "identifier",
     "nothing to learn",
     "overlap",
+    "placeholder",
     "revealing column",
     "site column",
     "untrained classes",

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from ...space import Space
 from ...variables.variable import Variable
 from ..dataset import Dataset, keys_of_rows, values_by_name, with_values
-from ..preprocessing.noise import unbounded
+from ..preprocessing.conversion import unbounded
 from ..values import Values
 
 

@@ -1,4 +1,4 @@
-"""Matches the classes of several data sets by name, and gives the label to data sets that lack it."""
+"""Reads and changes the classes of a data set, which are matched by name."""
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
@@ -8,17 +8,17 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.notes import Note, as_note, not_about
+from ....topology._support.notes import Note, not_about
 from ....topology._support.values.mappings import by_position
-from ...metadata.columns import Column, column_of
-from ...space import Space, batch_with_pixels
+from ...metadata.columns import Column
 from ...variables.variable import Variable
-from ..dataset import Dataset, values_by_name, values_of, with_values
+from ..coding import renumbered
+from ..dataset import Dataset, with_gaps, with_variable, without_variable
 from ..errors import DatasetCorrupt, DatasetOptionError, abridged
 from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values
-from .columns.columns import alike, listed
+from .columns.columns import alike, key_of, listed
 from .schemas.declared_rules import recoded_rules
 
 _INTEGER = "integer"
@@ -35,11 +35,15 @@ def class_names(columns: Sequence[Column], label: Variable) -> tuple[str, ...] |
     return next((c.words for c in columns if c.variable == label.name and c.words), label.categories or 0)
 
 
-def classes_in(dataset: Dataset) -> set[int]:
-    """Returns the labels that occur in a data set."""
-    if dataset.labels is None:
-        return set()
-    return set(np.unique(dataset.labels[dataset.classed]).tolist())
+def row_classes(dataset: Dataset) -> NDArray[np.object_]:
+    """Returns the name or else the number of each row's class as a text, `[n]`. It is empty if the row has none."""
+    if dataset.label is None:
+        return np.full(len(dataset), "", object)
+    names = classes_of(dataset, dataset.label)
+    known = {} if isinstance(names, int) else dict(enumerate(names))
+    codes, present = integer_codes(dataset.batch[dataset.label], ~dataset.classed)
+    texts = np.array([*(known.get(k, str(k)) for k in present), ""], object)
+    return np.asarray(texts[np.where(dataset.classed, codes, -1)])
 
 
 def common_classes(found: Mapping[str, tuple[str, ...] | int]) -> tuple[str, ...] | int:
@@ -58,79 +62,93 @@ def common_classes(found: Mapping[str, tuple[str, ...] | int]) -> tuple[str, ...
     counts = {holder: count for holder, count in found.items() if isinstance(count, int)}
     if not named:
         return max(counts.values())
-    union = {*map(str, range(max(counts.values(), default=0))), *(name for own in named.values() for name in own)}
+    union = set(map(str, range(max(counts.values(), default=0)))).union(*named.values())
     if all(map(is_number, union)):
         return tuple(sorted(union, key=int))
     if counts:
-        holder, names = next(item for item in named.items() if not all(map(is_number, item[1])))
         raise DatasetCorrupt(
-            f"{next(iter(counts))} numbers its classes, but {holder} names them ({abridged(names, 4)}); list the names "
-            "in the order of the numbers in data.classes"
+            f"{min(counts)} numbers its classes, but {abridged(list(named), 2)} names them "
+            f"({abridged(max(named.values()), 4)}); list the names in the order of the numbers in data.classes"
         )
-    return next(iter(named.values())) if len(set(named.values())) == 1 else tuple(sorted(union))
+    return min(named.values()) if len(set(named.values())) == 1 else tuple(sorted(union))
 
 
-def with_classes(dataset: Dataset, label: str, classes: Sequence[str] | int, *, public: bool = False) -> Dataset:
+def with_classes(
+    dataset: Dataset, label: str, classes: Sequence[str] | int, *, public: bool = False, integers: bool = False
+) -> Dataset:
     """Returns a data set whose label has exactly these classes. If it had no label, the label is missing in all rows.
 
     Arguments:
         label: the name of the label, which must be that of the data set if it has one.
-        classes: the names of the classes, or their number if they have none. A data set whose own classes have no
-            names is matched by number if all names are numbers, and otherwise by position.
+        classes: the names of the classes, or their number if they have none. Capitals count only if no name matches.
+            Numbered classes are matched by the names that their source publishes, or else by number if all names are
+            numbers, and otherwise by position.
         public: whether the names are known without private rows. It matters if the data set has no names of its own.
+        integers: whether generated labels are written as integers, if all names are numbers.
 
     Raises:
         DatasetCorrupt: a row has another class.
     """
     words = tuple(map(str, range(classes))) if isinstance(classes, int) else tuple(classes)
-    rules = "" if dataset.label is None else recoded_rules(dataset.batch.space[label], words)
-    variable = Variable(label, "categorical", categories=max(len(words), 2), rules=rules)
-    parts, codes = values_of(dataset), np.zeros(len(dataset), np.int32)
-    old = next((column for column in dataset.columns if column.variable == label), None)
-    note = Note(listed(words, "class", "classes"), alike(words), about=label)
-    notes = not_about(label, dataset.notes)
+    are_numbers = all(map(is_number, words))
+    numbers = {key_of(word): k for k, word in enumerate(words)} | by_position(words)
+    published = dataset.coding.classes
+    rules = ""
     if dataset.label is None:
         if label in dataset.batch.space:
             raise DatasetOptionError(f"{dataset.name} has a variable {label!r} that is not its label; set data.label")
-        parts.insert(0, Values(variable, codes, np.ones(len(dataset), bool)))
-        notes += (f"{dataset.name} has no {label}, so its players learn the classes from others",)
-        dataset = replace(dataset, origins={**dataset.origins, label: Origin(absent=True)})
+        notes = (*dataset.notes, f"{dataset.name} has no {label}, so its players learn the classes from others")
+        dataset = replace(dataset, notes=notes, origins={**dataset.origins, label: Origin(absent=True)})
     else:
-        own, known = classes_of(dataset, label), dataset.classed
-        if isinstance(own, int):
-            own = () if all(map(is_number, words)) else words
-        rows, present = integer_codes(dataset.batch[label], ~known)
-        found = [own[k] if k < len(own) else str(k) for k in present]
-        numbers = by_position(words)
-        if unknown := [word for word in found if word not in numbers]:
-            raise DatasetCorrupt(
-                f"{dataset.name} has the {label} {abridged(unknown, 6)}, expected one of {abridged(words, 12)}; spell "
-                "the classes alike, or list all of them in data.classes"
-            )
-        codes[known] = np.array([numbers[word] for word in found], np.int32)[rows[known]]
-        parts = [Values(variable, codes, ~known) if part.variable.name == label else part for part in parts]
-    columns = [column for column in dataset.columns if column is not old]
-    if not isinstance(classes, int):
-        new = Column(label, label, "categorical", words, note=note, public=public)
-        if old is not None:
-            new = replace(new, public=old.public, gap_variable=old.gap_variable, gap_texts=old.gap_texts)
-            new = replace(new, source_dtype=old.source_dtype)
-        if all(map(is_number, words)):
-            new = replace(new, decimals=0, dtype=_INTEGER if old is not None and is_integer_label(old) else "")
-        columns.insert(0 if old is None else dataset.columns.index(old), new)
-    return with_values(dataset, parts, label=label, notes=(note, *notes), columns=tuple(columns))
+        rules = recoded_rules(dataset.batch.space[label], words)
+        if published and published.keys() <= set(words):
+            numbers = {str(number): numbers[name] for name, number in published.items()}
+            dataset = replace(dataset, coding=replace(dataset.coding, classes={}))
+        elif isinstance(classes_of(dataset, label), int) and not are_numbers:
+            numbers = {str(k): k for k in range(len(words))}
+
+    texts = row_classes(dataset)
+    found = {text: numbers.get(text, numbers.get(key_of(text))) for text in set(texts) - {""}}
+    if unknown := sorted(text for text, number in found.items() if number is None):
+        raise DatasetCorrupt(
+            f"{dataset.name} has the {label} {abridged(unknown, 6)}, expected one of {abridged(words, 12)}; spell "
+            "the classes alike, or list all of them in data.classes"
+        )
+    codes = np.array([found.get(text, 0) for text in texts], np.int32)
+    variable = Variable(label, "categorical", categories=max(len(words), 2), rules=rules)
+
+    note = Note(listed(words, "class", "classes"), alike(words), about=label)
+    column = Column(label, label, "categorical", words, note=note, public=public, decimals=0 if are_numbers else None)
+    if old := dataset.column(label):
+        column = replace(column, public=old.public, gap_variable=old.gap_variable, gap_texts=old.gap_texts)
+        column = replace(column, source_dtype=old.source_dtype)
+        integers = integers or is_integer_label(old)
+    if integers and are_numbers:
+        column = replace(column, dtype=_INTEGER, source_dtype="int64")
+    part = Values(variable, codes, texts == "")
+    notes = (note, *not_about(label, dataset.notes))
+    return with_variable(dataset, part, None if isinstance(classes, int) else column, label=label, notes=notes)
+
+
+def with_numbering(dataset: Dataset, numbering: Mapping[str, int]) -> Dataset:
+    """Returns a data set whose published class names have other numbers. One that publishes none keeps its labels."""
+    if dataset.label is None or not numbering:
+        return dataset
+    labels = dataset.batch[dataset.label]
+    if dataset.coding.classes:
+        labels = renumbered(labels, dataset.coding.classes, numbering)
+    variable = dataset.batch.space[dataset.label]
+    variable = replace(variable, categories=max(max(numbering.values()) + 1, variable.categories or 0))
+    changes = {"notes": not_about(variable.name, dataset.notes), "coding": replace(dataset.coding, classes=numbering)}
+    return with_variable(dataset, Values(variable, labels, ~dataset.classed), dataset.column(variable.name), **changes)
 
 
 def with_integer_names(dataset: Dataset, values: Iterable[int]) -> Dataset:
     """Returns a data set in which class k is named by the k-th of the integers `values`."""
     label = str(dataset.label)
-    words = tuple(map(str, values))
-    old = column_of(dataset.batch.space[label], dataset.columns)
-    new = replace(old, words=words, dtype=_INTEGER, source_dtype="int64")
-    columns = [new if column is old else column for column in dataset.columns]
-    if new not in columns:
-        columns.insert(0, new)
-    return with_classes(replace(dataset, columns=tuple(columns)), label, words)
+    column = Column(label, label, "categorical", tuple(map(str, values)))
+    columns = (column, *(one for one in dataset.columns if one.variable != label))
+    return with_classes(replace(dataset, columns=columns), label, column.words, integers=True)
 
 
 def is_integer_label(column: Column) -> bool:
@@ -153,26 +171,11 @@ def without_label(dataset: Dataset) -> Dataset:
     """Returns a data set without the variable that is its label."""
     if (label := dataset.predicted) is None:
         return dataset
-    parts = [part for part in values_of(dataset) if label not in (part.variable.name, part.variable.gap_of)]
-    if not parts:
+    if all(label in (v.name, v.gap_of) for v in dataset.batch.space):
         raise DatasetCorrupt(f"{dataset.name} has nothing but its {label} to learn from")
-    notes = not_about(label, dataset.notes)
-    columns = tuple(column for column in dataset.columns if column.variable != label)
-    coding = replace(dataset.coding, classes={})
-    return with_values(dataset, parts, label=None, target=None, notes=notes, columns=columns, coding=coding)
-
-
-def without_class(dataset: Dataset, name: str) -> Dataset:
-    """Returns a data set in which the label is missing in the rows that had the class `name`."""
-    label = dataset.label
-    names = 0 if label is None else classes_of(dataset, label)
-    if label is None or isinstance(names, int) or name not in names:
-        return dataset
-    if len(names) == 1:
-        return without_label(dataset)
-    gaps = np.stack([part.missing for part in values_of(dataset)], axis=1)
-    gaps[dataset.batch[label] == names.index(name), dataset.batch.space.names.index(label)] = True
-    return with_classes(replace(dataset, gaps=gaps), label, [other for other in names if other != name])
+    return without_variable(
+        replace(dataset, label=None, target=None, coding=replace(dataset.coding, classes={})), label
+    )
 
 
 def without_placeholder(dataset: Dataset, placeholder: str, spec: DataSpec) -> Dataset:
@@ -180,58 +183,17 @@ def without_placeholder(dataset: Dataset, placeholder: str, spec: DataSpec) -> D
 
     If all rows are of this class, the label is removed, unless the specification is blind and declares its classes.
     """
-    classes = spec.classes
-    label = dataset.label
-    if label is not None and placeholder.isdecimal():
-        dataset = _without_number(dataset, label, int(placeholder))
-    if label is None or not classes or not spec.preprocessing.blind:
-        return without_class(dataset, placeholder)
-    if classes_of(dataset, label) == (placeholder,):
-        names = map(str, range(classes)) if isinstance(classes, int) else classes
-        dataset = with_classes(dataset, label, [*names, placeholder])
-    return without_class(dataset, placeholder)
-
-
-def _without_number(dataset: Dataset, label: str, number: int) -> Dataset:
-    """Marks the label `number` as missing, if the classes have no names."""
-    if not isinstance(classes_of(dataset, label), int):
+    if (label := dataset.label) is None:
         return dataset
-    parts = values_by_name(dataset)
-    variable, values, missing = parts[label]
-    missing = missing | (values == number)
-    parts[label] = Values(variable, np.where(missing, 0, values), missing)
-    return with_values(dataset, parts.values())
-
-
-def renamed(dataset: Dataset, old: str, new: str) -> Dataset:
-    """Returns a data set in which the variable `old` is called `new`."""
-    if old == new:
+    names = classes_of(dataset, label)
+    dataset = with_gaps(dataset, label, row_classes(dataset) == placeholder)
+    if isinstance(names, int) or placeholder not in names:
         return dataset
-    if new in dataset.batch.space:
-        raise DatasetOptionError(f"{old!r} of {dataset.name} cannot be called {new!r}, as another variable is")
-
-    def name_of(name: str) -> str:
-        return new if name == old else name
-
-    def noted(note: str) -> str:
-        return as_note(note).renamed(new) if as_note(note).about == old else note
-
-    variables = (replace(v, name=name_of(v.name), gap_of=v.gap_of and name_of(v.gap_of)) for v in dataset.batch.space)
-    arrays = {name_of(name): array for name, array in dataset.batch.compact.items()}
-    return replace(
-        dataset,
-        batch=batch_with_pixels(Space(tuple(variables)), arrays),
-        label=dataset.label and name_of(dataset.label),
-        target=dataset.target and name_of(dataset.target),
-        notes=tuple(map(noted, dataset.notes)),
-        columns=tuple(
-            replace(c, name=new, variable=new, note=noted(c.note)) if c.variable == old else c for c in dataset.columns
-        ),
-        encoders={name_of(name): identity for name, identity in dataset.encoders.items()},
-        missing_cells={name_of(name): mask for name, mask in dataset.missing_cells.items()},
-        origins={name_of(name): origin for name, origin in dataset.origins.items()},
-        coding=replace(dataset.coding, scales={name_of(name): one for name, one in dataset.coding.scales.items()}),
-    )
+    if len(names) > 1:
+        return with_classes(dataset, label, [name for name in names if name != placeholder])
+    if spec.classes and spec.preprocessing.blind:
+        return with_classes(dataset, label, spec.classes)
+    return without_label(dataset)
 
 
 def is_number(name: str) -> bool:

@@ -6,9 +6,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ....topology._support.notes import Note
-from ....topology._support.values.mappings import without
-from ..dataset import Dataset
+from ....topology._support.notes import Note, as_note
+from ....topology._support.values.mappings import only, without
+from ...space import Space
+from ...variables.variable import COUNTS, INTEGERS, TEXT_BYTES, holds_integers
+from ..dataset import Dataset, renamed, with_gaps, with_variables
 from ..errors import DataSpecError
 from ..readers.groups import cells_of_variable, column_keys, is_omitted_person, omitted_identifiers, without_persons
 from ..readers.media.paired import dataset_of_paired
@@ -17,14 +19,14 @@ from ..readers.options import arguments_of, encoders_of, naming_options
 from ..readers.parsed_files import parsed
 from ..readers.sources import RawData, with_optional_label
 from ..readers.tables.table import OF_FILES, dataset_of_cells, datasets_of_cells
-from ..spec import ALL_FEATURES, DataSpec, Source
-from .classes import renamed, without_label, without_placeholder
+from ..spec import ALL_FEATURES, DataSpec, Preprocessing, Source
+from ..streams import Purpose, spawned_rng
+from .classes import without_label, without_placeholder
 from .columns.columns import Table, key_of
-from .equal_rows import features_of
+from .columns.number_cells import number_in
+from .equal_rows import features_of, with_digests
 from .imputation import with_row_means
-from .integers import with_real_integers
-from .noise import with_noise
-from .targets import without_amount
+from .targets import target_numbers
 
 
 def are_joined(sources: Sequence[Source], spec: DataSpec) -> bool:
@@ -37,16 +39,14 @@ def converted_together(raw: Sequence[RawData], spec: DataSpec) -> list[Dataset]:
     if not are_joined([one.source for one in raw], spec):
         persons = person_arrays(raw, spec)
         datasets = [converted(one, spec, persons) for one in raw]
-        if not (spec.preprocessing.separate and spec.preprocessing.compares_sources):
-            return datasets
-        numbers = {v.name for one in datasets for v in one.batch.space if v.kind == "real" and v.name != one.predicted}
-        return [_with_numbers(one, dataset, numbers, spec) for one, dataset in zip(raw, datasets, strict=True)]
-
-    tables = [one.content for one in raw if isinstance(one.content, Table)]
-    with naming_options("data.players"):
-        files = [_without_group(arguments_of(one.source, spec), tables, spec) for one in raw]
-        datasets = datasets_of_cells(tables, files)
-    datasets = _with_row_keys(datasets, tables, spec)
+        if spec.preprocessing.separate and spec.preprocessing.compares_sources:
+            numbers = {v.name for one in datasets for v in features_of(one) if v.kind == "real"}
+            datasets = [_with_numbers(one, dataset, numbers, spec) for one, dataset in zip(raw, datasets, strict=True)]
+    else:
+        tables = [one.content for one in raw if isinstance(one.content, Table)]
+        with naming_options("data.players"):
+            files = [_without_group(arguments_of(one.source, spec), tables, spec) for one in raw]
+            datasets = _with_row_keys(datasets_of_cells(tables, files), tables, spec)
     return [with_noise(dataset, one.source, spec) for dataset, one in zip(datasets, raw, strict=True)]
 
 
@@ -74,10 +74,57 @@ def converted(raw: RawData, spec: DataSpec, persons: Collection[str] = ()) -> Da
             dataset = without_persons(dataset, persons)
         if how.separate:
             dataset = _with_common_names(dataset, source, spec)
-        dataset = with_row_means(dataset)
+        if dataset.missing_cells:
+            dataset = with_row_means(dataset)
         dataset = with_encoders(dataset, encoders_of(source, spec))
-        dataset = with_real_integers(dataset, how)
-    return with_noise(dataset, source, spec)
+        return _with_real_integers(dataset, how)
+
+
+def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
+    """Adds `Preprocessing.noise` to the real variables, and removes their bounds. Each source has its own noise."""
+    sigma = spec.preprocessing.noise
+    if sigma == 0:
+        return dataset
+    if spec.partitioning.group == ALL_FEATURES or spec.finds_repeats(source):
+        dataset = with_digests(dataset, spec)  # Equal rows can be recognised only before the noise.
+    rng = spawned_rng(spec.seed, Purpose.NOISE, *source.noise_stream)
+    space = Space(tuple(replace(v, units=None) if holds_integers(v) else v for v in unbounded(dataset.batch.space)))
+    arrays = dict(dataset.batch.arrays)
+    for name in (v.name for v in space if v.kind == "real" and v.name != dataset.target):
+        arrays[name] = arrays[name] + sigma * rng.standard_normal(arrays[name].shape)
+    return replace(dataset, batch=space.batch(arrays))
+
+
+def unbounded(space: Space) -> Space:
+    """Returns the space without the bounds of its real variables. Black-box models use this form of the space."""
+    bounded = {v.name for v in space if v.kind == "real" and (v.low, v.high) != (None, None)}
+    return Space(tuple(replace(v, low=None, high=None) if v.name in bounded else v for v in space))
+
+
+def _with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
+    """Returns a data set whose arrays of counts are real variables or tokens, if a model needs that."""
+    variables = {v.name: v for v in dataset.batch.space}
+    for name, v in only(variables, dataset.origins).items():  # The columns of a table have no origin.
+        if how.private and how.integers == "counts" and holds_integers(v):
+            raise DataSpecError(
+                f"{name} of {dataset.name} has negative integers, expected counts for this model under a privacy "
+                "budget; save it as floats"
+            )
+        if how.private and how.integers == "tokens" and (v.kind == "count" or holds_integers(v)):
+            raise DataSpecError(
+                f"the number of tokens in {dataset.name} would reveal its largest value, which a privacy budget "
+                "forbids; use a model without the parameter vocab_size"
+            )
+        if v.kind == "count" and how.integers == "tokens":
+            size = int(dataset.batch[name].max()) + 1
+            variables[name] = replace(
+                v, kind="categorical", categories=size + (size == TEXT_BYTES)
+            )  # That marks texts.
+        elif v.kind == "count" and how.integers == "real":
+            # Only the rows show that no value is negative.
+            variables[name] = replace(v, kind="real", units=COUNTS if how.compares_sources else INTEGERS)
+            dataset = replace(dataset, notes=tuple(as_note(note).without("pixel advice") for note in dataset.notes))
+    return with_variables(dataset, variables.values())
 
 
 def _with_numbers(raw: RawData, dataset: Dataset, numbers: Collection[str], spec: DataSpec) -> Dataset:
@@ -141,7 +188,8 @@ def _with_common_names(dataset: Dataset, source: Source, spec: DataSpec) -> Data
     if source.label == "hidden":
         dataset = without_label(dataset)
     if source.unlabelled is not None and dataset.target is not None:
-        dataset = without_amount(dataset, source.unlabelled)
+        if number := number_in(source.unlabelled):  # Words are missing values already.
+            dataset = with_gaps(dataset, dataset.target, target_numbers(dataset) == number.value)
     elif source.unlabelled is not None:
         dataset = without_placeholder(dataset, source.unlabelled, spec)
     if source.variable is not None and source.variable not in dataset.batch.space:

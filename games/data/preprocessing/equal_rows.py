@@ -47,8 +47,8 @@ def improbable_share(dataset: Dataset, repeated: NDArray[np.int64]) -> float:
     """
     rng = np.random.default_rng(0)
     width = sum(variable.size for variable in features_of(dataset))
-    inspected = _cells(dataset, rng.permutation(repeated)[:_INSPECTED])
-    sample = _cells(dataset, np.sort(rng.permutation(len(dataset))[: max(1, _COMPARED_CELLS // width)]))
+    inspected = feature_matrix(dataset, rng.permutation(repeated)[:_INSPECTED])
+    sample = feature_matrix(dataset, np.sort(rng.permutation(len(dataset))[: max(1, _COMPARED_CELLS // width)]))
     radius = min(_NEAR, (width - 1) // 2)
     improbable = 0
     for row in inspected:
@@ -74,11 +74,11 @@ def _digests(dataset: Dataset) -> NDArray[np.uint64]:
     step = max(1, _CELLS_AT_ONCE // width)
     for start in range(0, len(rows), step):
         chunk = slice(start, start + step)
-        digests[chunk] = _cells(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
+        digests[chunk] = feature_matrix(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
     return digests
 
 
-def _cells(dataset: Dataset, rows: NDArray[Any]) -> NDArray[np.float32]:
+def feature_matrix(dataset: Dataset, rows: NDArray[Any]) -> NDArray[np.float32]:
     """Returns the features of some rows, `[m, values]`. A missing value is infinite."""
     batch = dataset.batch.select(rows)
     blocks = []

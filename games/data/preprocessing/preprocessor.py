@@ -1,18 +1,20 @@
 """The fitted preprocessor of one source, which transforms further rows like those of the source."""
 
-from collections.abc import Container
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from ....topology._support.values.mappings import only
+from ....topology import require_name
+from ....topology._support.values.mappings import by_key, only, without
 from ...metadata.inferences import Inference
 from ...metadata.same_encoders import require_same_encoders
-from ...variables.variable import is_text
-from ..dataset import Dataset, values_by_name
-from ..errors import DatasetCorrupt, abridged
+from ...variables.variable import BatchError, is_text
+from ..coding import INTENSITIES, limits_of, sizes_of
+from ..dataset import Dataset, renamed, values_by_name, with_values
+from ..errors import DatasetCorrupt, DataSpecError, abridged
 from ..readers.arrays.conversion import dataset_of_arrays
 from ..readers.groups import column_keys
 from ..readers.media import variables
@@ -20,18 +22,43 @@ from ..readers.media.paired import column_values, media_columns
 from ..readers.media.values import RawValues
 from ..readers.options import arguments_of, encoders_of, naming_options
 from ..readers.sources import RawData
-from ..spec import OWN_FILES, DataSpec, Source
+from ..spec import ALL_FEATURES, FOLDER, DataSpec, Source
 from ..values import Values
-from .agreement.further_rows import file_rows_like, loader_rows_like, no_variable, restricted, separate_rows_like
-from .agreement.pixel_scales import scaled_like
 from .chosen_categories import with_chosen
+from .classes import classes_of, is_number, with_classes, with_numbering
 from .columns.columns import Table, key_of
-from .columns.known_columns import table_like
-from .conversion import converted
+from .columns.known_columns import cells_of_values, table_like
+from .conversion import converted, converted_together, with_noise
+from .equal_rows import with_digests
 from .inferences import inferences_of
-from .matching import with_known_words, with_parts
-from .noise import with_noise
-from .targets import target_like
+from .matching import in_agreement, with_words
+from .pixel_scales import require_scale, with_scales
+from .repairs import repaired
+
+
+def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list["Preprocessor"], list[Dataset]]:
+    """Infers what the specification does not declare, and returns the preprocessor and the rows of each source.
+
+    The rows equal those that `Preprocessor.transform` gives for the same files.
+    """
+    how = spec.preprocessing
+    sources = [one.source for one in raw]
+    datasets = in_agreement(converted_together(raw, spec), sources, spec)
+    if how.repairs and how.compares_sources and not how.blind and not all(one.is_public for one in sources):
+        datasets = repaired(datasets, sources, spec)
+    if len(raw) == len(spec.sources) or how.at_players:
+        _require_group(datasets, spec.partitioning.group)
+    if spec.partitioning.group == ALL_FEATURES:
+        datasets = [with_digests(dataset, spec) for dataset in datasets]
+    if how.compares_sources:
+        limits = _column_limits(datasets)
+        datasets = [replace(dataset, coding=replace(dataset.coding, limits=limits)) for dataset in datasets]
+    preprocessors = []
+    for one, dataset in zip(raw, datasets, strict=True):
+        sheet = one.content.sheet if isinstance(one.content, Table) else None
+        inferred = inferences_of(dataset, one.source, spec)
+        preprocessors.append(Preprocessor(one.source, spec, dataset.select(np.arange(0)), sheet, inferred))
+    return preprocessors, datasets
 
 
 @dataclass(frozen=True, eq=False)
@@ -54,13 +81,6 @@ class Preprocessor:
     inferred: tuple[Inference, ...] = ()
     unrestricted: "Preprocessor | None" = None
 
-    @staticmethod
-    def of(raw: RawData, dataset: Dataset, spec: DataSpec) -> "Preprocessor":
-        """Returns the preprocessor that has made `dataset` from `raw`; see `fit_transform`."""
-        sheet = raw.content.sheet if isinstance(raw.content, Table) else None
-        inferred = inferences_of(dataset, raw.source, spec)
-        return Preprocessor(raw.source, spec, dataset.select(np.arange(0)), sheet, inferred)
-
     def restricted(self, dataset: Dataset, spec: DataSpec) -> "Preprocessor":
         """Returns the preprocessor that also applies `spec.chosen`, which has given `dataset`."""
         inferred = inferences_of(dataset, self.source, spec)
@@ -69,98 +89,79 @@ class Preprocessor:
     def transform(self, raw: RawData, optional: Container[str] = ()) -> Dataset:
         """Returns test rows, or rows to predict, with the variables, categories and scales of the source.
 
-        A table or an archive may lack only the `optional` variables. Any other separate source may lack any variable.
+        A table or an archive may lack only the `optional` variables. Any other source may lack any but the label.
 
         Raises:
             DatasetError: the rows do not fit the variables.
         """
         if self.unrestricted is not None:
             return with_chosen(self.unrestricted.transform(raw), self.spec.chosen, self.spec)
-        if isinstance(raw.content, Table) and self._knows_columns(raw.content, raw.source):
-            with naming_options(raw.source.key):
-                rows = self._known_table(raw.content, raw.source)
-        else:
-            rows = self._matched_rows(raw)
-        columns = raw.content.frame.columns if isinstance(raw.content, Table) else ()  # They may be empty.
-        present = set(map(key_of, (*rows.batch.space.names, *columns)))
-        needed = [v.name for v in self.template.batch.space if v.gap_of is None and v.name not in optional]
-        lacking = [name for name in needed if key_of(name) not in present]
-        if lacking and raw.source.kind in ("table", "npz"):
+        template = self.template
+        source = raw.source
+        if source.is_public and not self.spec.preprocessing.separate:  # Its loader gives all parts one scale.
+            rows = with_words(converted(raw, self.spec), {column.variable: column for column in template.columns})
+            return with_noise(rows, source, self.spec)
+
+        with naming_options(source.key):
+            if isinstance(raw.content, Table) and not source.variable:
+                parts, rows = self._of_table(raw.content, source)
+            else:
+                parts, rows = self._of_variables(raw)
+        names = [v.name for v in template.batch.space if v.gap_of is None]
+        if not any(name in parts and name != template.predicted for name in names):
+            raise DatasetCorrupt(
+                f"{rows.name} has none of {abridged(names, 12)}; give its columns or arrays these names"
+            )
+        needed = names if source.kind in ("table", "npz") else filter(None, [template.predicted])
+        if lacking := [name for name in needed if name not in parts and name not in optional]:
             raise DatasetCorrupt(
                 f"{rows.name} lacks {abridged(lacking, 12)}; name its columns or arrays like the private ones, and "
                 "give unknown values as empty cells or NaN"
             )
-        return rows
+        try:
+            known = [parts[v.name]._replace(variable=v) for v in template.batch.space if v.name in parts]
+            rows = with_values(rows, known, label=template.label, target=template.target, columns=template.columns)
+        except BatchError as error:
+            raise DatasetCorrupt(
+                f"{rows.name} does not fit the private rows: {error}; save both alike, or set classes or size"
+            ) from error
+        return with_noise(rows, source, self.spec)
 
     def media_values(self, name: str, raw: RawValues, missing: Any, source: Source) -> Values:
         """Converts recordings, images or texts to a variable. `missing` masks the rows without one, or is None."""
         variable = self.template.batch.space[name]
         encoder = encoders_of(source, self.spec).get(name)
+        are_pixels = raw.medium == "image" and encoder is None and len(variable.shape) > 1
         if raw.medium == "image":
             options: dict[str, Any] = {key: source.options.get(key) for key in ("size", "binarize", "colour")}
             raw = replace(raw, **options)
-        if raw.medium == "image" and encoder is None and len(variable.shape) > 1:
+        if are_pixels:
             threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize
             size = variable.shape[-1] if variable.shape[-1] == variable.shape[-2] else None
             raw = replace(raw, size=size, binarize=threshold, colour=len(variable.shape) == 3)
         normalises = self.spec.preprocessing.normal_texts
-        values, _, identity = variables.converted(
+        part, _, identity = variables.converted(
             name, raw, encoder, missing, length=variable.size, normalises=normalises
         )
         require_same_encoders({raw.place(0): ([name], identity), self.template.name: ([name], self.template.encoders)})
-        return values
+        if part.variable.shape != variable.shape:
+            raise DatasetCorrupt(f"{raw.place(0)} has the shape {part.variable.shape}, expected {variable.shape}")
+        if are_pixels and self.template.coding.scales.get(name, INTENSITIES).is_unscaled(INTENSITIES):
+            part = part._replace(values=np.asarray(part.values) * 255)
+        return part._replace(variable=variable)
 
-    def _matched_rows(self, raw: RawData) -> Dataset:
-        """Converts rows on their own, and then matches them to the variables of the source."""
-        how = self.spec.preprocessing
-        if isinstance(raw.content, Dataset) and raw.source.encoders:
-            # Pixels cannot be rescaled after their encoder.
-            raw = RawData(raw.source, scaled_like(raw.content, self.template, self.spec))
-        persons = [name for name in self.template.row_keys if name not in self.template.batch.space]
-        rows = converted(raw, self.spec, persons)
-        if self.template.target is not None:
-            rows = target_like(rows, self.template)
-        if how.separate:
-            return separate_rows_like(rows, self.template, self.spec, self.source.options)
-        if self.source.kind in OWN_FILES:
-            return file_rows_like(rows, self.template, self.spec, self.source.options)
-        if ":" in self.source.kind:
-            return loader_rows_like(rows, self.template, self.spec)
-        return with_known_words(rows, self.template)
-
-    def _knows_columns(self, table: Table, source: Source) -> bool:
-        """Returns whether the columns of a table are read as the variables of the source, and nothing is inferred."""
-        how = self.spec.preprocessing
-        if how.separate and (source.unlabelled or source.variable):
-            return False
-        space = self.template.batch.space
-        are_scalars = not any(v.shape for v in space)
-        same_selection = all(source.options.get(key) == self.source.options.get(key) for key in ("columns", "drop"))
-        if same_selection:
-            return are_scalars or self.source.kind == "table"
-        needed = {v.gap_of or v.name for v in space}
-        are_columns = needed <= {column.name for column in self.template.columns if column.variable == column.name}
-        is_complete = not how.separate or needed <= self._columns_in(table, source).keys()
-        return how.known_test_columns and are_scalars and are_columns and is_complete
-
-    def _columns_in(self, table: Table, source: Source) -> dict[str, str]:
-        """Returns the table's column for each variable that it has, or raises an error if it lacks a required one."""
-        how = self.spec.preprocessing
-        present = set(map(key_of, table.frame.columns))
-        needs_all = not (how.separate or how.joins_plain_tables)
-        columns = {}
-        for v in self.template.batch.space:
-            if v.name == self.template.predicted:
-                columns[v.name] = table.find(source.options.get("label") or v.name)
-            elif v.gap_of is None and (needs_all or key_of(v.name) in present):
-                columns[v.name] = table.find(v.name)
-        return columns
-
-    def _known_table(self, table: Table, source: Source) -> Dataset:
+    def _of_table(self, table: Table, source: Source) -> tuple[dict[str, Values], Dataset]:
+        """Reads the columns that have the names of variables. The data set holds what else is known of the rows."""
         template = self.template
         space = template.batch.space
-        columns = self._columns_in(table, source)
+        wanted = {v.name: v.name for v in space if v.gap_of is None}
+        if template.predicted:
+            wanted[template.predicted] = source.options.get("label") or template.predicted
+        present = set(map(key_of, table.frame.columns))
+        columns = {name: table.find(own) for name, own in wanted.items() if key_of(str(own)) in present}
         frame = table.frame[list(columns.values())].set_axis(list(columns), axis=1)
+        if source.unlabelled is not None and template.predicted in frame:
+            frame[template.predicted] = _without_placeholder(frame[template.predicted], source.unlabelled)
         cells = replace(table, frame=frame, units={name: table.units.get(own, "") for name, own in columns.items()})
 
         media = [name for name in columns if space[name].shape or name in template.encoders]
@@ -171,15 +172,109 @@ class Preprocessor:
             if isinstance(frame[name].iloc[0], bytes):
                 parts[name] = self.media_values(name, RawValues("image", list(frame[name]), table.place), None, source)
             elif medium := media_columns(cells, [name], encoders).get(name):
-                raw, missing = column_values(cells, name, medium, Path(source.options["file"]).parent)
+                raw, missing = column_values(cells, name, medium, Path(str(source.options["file"])).parent)
                 parts[name] = self.media_values(name, raw, missing, source)
-        if arrays := only(table.arrays, space.names):
-            of_arrays = replace(self, template=restricted(template, arrays))
-            stored = dataset_of_arrays(Path(table.name), arrays)
-            parts |= values_by_name(of_arrays._matched_rows(RawData(source, stored)))
-        if {space[name].gap_of or name for name in parts} <= {template.predicted}:
-            raise no_variable(table.name, template)
+            elif frame[name].isna().all():
+                zeros = np.zeros((len(frame), *space[name].shape), space[name].dtype)
+                parts[name] = Values(space[name], zeros, np.ones(len(frame), bool))
 
         keys = column_keys(table, template.row_keys)
         rows = replace(template, name=table.name, notes=table.notes, owners=None, held_out=None, row_keys=keys)
-        return with_noise(with_parts(rows, parts, space), source, self.spec)
+        if arrays := only(table.arrays, space.names):
+            more, of_arrays = self._of_variables(RawData(source, dataset_of_arrays(Path(table.name), arrays)))
+            return parts | more, replace(rows, missing_cells=of_arrays.missing_cells)
+        return parts, rows
+
+    def _of_variables(self, raw: RawData) -> tuple[dict[str, Values], Dataset]:
+        """Converts rows on their own, and reads their scalar variables again as the cells of a table."""
+        import pandas as pd
+
+        template = self.template
+        if isinstance(raw.content, Dataset):  # Pixels cannot be rescaled after their encoder.
+            raw = RawData(raw.source, self._scaled(raw.content))
+        rows = converted(raw, self.spec, [name for name in template.row_keys if name not in template.batch.space])
+        if rows.predicted and template.predicted:
+            rows = renamed(rows, rows.predicted, template.predicted)
+        if rows.label and template.label:
+            rows = self._with_known_classes(rows, template.label)
+        parts = only(values_by_name(rows), template.batch.space.names)
+        require_same_encoders(
+            {rows.name: (list(parts), rows.encoders), template.name: (list(parts), template.encoders)}
+        )
+
+        cells = {}
+        for name, part in without(parts, *filter(None, [rows.label])).items():
+            if (rows.column(name) or template.column(name)) and not part.variable.shape:
+                cells[name] = cells_of_values(part, rows.column(name), template.column(name))
+        table = Table(rows.name, pd.DataFrame(cells))
+        parts = {name: part for name, part in parts.items() if part.variable.gap_of in (None, rows.label)}
+        return parts | table_like(template, table, self.source.options, self.spec.chosen), rows
+
+    def _scaled(self, rows: Dataset) -> Dataset:
+        """Converts pixels to the scale of the source, and refuses arrays on any other scale."""
+        known = self.template.coding.scales
+        if self.spec.preprocessing.compares_sources:
+            rows = with_scales(rows, known)
+        for name, scale in only(rows.coding.scales, known).items():
+            require_scale(f"{name} in {rows.name}", scale, known[name], len(rows))
+        return rows
+
+    def _with_known_classes(self, rows: Dataset, label: str) -> Dataset:
+        """Matches classes by name. Numbers stand for names only in the order of `data.classes`."""
+        classes = classes_of(self.template, label)
+        numbering = self.template.coding.classes
+        own = rows.coding.classes
+        names = numbering or (() if isinstance(classes, int) else classes)
+        if not all(map(is_number, names)) and isinstance(classes_of(rows, label), int):
+            if unknown := sorted(own.keys() - set(names)):
+                raise DatasetCorrupt(
+                    f"{rows.name} has the classes {abridged(unknown, 6)}, expected {abridged(list(names), 12)}; "
+                    "spell the classes alike, or list all of them in data.classes"
+                )
+            if not (own or numbering or self.spec.classes):
+                raise DatasetCorrupt(
+                    f"{rows.name} numbers its classes, but the private rows name them; list the names in the order of "
+                    "the numbers in data.classes"
+                )
+        if own:
+            rows = with_numbering(rows, numbering)
+        return with_classes(rows, label, classes)
+
+
+def _without_placeholder(cells: Any, placeholder: str) -> Any:
+    import pandas as pd
+
+    is_equal = pd.to_numeric(cells, errors="coerce") == pd.to_numeric(placeholder, errors="coerce")
+    return cells.mask(is_equal | (cells == placeholder))
+
+
+def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]]:
+    """Returns the limits of each numeric column over all sources. Dates and durations state their own unit."""
+    numbers = []
+    for dataset in datasets:
+        parts = values_by_name(dataset)
+        for column in dataset.columns:
+            is_time = column.date or column.dtype.startswith("duration")
+            if column.variable in parts and column.decimals is not None and not is_time:
+                _, values, missing = parts[column.variable]
+                own = (
+                    np.array(column.words, float)[values[~missing]]
+                    if column.words
+                    else column.numbers(values[~missing])
+                )
+                numbers.append((column.name, own))
+    sizes = {name: sizes_of(np.concatenate(own)) for name, own in by_key(numbers).items()}
+    return {name: limits_of(own) for name, own in sizes.items() if own.size}
+
+
+def _require_group(datasets: Sequence[Dataset], group: str | None) -> None:
+    if group in (None, ALL_FEATURES) or any(group in dataset.row_keys for dataset in datasets):
+        return
+    if group == FOLDER:
+        raise DataSpecError(
+            f"data.group is {FOLDER}, but the classes of {datasets[0].name} have no subfolders; arrange the files as "
+            "CLASS/GROUP/FILE, or leave it out"
+        )
+    names = [name for one in datasets for name in (*(column.name for column in one.columns), *one.batch.space.names)]
+    require_name("column or array in data.group,", str(group), dict.fromkeys(names))
+    raise DataSpecError(f"data.group is {group!r}, which {datasets[0].name} does not keep for each row; leave it out")

@@ -1,4 +1,4 @@
-"""Gives a numeric target the same variable and scale in all sources and test rows."""
+"""Gives a numeric target the same variable and scale in all sources."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -6,17 +6,16 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.notes import Note, as_note
+from ....topology._support.notes import Note, as_note, not_about
 from ...metadata.columns import Column, with_units
 from ...variables.variable import Units, Variable
-from ..dataset import Dataset, values_by_name, values_of, with_values
+from ..dataset import Dataset, renamed, with_variable
 from ..errors import DataSpecError, abridged
 from ..origin import Origin
 from ..spec import DataSpec
 from ..values import Values
-from .classes import renamed
 from .columns.encoding import standardised
-from .columns.number_cells import decimals_of, number_in
+from .columns.number_cells import decimals_of
 from .columns.number_reader import Numbers
 
 
@@ -46,22 +45,6 @@ def with_same_target(datasets: Sequence[Dataset], spec: DataSpec) -> list[Datase
     return [_with_target(one, column, variable) for one in datasets]
 
 
-def target_like(tests: Dataset, private: Dataset) -> Dataset:
-    """Returns test rows whose target has the name and the scale that it has in the private rows."""
-    if tests.target is None:
-        raise DataSpecError(f"the test rows of {tests.name} have no numeric {private.target}; give them its values")
-    return _with_target(tests, _column_of(private), private.batch.space[str(private.target)])
-
-
-def without_amount(dataset: Dataset, placeholder: str) -> Dataset:
-    """Returns a data set whose target is missing where it was a placeholder, such as -1. Words are missing already."""
-    if (number := number_in(placeholder)) is None:
-        return dataset
-    gaps = np.stack([part.missing for part in values_of(dataset)], axis=1)
-    gaps[target_numbers(dataset) == number.value, dataset.batch.space.names.index(str(dataset.target))] = True
-    return replace(dataset, gaps=gaps)
-
-
 def target_numbers(dataset: Dataset) -> NDArray[np.float64]:
     """Returns the target in the user's unit, `[n]`, with NaN where it is missing."""
     if dataset.target is None:
@@ -77,8 +60,7 @@ def _column_of(dataset: Dataset) -> Column:
     """Returns the metadata of the target, which the loaders of arrays and images do not make."""
     name = str(dataset.target)
     note = next((note for note in dataset.notes if as_note(note).about == name), Note("real values", about=name))
-    plain = Column(name, name, dataset.batch.space[name].kind, note=note)
-    return next((column for column in dataset.columns if column.variable == name), plain)
+    return dataset.column(name) or Column(name, name, dataset.batch.space[name].kind, note=note)
 
 
 def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Dataset:
@@ -91,20 +73,15 @@ def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Datase
             f"{dataset.name} has classes, but {name!r} is a numeric target; give it numbers or no label"
         )
     else:
-        own = Column(
-            name, name, column.kind, note=Note(f"not in {dataset.name}, so it is learned from others", about=name)
-        )
+        own = Column(name, name, "real", note=Note(f"not in {dataset.name}, so it is learned from others", about=name))
         dataset = replace(dataset, origins={**dataset.origins, name: Origin(absent=True)})
     if own.unit and column.unit and own.unit != column.unit:
         raise DataSpecError(f"{name} of {dataset.name} is in {own.unit}, expected {column.unit}; convert it")
 
     values = np.nan_to_num((target_numbers(dataset) - column.mean) / column.deviation)
-    parts = values_by_name(dataset)
-    parts[name] = Values(variable, values.astype(variable.dtype), ~dataset.labelled)
+    part = Values(variable, values.astype(variable.dtype), ~dataset.labelled)
     note = as_note(own.note).without("not standardised")
-    columns = {one.name: one for one in dataset.columns}
-    columns[name] = replace(
+    column = replace(
         column, note=note, constant="", gaps=own.gaps, gap_variable=own.gap_variable, gap_texts=own.gap_texts
     )
-    notes = (note, *(one for one in dataset.notes if one != own.note))
-    return with_values(dataset, parts.values(), target=name, columns=tuple(columns.values()), notes=notes)
+    return with_variable(dataset, part, column, target=name, notes=(note, *not_about(name, dataset.notes)))

@@ -26,9 +26,16 @@ from ....topology._support.values.blocks import blocks_of
 from ...metadata.texts import cut_bytes, encode_texts, normalised, text_variable
 from ...space import Space
 from ...variables.variable import Variable
-from ..class_count import require_few_classes
 from ..dataset import Dataset, label_column
-from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
+from ..errors import (
+    DatasetCorrupt,
+    DatasetNotFound,
+    DatasetOptionError,
+    is_whole,
+    require_few_classes,
+    require_option,
+    unreadable,
+)
 from ..preprocessing.columns.columns import Table, words_of
 from ..spec import DOCUMENT
 from .folder_parts import warn_of_parts

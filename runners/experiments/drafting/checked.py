@@ -1,14 +1,12 @@
-"""Prepares the data of a draft, and refuses it if no score could be meaningful."""
+"""Prepares the data of a draft, to find its task."""
 
 from typing import Any
 
-from ....games.data.checks.findings import findings_of
 from ....games.data.pipeline import PreparedData
 from ....games.data.spec import DataSpec
 from ....games.specs.classes import label_of
 from ....topology._support.notes import Note, Remedy
 from ..conditions import require_game
-from ..experiment import ExperimentError
 from ..files.loading import experiment_of
 from ..sections.data.loading import prepared_data
 from ..sections.data.task import keys_declaring, task_notes
@@ -16,17 +14,10 @@ from ..sections.topology.graph import topology_graph
 
 
 def with_checked_data(content: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    """Returns the keys of a draft with its task, and notes on it. The run warns of the findings that remain.
-
-    Raises:
-        ExperimentError: no score of the data could be meaningful.
-    """
+    """Returns the keys of a draft with its task, and notes on it."""
     prepared = _prepared(content)
     if prepared is None:
         return content, []
-    for finding in findings_of(prepared):
-        if finding.is_certain:
-            raise ExperimentError(finding.message)
 
     of_classes = _implied_classes(prepared)
     if prepared.spec.preprocessing.private:  # A written task would count as declared.

@@ -5,9 +5,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from ....games.data.coding import ColumnOrders, numbered_alike, renumbered
+from ....games.data.coding import ColumnOrders, common_numbering, numbered_alike, renumbered
 from ....games.data.dataset import has_items
-from ....games.data.preprocessing.agreement.class_numbers import common_numbering
 from ....games.data.python_data import (
     arrays_of_parts,
     column_orders,

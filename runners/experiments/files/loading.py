@@ -19,11 +19,12 @@ from ....topology._support.values.mappings import without
 from ...engines.capabilities import EXECUTION_KEYS, runner_uses
 from ...storage.cache_references import with_cache_paths, with_cache_references
 from ...storage.directory import format_of, has_consent, require_readable
-from ...storage.formats import current_draft, current_experiment, is_written_out
+from ...storage.formats import current_draft, current_experiment, is_written_out, was_repaired
 from ...storage.paths import RunPath, run_path
 from ..experiment import (
     Experiment,
     ExperimentError,
+    as_stored,
     bound_to_run,
     has_auto_moves,
     inputs_of,
@@ -155,7 +156,7 @@ def load_stored(
     if not may_be_repaired:
         require_same_code(experiment, directory, is_needed)
     experiment = with_recorded_encoders(experiment, directory, is_needed)
-    return bound_to_run(experiment, directory)
+    return as_stored(bound_to_run(experiment, directory), repairs=was_repaired(directory))
 
 
 def _built_in(name: str, settings: Sequence[Override]) -> Experiment:

@@ -19,7 +19,6 @@ from ....agents.models.seeding import seeded_globals
 from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.new_rows import NewRows, Rows
-from ....games.data.preprocessing.agreement.pixel_scales import require_scale
 from ....games.data.preprocessing.columns.source_types import categories_of, source_cells
 from ....games.data.preprocessing.encoders.encoder import load_encoder
 from ....games.data.preprocessing.imputation import (
@@ -28,6 +27,7 @@ from ....games.data.preprocessing.imputation import (
     cells_to_impute,
     imputation_notes,
 )
+from ....games.data.preprocessing.pixel_scales import require_scale
 from ....games.data.preprocessing.preprocessor import Preprocessor
 from ....games.data.python_data import has_columns, is_data
 from ....games.data.spec import Preprocessing

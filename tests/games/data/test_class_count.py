@@ -8,8 +8,7 @@ import pytest
 from PIL import Image
 
 from nashgossip.games import Dataset, load_dataset
-from nashgossip.games.data.class_count import require_few_classes
-from nashgossip.games.data.errors import DatasetCorrupt
+from nashgossip.games.data.errors import DatasetCorrupt, require_few_classes
 from nashgossip.games.data.readers.arrays.npz import load_npz
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.texts import load_texts

@@ -4,7 +4,6 @@ To cover more data, add a line to `CASES`. Its rows are passed in every form of 
 """
 
 import logging
-import warnings
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -15,11 +14,10 @@ import pandas as pd
 import pytest
 
 import nashgossip as ng
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.games.data.preprocessing.classes import class_names
 from nashgossip.runners.experiments import prepare
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.topology._support.notes import as_note
+from nashgossip.topology._support.notes import as_note, reports
 
 SITES = ("east", "north", "west")
 ROWS = 150
@@ -84,20 +82,19 @@ def with_outlier(rows: Columns) -> Columns:
 
 @dataclass(frozen=True)
 class Case:
-    """Rows, and the kinds of the warnings and of the other notes that they must cause.
+    """Rows, and the kinds of the notes that they must cause.
 
     Arguments:
-        refusal: the kind of the error, if the rows must be refused.
-        as_arrays: the warnings of a dictionary, if it must keep an array that a table leaves out.
+        refusal: the kind of the finding, if the rows must be refused.
+        as_arrays: the finding of a dictionary, which keeps an array that a table leaves out.
     """
 
     rows: Columns
-    warned: set[str] = field(default_factory=set)
     noted: set[str] = field(default_factory=set)
     refusal: str | None = None
     test: Columns | None = None
     settings: Mapping[str, Any] = field(default_factory=dict)
-    as_arrays: set[str] | None = None
+    as_arrays: str | None = None
 
 
 CASES = {
@@ -112,37 +109,36 @@ CASES = {
     "texts and identifiers": Case(texts() | {"code": codes(1)}),
     "duplicate texts": Case(twice(texts())),
     "clean test rows": Case(table(), test=table(1)),
-    "site column": Case(table() | {"ward": table()["origin"]}, {"site column"}),
-    "site array": Case(images() | {"ward": table()["origin"], "y": table()["y"]}, {"site column"}),
-    "site number": Case(table() | {"ward": np.repeat([3.5, 5.25, 8.125], ROWS // 3)}, {"site column"}),
+    "column of site names": Case(table() | {"ward": table()["origin"]}, noted={"left out"}),
+    "site array": Case(images() | {"ward": np.repeat(["a", "b", "c"], ROWS // 3)}, refusal="site column"),
+    "site number": Case(table() | {"ward": np.repeat([3, 5, 8], ROWS // 3)}, refusal="site column"),
     "dropped site column": Case(table() | {"ward": table()["origin"]}, settings={"data.drop": ["ward"]}),
     "listed site column": Case(table() | {"ward": table()["origin"]}, settings={"data.columns": ["weight", "ward"]}),
     "column of regions": Case(table() | {"region": np.repeat(["coast", "coast", "hills"], ROWS // 3)}),
     "one class": Case(images() | {"y": np.ones(ROWS, int)}, refusal="nothing to learn"),
     "only the label": Case({name: table()[name] for name in ("origin", "y")}, refusal="nothing to learn"),
     "translated classes": Case(
-        at_site(table(), "west", "y", np.resize(["gesund", "krank"], ROWS)), {"differing codes"}
+        at_site(table(), "west", "y", np.resize(["gesund", "krank"], ROWS)), refusal="differing codes"
     ),
-    "shifted classes": Case(at_site(images(), "west", "y", images()["y"] + 1), {"differing codes"}),
+    "shifted classes": Case(at_site(images(), "west", "y", images()["y"] + 1), refusal="differing codes"),
     "amounts as classes": Case(
         {name: table()[name] for name in ("origin", "weight")} | {"y": np.arange(ROWS) % 25 * 7 + 100},
-        {"amounts as classes"},
-        {"task"},
+        refusal="amounts as classes",
         settings={"model.kind": "conditional-gaussian"},
     ),
-    "revealing column": Case(table() | {"drug": np.resize(["none", "pill"], ROWS)}, {"revealing column"}),
-    "copy of the target": Case(amounts() | {"tax": amounts()["y"] / 5}, {"revealing column"}, {"task"}),
-    "extreme target": Case(with_outlier(amounts()), {"extreme targets"}, {"task"}),
+    "revealing column": Case(table() | {"drug": np.resize(["none", "pill"], ROWS)}, refusal="revealing column"),
+    "copy of the target": Case(amounts() | {"tax": amounts()["y"] / 5}, refusal="revealing column"),
+    "extreme target": Case(with_outlier(amounts()), refusal="extreme targets"),
     "duplicate rows": Case(twice(table())),
     "duplicate images": Case(twice(images())),
     "identifier": Case(table() | {"note": codes(1)}, noted={"left out"}),
-    "row number": Case(table() | {"no": np.arange(ROWS) + 1}, noted={"left out"}, as_arrays={"identifier"}),
+    "row number": Case(table() | {"no": np.arange(ROWS) + 1}, noted={"left out"}, as_arrays="identifier"),
     "repeated patients": Case(table() | {"patient_id": codes(2)}, noted={"left out"}),
     "test rows that are training rows": Case(table(), refusal="overlap", test=table()),
     "test images of another class": Case(
-        images() | {"y": np.arange(ROWS) % 3 + 1}, {"untrained classes"}, test=images(1)
+        images() | {"y": np.arange(ROWS) % 3 + 1}, refusal="untrained classes", test=images(1)
     ),
-    "extreme test target": Case(amounts(), {"extreme targets"}, {"task"}, test=with_outlier(amounts(1))),
+    "extreme test target": Case(amounts(), refusal="extreme targets", test=with_outlier(amounts(1))),
 }
 
 
@@ -228,7 +224,6 @@ class Seen(NamedTuple):
     players: dict[str, int]
     variables: dict[str, tuple[str, tuple[int, ...]]]
     classes: Any
-    warned: set[str | None]
     noted: set[str | None]
 
 
@@ -253,7 +248,7 @@ def entered(tmp_path, monkeypatch, caplog):
         label = "y" if "y" in case.rows else None
         games.clear()
         caplog.clear()
-        with caplog.at_level(logging.WARNING), warnings.catch_warnings(record=True, action="always") as caught:
+        with caplog.at_level(logging.WARNING):
             CALLS[call](data(case.rows), settings, f"{call} of {form}", label=label, player=player)
 
         specs = games[0].specs
@@ -264,7 +259,6 @@ def entered(tmp_path, monkeypatch, caplog):
             {spec.owner or name: spec.rows + sum(map(len, spec.holdout_parts)) for name, spec in specs.items()},
             {variable.name: (variable.kind, variable.shape) for variable in first.variables},
             label and class_names(first.columns, first.variables[label]),
-            {as_note(one.message.args[0]).kind for one in caught if one.category is DatasetWarning},
             {as_note(text).kind for text in logged} - {None},
         )
 
@@ -274,20 +268,19 @@ def entered(tmp_path, monkeypatch, caplog):
 def require_agreement(entered: Callable[..., Seen], case: Case, entrances: list[tuple[str, str]]) -> None:
     if case.as_arrays is not None:
         for form, call in entrances:
-            assert form != "dictionary" or entered(case, form, call).warned == case.as_arrays, call
+            if form == "dictionary":
+                require_agreement(entered, Case(case.rows, refusal=case.as_arrays), [(form, call)])
         entrances = [(form, call) for form, call in entrances if form != "dictionary"]
     if case.refusal is not None:
-        if case.test is not None:  # A forecast needs no test rows.
-            entrances = [(form, call) for form, call in entrances if call != "forecast"]
         for entrance in entrances:
             with pytest.raises(ExperimentError) as error:
                 entered(case, *entrance)
-            assert as_note(error.value.args[0]).kind == case.refusal, entrance
+            assert reports(error.value, case.refusal), entrance
         return
     seen = {entrance: entered(case, *entrance) for entrance in entrances}
     first = seen[entrances[0]]
     assert tuple(first.players) == SITES
-    assert (first.warned, first.noted) == (case.warned, case.noted)
+    assert first.noted == case.noted
     assert {entrance: one for entrance, one in seen.items() if one != first} == {}, first
 
 

@@ -6,7 +6,6 @@ import pandas as pd
 import pytest
 
 import nashgossip as ng
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.data_objects import with_data_objects
 from nashgossip.runners.experiments.files.loading import experiment_of
@@ -216,9 +215,9 @@ def test_each_sites_test_rows_are_matched_by_name():
 
 
 @pytest.mark.parametrize("entrance", [as_sites, as_experiment])
-def test_data_sets_without_a_common_class_cause_a_warning(entrance):
-    with pytest.warns(DatasetWarning, match="0 heron.*0 lynx.*data.classes"):
-        entrance({"marsh": Folder("heron", "otter"), "forest": Folder("lynx", "viper")}, {})
+def test_data_sets_without_a_common_class_are_matched_by_name(entrance, caplog):
+    entrance({"marsh": Folder("heron", "otter"), "forest": Folder("lynx", "viper")}, {})
+    assert "0 heron, 1 lynx, 2 otter, 3 viper" in caplog.text
 
 
 @pytest.mark.slow

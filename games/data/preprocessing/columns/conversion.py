@@ -9,8 +9,7 @@ from numpy.typing import NDArray
 from .....topology._support.notes import Note
 from ....metadata.columns import Column, with_units
 from ....variables.variable import FEWEST_ROWS
-from ...class_count import require_few_classes
-from ...errors import DatasetCorrupt, EmptyLabel, warn_misread
+from ...errors import DatasetCorrupt, EmptyLabel, require_few_classes, warn_misread
 from ...readers.strings import array_of_cells
 from ...values import Values
 from ..schemas.rule_check import add_rules

@@ -1,5 +1,6 @@
 """Reads further rows of a table, such as test rows, with the kinds, categories and scales that it already has."""
 
+import logging
 import re
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
@@ -13,7 +14,7 @@ from ....metadata.columns import Column, column_of, on_scale, zone_of
 from ....metadata.dates import is_in_utc
 from ...coding import sizes_of
 from ...dataset import Dataset
-from ...errors import DatasetCorrupt, abridged, warn_misread
+from ...errors import DatasetCorrupt, abridged
 from ...readers.tables.table import reading_options
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
@@ -24,6 +25,8 @@ from .identifiers import names_codes
 from .inference import FEW_INTEGERS
 from .number_cells import is_gap, number_in
 from .number_reader import Conventions, NumberReader, Numbers, conventions_of
+
+_LOG = logging.getLogger(__name__)
 
 _RARE = 0.1
 """The largest share of a column's filled cells that may be unknown. If there are more, it is written in another way."""
@@ -70,7 +73,7 @@ def table_like(
             entry = replace(entry, column=replace(entry.column, mean=column.mean, deviation=column.deviation))
             values, missing, changes = entry.encode(reader.column, how["decimal"])
             if changes:
-                warn_misread(f"{table.name}: {changes}")
+                _LOG.warning(f"{table.name}: {changes}")
             if entry.column.words:
                 words = np.where(missing, "", np.take(entry.column.words, values.astype(int)))
                 values = _codes(table, column, words.tolist(), is_label=is_label)
@@ -93,6 +96,18 @@ def table_like(
             states = gap_states(column.gap_texts, _texts(reader.column[missing]), missing)
             parts[gap] = Values(space[gap], states, np.zeros_like(missing))
     return parts
+
+
+def cells_of_values(part: Values, own: Column | None, known: Column | None) -> Any:
+    """Returns a scalar variable as the cells of its `own` column. Plain numbers are days if `known` holds times."""
+    import pandas as pd
+
+    cells = pd.Series(part.values if own is None else own.cells(part.values)).mask(part.missing)
+    if known is None or cells.dtype.kind not in "iuf":
+        return cells
+    if known.date and cells.max() < 100_000:  # Larger numbers are dates such as 20240314.
+        return pd.to_datetime(cells, unit="D")
+    return pd.to_timedelta(cells, unit="D") if known.dtype.startswith("duration") else cells
 
 
 def stand_in(word: str, known: Sequence[str], column: Column) -> str:
@@ -175,7 +190,7 @@ def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool
             raise DatasetCorrupt(f"{problem}; spell the classes alike, or list all of them in data.classes")
         if not _are_rare(unknown, texts):
             raise DatasetCorrupt(f"{problem}; spell the categories alike, or empty the cells of new ones")
-        warn_misread(f"{problem}; these cells are read as missing values")
+        _LOG.warning(f"{problem}; these cells are read as missing values")
     codes = np.array([numbering.get(text, -1) for text in texts])
     return np.where(codes < 0, np.nan, codes)
 
@@ -199,7 +214,7 @@ def _numbers(
             raise
         conventions = replace(conventions, decimal=usual_decimal)
         numbers = reader.numbers(conventions, asked=True)
-        warn_misread(
+        _LOG.warning(
             f"the numbers in {where} are ambiguous, and are read with the decimal separator {usual_decimal!r} of the "
             "players' table; if that is wrong, write them like that table"
         )
@@ -237,7 +252,7 @@ def _report_unreadable(
         if not _are_rare(unreadable, _texts(reader.column)) and reader.numbers(conventions) is None:
             problem = "no dates such as 2024-03-14" if column.date else "texts, expected numbers"
             raise DatasetCorrupt(f"{where} holds {problem}; correct {found}")
-        warn_misread(f"{where} has the unreadable cells {found}, which are read as missing values")
+        _LOG.warning(f"{where} has the unreadable cells {found}, which are read as missing values")
 
 
 def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:

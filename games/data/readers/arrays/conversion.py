@@ -14,10 +14,9 @@ from ....metadata.columns import Column
 from ....space import Batch
 from ....variables.pixels import WHITE
 from ....variables.variable import FEWEST_ROWS, INTEGERS, BatchError, Variable, holds_integers
-from ...class_count import require_few_classes
 from ...coding import Coding, ColumnOrders, Scale
 from ...dataset import Dataset, owner_names
-from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option
+from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_few_classes, require_option
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
 from ...preprocessing.columns.columns import alike, listed, missing_count, real_values

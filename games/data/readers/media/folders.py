@@ -10,10 +10,9 @@ from numpy.typing import NDArray
 
 from .....topology._support.values.mappings import by_position
 from ....variables.variable import Variable
-from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
-from ...errors import DatasetCorrupt, DatasetNotFound
+from ...errors import DatasetCorrupt, DatasetNotFound, require_few_classes
 from ...preprocessing.encoders.encoder import Encoder
 from ...spec import FOLDER
 from ...values import Values, batch_with_gaps

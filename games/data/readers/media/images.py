@@ -17,10 +17,17 @@ from .....topology._support.phrases import error_text
 from ....space import Space, batch_with_pixels
 from ....variables.pixels import WHITE, Pixels
 from ....variables.variable import Variable
-from ...class_count import require_few_classes
 from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, label_column
-from ...errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, refuse_pickle, require_option
+from ...errors import (
+    DatasetCorrupt,
+    DatasetNotFound,
+    abridged,
+    is_whole,
+    refuse_pickle,
+    require_few_classes,
+    require_option,
+)
 from ..folder_parts import visible_entries, warn_of_parts
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")

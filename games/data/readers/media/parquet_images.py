@@ -17,9 +17,16 @@ from .....topology import require_name
 from .....topology._support.input_files import Given, InputFile, input_file
 from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
-from ...class_count import require_few_classes
 from ...dataset import Dataset, label_column, owner_names, values_of, with_values
-from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_option, unreadable
+from ...errors import (
+    DatasetCorrupt,
+    DatasetOptionError,
+    EmptyLabel,
+    is_whole,
+    require_few_classes,
+    require_option,
+    unreadable,
+)
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names, without_label
 from ..arrays.conversion import dataset_of_arrays

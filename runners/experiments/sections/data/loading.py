@@ -3,23 +3,24 @@
 In this module, `players` lists all nodes of the graph in its order.
 """
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import compress
 from typing import Any
 
 import numpy as np
 
 from .....games import Dataset
-from .....games.data.checks.finding import Finding
-from .....games.data.checks.findings import findings_of_tests
-from .....games.data.errors import DataSpecError, warn_misread
+from .....games.data.checks.findings import findings_in, refuse_findings
+from .....games.data.errors import DataSpecError
 from .....games.data.evaluation_rows import player_tests, remote_player_tests, source_tests
 from .....games.data.partition.parts import without_tests
 from .....games.data.pipeline import PreparedData, prepare_data, preprocess
 from .....games.data.readers.parsed_files import parsing_once
 from .....games.data.sets.words import Lexicon
+from .....topology._support.notes import Note
 from .....topology._support.values.mappings import only
-from ...experiment import Experiment, ExperimentError
+from ...experiment import Experiment, ExperimentError, is_stored
 from .entries import groups_of
 from .evaluation_entries import require_new_rows
 from .players import data_spec
@@ -39,34 +40,50 @@ def prepared_data(
     return prepared
 
 
-def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> Sequence[Dataset | None] | None:
+def require_no_findings(experiment: Experiment, prepared: PreparedData | None) -> None:
+    """Raises one `ExperimentError` with all findings in the data and its test files. A stored run is not checked."""
+    if prepared is None or is_stored(experiment):
+        return
+    with as_experiment_errors():
+        refuse_findings(prepared, _own_test_sets(experiment, prepared))
+
+
+def data_findings(experiment: Experiment, prepared: PreparedData) -> list[str]:
+    """Returns the findings for which a run would refuse the data, including an error in its test files."""
+    try:
+        return [*findings_in(prepared, _own_test_sets(experiment, prepared))]
+    except ValueError as error:
+        return [*findings_in(prepared), Note(*error.args[:1])]
+
+
+def _own_test_sets(experiment: Experiment, prepared: PreparedData) -> list[Dataset]:
+    """Returns the test sets that come from a user's own files."""
+    spec = prepared.spec
+    are_own = [source.test is not None and not source.test.is_public for source in spec.sources]
+    if spec.preprocessing.at_players or not any(are_own):
+        return []
+    for own, _ in groups_of(experiment, [player.name for player in spec.players]):
+        require_new_rows(experiment, own)
+    return [rows for rows in compress(source_tests(prepared), are_own) if rows is not None]
+
+
+def load_tests(
+    experiment: Experiment, players: Sequence[Hashable], prepared: PreparedData | None = None
+) -> Sequence[Dataset | None] | None:
     """Returns the test set of each player, or None if the experiment has no test rows.
 
-    The entry of a player is None if only other players have test rows.
-    """
-    return checked_tests(experiment, players)[0]
-
-
-def checked_tests(
-    experiment: Experiment, players: Sequence[Hashable], prepared: PreparedData | None = None
-) -> tuple[Sequence[Dataset | None] | None, list[Finding]]:
-    """Returns the result of `load_tests`, and the findings on test rows from other files, of which it also warns.
-
-    `prepared` saves reading the data again.
+    The entry of a player is None if only other players have test rows. `prepared` saves reading the data again.
     """
     if not experiment.data.tested:
-        return None, []
+        return None
     with as_experiment_errors(), parsing_once():
         spec = data_spec(experiment, players)
         for own, _ in groups_of(experiment, players):
             require_new_rows(experiment, own)
         if experiment.data.where == "players":
-            return remote_player_tests(spec), []
+            return remote_player_tests(spec)
         prepared = prepared or prepare_data(spec)
-        tests = source_tests(prepared)
-        findings = findings_of_tests(prepared, tests)
-        warn_of(findings)
-        return player_tests(prepared, tests), findings
+        return player_tests(prepared, source_tests(prepared))
 
 
 def load_groups(experiment: Experiment, entries: Sequence[dict[str, Any]]) -> list[Dataset]:
@@ -96,12 +113,6 @@ def lexicon_of(experiment: Experiment) -> Lexicon:
     """Reads the word lists of an experiment with `data.source: words`."""
     options = experiment.data.options
     return Lexicon.read(options["languages"], **only(options, ("length", "top")))
-
-
-def warn_of(findings: Iterable[Finding]) -> None:
-    """Issues a `DatasetWarning` for each finding."""
-    for finding in findings:
-        warn_misread(finding.message)
 
 
 @contextmanager

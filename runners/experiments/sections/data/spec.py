@@ -132,6 +132,7 @@ def _preprocessing(experiment: Experiment) -> Preprocessing:
         numbered_classes=_may_use_class_numbers(experiment),
         known_test_columns=not (separate and has_schema(experiment)),
         inferred_targets=inferred_targets(experiment),
+        repairs=experiment._repairs,
     )
 
 

@@ -5,9 +5,9 @@ from typing import Any
 
 from .....games import PlayerSpec
 from .....games.data.errors import DataSpecError
-from .....games.data.preprocessing.agreement.meanings import Holding, require_agreement
 from .....games.data.preprocessing.classes import class_names, common_classes
 from .....games.data.preprocessing.columns.columns import key_of
+from .....games.data.preprocessing.matching import Holding, require_agreement
 from .....games.data.readers.arrays.npz import split_name
 from .....games.data.spec import Task
 from .....games.specs.rows import row_spaces

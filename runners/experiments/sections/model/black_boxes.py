@@ -9,7 +9,7 @@ from .....agents.models.describing.description import describe
 from .....agents.models.texts.text_judge import TextJudge
 from .....agents.models.wrapping.on_release import TrainedOnRelease
 from .....games import Dataset, Space, StepSize
-from .....games.data.preprocessing.noise import unbounded
+from .....games.data.preprocessing.conversion import unbounded
 from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, is_accelerator
 from .....games.privacy import PrivacyError
 from .....games.variables.variable import is_text

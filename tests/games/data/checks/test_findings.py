@@ -1,16 +1,23 @@
-"""Each check finds its fault, for Python callers too, and is silent on data without it."""
-
-import warnings
+"""Each finding stops a run, each remedy that it names works, and legitimate data has none."""
 
 import numpy as np
 import pandas as pd
 import pytest
+from sklearn.datasets import load_iris
 
-from nashgossip.games.data.errors import DatasetWarning
-from nashgossip.runners import load_experiment
+from nashgossip.games.data.preprocessing.classes import row_classes
+from nashgossip.games.data.preprocessing.targets import target_numbers
+from nashgossip.runners import ExperimentError, load_experiment
+from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.data_view import view_data
-from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology._support.notes import in_python
+from nashgossip.runners.experiments.experiment import as_stored
+from nashgossip.runners.experiments.sections.data.loading import data_findings, prepared_data
+from nashgossip.topology._support.notes import Remedy
+
+from ....notes import remedies
+
+BUDGET = {"privacy": {"epsilon": 4, "secret": False}}
+REGRESSION = {"options": {"kinds": {"y": "real"}}}
 
 
 @pytest.fixture(autouse=True)
@@ -18,97 +25,12 @@ def _in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def table(n=300, seed=0, classes=("B", "M")):
+def table(n=200, seed=0, classes=("B", "M"), means=None):
+    """Returns rows in which the k-th class has the mean `means[k]` in all features, by default k."""
     rng = np.random.default_rng(seed)
-    frame = pd.DataFrame(rng.normal(size=(n, 4)).round(3), columns=list("abcd"))
-    return frame.assign(y=rng.choice(classes, n))
-
-
-def plan(n=2, **data):
-    data = {"source": "table", "label": "y", "test_share": 0.2, **data}
-    return load_experiment({"topology": {"generator": "complete", "arguments": {"n": n}}, "data": data})
-
-
-def findings(frame, **data):
-    frame.to_csv("rows.csv", index=False)
-    return findings_of(plan(file="rows.csv", **data))
-
-
-def findings_of(experiment):
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        found = prepare(experiment).findings
-    assert [str(one.message) for one in caught if one.category is DatasetWarning] == list(map(in_python, found))
-    return found
-
-
-def site_findings(*codings, **data):
-    for k, classes in enumerate(codings):
-        table(60, k, classes).to_csv(f"{k}.csv", index=False)
-    entries = {str(k): {"file": f"{k}.csv"} for k in range(len(codings))}
-    return findings_of(plan(len(codings), players=entries, **data))
-
-
-def test_ordinary_data_has_no_finding():
-    assert findings(table()) == ()
-
-
-def test_a_single_class_and_a_label_alone():
-    (found,) = findings(table(classes=("B",)))
-    assert "only the class 'B'" in found
-    (found,) = findings(table()[["y"]].assign(remark=[f"text {k}" for k in range(300)]))
-    assert "nothing but its label" in found
-    assert "remark" in found
-
-
-@pytest.mark.parametrize(
-    "codings",
-    [
-        (("B", "M"), ("benign", "malignant")),
-        (("B", "M"), ("B", "M"), ("malignant",)),
-        ((0, 1), (1, 2), (0, 1)),
-        ((0, 1), (2, 4)),
-        ((-1, 1), (0, 1)),
-        (("Y", "No"), ("Yes", "No"), ("Yes", "No")),
-        (("Yes", "No"), ("yes", "No")),
-    ],
-)
-def test_sites_that_code_the_label_differently(codings):
-    (found,) = site_findings(*codings)
-    assert "code the label 'y' differently" in found
-    assert site_findings(*codings, classes=sorted({str(name) for own in codings for name in own})) == ()
-
-
-@pytest.mark.parametrize(
-    "codings",
-    [(("a", "b"), ("b", "c"), ("c", "a")), ((0, 1), (2, 3), (4, 5)), (("a",), ("b",)), ((0, 1), (1, 2), (2, 3))],
-)
-def test_label_skew_is_no_difference_in_coding(codings):
-    assert site_findings(*codings) == ()
-
-
-def test_owners_in_a_column_are_compared_like_files():
-    frame = pd.concat([table(60).assign(site="east"), table(60, 1, ("benign", "malignant")).assign(site="west")])
-    (found,) = findings(frame, player="site")
-    assert "site west has benign, malignant" in found
-
-
-def test_a_column_that_gives_the_label_away():
-    frame = table()
-    sick = frame["y"] == "M"
-    leaks = {
-        "code": sick.map({True: "C50", False: "D24"}),
-        "dose": frame["a"] + 100 * sick,
-        "stay": frame["b"].where(sick),
-    }
-    leaks["typed"] = frame["y"].mask(frame.index == 0, frame["y"].map({"B": "M", "M": "B"}))
-    for name, column in leaks.items():
-        (found,) = findings(frame.assign(**{name: column}))
-        assert f"the column {name} alone" in found
-    assert findings(frame.assign(marker=frame["a"] + 3 * sick)) == ()
-
-
-REGRESSION = {"options": {"kinds": {"y": "real"}}}
+    k = np.arange(n) % len(classes)
+    features = rng.normal(np.take(means or range(len(classes)), k)[:, None], 1, (n, 4))
+    return pd.DataFrame(features.round(4), columns=list("abcd")).assign(y=np.take(classes, k))
 
 
 def prices(*extremes, n=240, seed=0):
@@ -117,31 +39,191 @@ def prices(*extremes, n=240, seed=0):
     return table(n, seed).assign(y=values)
 
 
-@pytest.mark.parametrize("extremes", [(9999999,), (750000, np.nan), (-999999,) * 6, (2000000, 900000000)])
-def test_extreme_targets_are_quoted(extremes):
-    (found,) = findings(prices(*extremes), **REGRESSION)
-    assert f"{np.isfinite(extremes).sum()} extreme" in found
-    assert str(extremes[0]) in found
+def plan(*frames, form="table", more=None, **data):
+    """Returns an experiment with one shared file, or with one file for each player."""
+    files = [f"{k}.{'csv' if form == 'table' else 'npz'}" for k in range(len(frames))]
+    for file, frame in zip(files, frames, strict=True):
+        if form == "table":
+            frame.to_csv(file, index=False)
+        else:
+            np.savez(file, **frame.to_dict("list"))
+    where = {"file": files[0]} if len(files) == 1 else {"players": {str(k): {"file": f} for k, f in enumerate(files)}}
+    data = {"source": form, "label": "y", "test_share": 0.2, **where, **data}
+    topology = {"generator": "complete", "arguments": {"n": max(len(files), 2)}}
+    return load_experiment({"topology": topology, "data": data, **(more or {})})
 
 
-def test_an_extreme_target_in_a_small_test_file_and_in_arrays():
+def prepared(experiment):
+    return prepared_data(experiment, range(experiment.topology.arguments["n"]))
+
+
+def findings(experiment):
+    return data_findings(experiment, prepared(experiment))
+
+
+def resolved(experiment, *settings):
+    """Returns the data with some remedies, after checking that it has no finding."""
+    changed = load_experiment(experiment, [setting.setting for setting in settings])
+    assert findings(changed) == []
+    return prepared(changed).datasets
+
+
+def classes_in(datasets):
+    return {name for dataset in datasets for name in row_classes(dataset)}
+
+
+def test_one_error_has_all_findings_and_the_data_can_still_be_described():
+    frame = table(classes=(-1, 0, 1))
+    experiment = plan(frame.assign(code=frame["y"].map({-1: "u", 0: "v", 1: "w"})))
+    with pytest.raises(ExperimentError, match=r"(?s)column code alone.*the value -1"):
+        build_game(experiment)
+    assert sum("would refuse" in note for note in view_data(experiment).notes) == 2
+    build_game(as_stored(experiment, repairs=True))
+
+
+def test_legitimate_data_has_no_finding():
+    iris = load_iris(as_frame=True).frame.rename(columns={"target": "y"})
+    rooms = table().assign(rooms=np.arange(200) % 5 + 1, y=np.arange(200) % 5 > 2)
+    tail = np.random.default_rng(1).lognormal(sigma=1.5, size=200)
+    for frame in (table(), iris, iris.assign(y=iris["y"] > 0), rooms, table(classes=(-1, 1))):
+        assert findings(plan(frame)) == []
+    for target in (tail, tail * (np.arange(200) < 9)):
+        assert findings(plan(table().assign(y=target), **REGRESSION)) == []
+
+
+@pytest.mark.parametrize("frame", [table(classes=("B",)), table()[["y"]], table().assign(y=2.5)])
+def test_nothing_to_predict(frame):
+    experiment = plan(frame)
+    (found,) = findings(experiment)
+    assert found.kind == "nothing to learn"
+    resolved(experiment, remedies(found)[1])
+
+
+@pytest.mark.parametrize("form", ["table", "npz"])
+@pytest.mark.parametrize("sites", [1, 2])
+def test_minus_one_is_a_placeholder_or_a_class(form, sites):
+    experiment = plan(*(table(seed=k, classes=(-1, 0, 1)) for k in range(sites)), form=form)
+    (found,) = findings(experiment)
+    *unlabelled, listed = remedies(found)
+    assert classes_in(resolved(experiment, *unlabelled)) == {"", "0", "1"}
+    assert classes_in(resolved(experiment, listed)) == {"-1", "0", "1"}
+
+
+@pytest.mark.parametrize("form", ["table", "npz"])
+@pytest.mark.parametrize("sites", [1, 2])
+def test_an_extreme_target_is_a_placeholder_or_real(form, sites):
+    experiment = plan(*(prices(*[-999999] * 6, seed=k) for k in range(sites)), form=form, **REGRESSION)
+    (found,) = findings(experiment)
+    settings = remedies(found)
+    assert np.nanmin(target_numbers(resolved(experiment, *settings[:sites])[0])) > 0
+    assert np.nanmin(target_numbers(resolved(experiment, *settings[sites:])[0])) == -999999
+
+
+def test_extreme_targets_of_test_files_count_and_are_not_quoted_under_a_budget():
     prices(9999999, n=10, seed=5).to_csv("new.csv", index=False)
-    (found,) = findings(prices(), test={"file": "new.csv"}, test_share=0, **REGRESSION)
-    assert "new.csv has 1 extreme value (9999999" in found
-    frame = prices(9999999)
-    np.savez("rows.npz", y=frame.pop("y"), x=frame)
-    (found,) = findings_of(plan(source="npz", file="rows.npz", **REGRESSION))
+    experiment = plan(prices(), test={"file": "new.csv"}, test_share=0, **REGRESSION)
+    (found,) = findings(experiment)
     assert "9999999" in found
+    resolved(experiment, remedies(found)[0])
+    (found,) = findings(plan(prices(9999999), more=BUDGET, **REGRESSION))
+    assert "999" not in found
 
 
-def test_long_tails_and_rare_amounts_are_not_extreme():
-    tail = np.random.default_rng(1).lognormal(size=300)
-    assert findings(table().assign(y=tail), **REGRESSION) == ()
-    assert findings(table().assign(y=tail * (np.arange(300) < 9)), **REGRESSION) == ()
+def test_capitals_are_merged_except_under_a_budget_and_in_older_runs():
+    sites = table(classes=("no", "yes")), table(100, 1, ("No", "Yes"))
+    assert classes_in(resolved(plan(*sites))) == classes_in(resolved(plan(pd.concat(sites)))) == {"no", "yes"}
+    assert len(classes_in(prepared(as_stored(plan(*sites), repairs=False)).datasets)) == 4
+    assert len(classes_in(resolved(plan(*sites), Remedy("data.classes", ["No", "Yes", "no", "yes"])))) == 4
+    experiment = plan(*sites, blind=True)
+    (found,) = findings(experiment)
+    assert classes_in(resolved(experiment, *remedies(found))) == {"no", "yes"}
 
 
-def test_no_value_is_quoted_under_a_budget():
-    prices(9999999).to_csv("rows.csv", index=False)
-    experiment = load_experiment(plan(file="rows.csv", **REGRESSION), {"privacy.epsilon": 4, "privacy.secret": False})
-    with pytest.warns(DatasetWarning, match=r"^\D*extreme values\D*$"):
-        view_data(experiment)
+@pytest.mark.parametrize("classes", [("A", "a", "B", "b"), ("AA", "Aa", "aa")])
+def test_letters_and_genotypes_stay_apart(classes):
+    assert classes_in(resolved(plan(table(classes=classes)))) == set(classes)
+
+
+@pytest.mark.parametrize(
+    "codings",
+    [
+        (("B", "M"), ("benign", "malignant")),
+        (("Y", "N"), ("yes", "no"), ("ja", "nein")),
+        ((0, 1), (1, 2)),
+        ((0, 1), (2, 4)),
+        (("Y", "No"), ("Yes", "No"), ("Yes", "No")),
+    ],
+)
+def test_sites_that_code_the_label_differently(codings):
+    experiment = plan(*(table(seed=k, classes=classes) for k, classes in enumerate(codings)))
+    (found,) = findings(experiment)
+    assert found.kind == "differing codes"
+    resolved(experiment, Remedy("data.classes", sorted({str(name) for own in codings for name in own})))
+
+
+@pytest.mark.parametrize("owned", [("ab", "cd"), ("ab", "cd", "ef"), ("ab", "bc", "ca"), ("a", "b"), ("01", "12")])
+def test_label_skew_is_no_difference_in_coding(owned):
+    frames = [table(seed=k, classes=list(own), means=[int(c, 16) for c in own]) for k, own in enumerate(owned)]
+    assert findings(plan(*frames)) == []
+
+
+@pytest.mark.parametrize("form", ["table", "npz"])
+def test_a_column_that_reveals_the_label_or_the_site(form):
+    frame = table()
+    leaks = {
+        "revealing column": plan_of(frame.assign(leak=frame["y"].map({"B": "D24", "M": "C50"}))),
+        "site column": plan_of(table().assign(leak="coast"), table(seed=1).assign(leak="hills")),
+    }
+    for kind, make in leaks.items():
+        experiment = make(form)
+        (found,) = findings(experiment)
+        drop, keep = remedies(found)
+        assert found.kind == kind
+        assert "leak" not in resolved(experiment, drop)[0].batch.space
+        assert resolved(experiment, keep)[0].batch.space == prepared(experiment).datasets[0].batch.space
+
+
+def plan_of(*frames):
+    return lambda form: plan(*frames, form=form)
+
+
+def test_a_function_of_the_target_and_an_array_of_row_numbers():
+    (found,) = findings(plan(prices().assign(tax=prices()["y"] / 5), **REGRESSION))
+    assert "column tax alone" in found
+    experiment = plan(table().assign(no=np.arange(200) + 1), form="npz")
+    (found,) = findings(experiment)
+    assert found.kind == "identifier"
+    for remedy in remedies(found):
+        resolved(experiment, remedy)
+
+
+def test_a_column_of_site_names_is_left_out():
+    experiment = plan(*(table(seed=k).assign(centre=k) for k in range(2)))
+    (dataset, _) = resolved(experiment)
+    assert "centre" not in dataset.batch.space
+    assert "centre" in resolved(experiment, *remedies(dataset.notes[-1]))[0].batch.space
+
+
+def test_amounts_that_the_model_takes_for_classes():
+    experiment = plan(table().assign(y=18 + np.arange(200) % 50), more={"model": {"kind": "conditional-gaussian"}})
+    (found,) = findings(experiment)
+    as_amounts, as_classes = remedies(found)
+    assert resolved(experiment, as_amounts)[0].target == "y"
+    assert resolved(experiment, as_classes)[0].classes == 50
+
+
+def test_classes_that_no_player_owns():
+    experiment = plan(table(classes=list("pqrs")), split={"kind": "label", "options": {"classes_per_player": 2}})
+    (found,) = findings(experiment)
+    assert "classes s;" in found
+    resolved(experiment, Remedy("data.split.options.classes_per_player", 3))
+    resolved(experiment, Remedy("data.split.options", {"classes_per_player": None, "assignment": [[0], [1]]}))
+
+
+def test_arrays_on_different_scales():
+    for k, factor in enumerate((1, 1000)):
+        np.savez(f"x{k}.npz", x=factor * table(seed=k)[list("abcd")], y=np.arange(200) % 2)
+    experiment = plan(table(), table(), form="npz", players={str(k): {"file": f"x{k}.npz"} for k in range(2)})
+    found = findings(experiment)[0]
+    assert found.kind == "differing scales"
+    resolved(experiment, *remedies(found))

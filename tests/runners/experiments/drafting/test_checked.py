@@ -29,7 +29,6 @@ def draft(tmp_path, frame, *settings):
 def test_a_draft_holds_rows_out_once(tmp_path, frame):
     drafted = draft(tmp_path, frame)
     ready = prepare(drafted.experiment())
-    assert ready.findings == ()
     tested = len(ready.measurements.test_of(0))
     assert sum(spec.rows for spec in ready.game.specs.values()) + tested == len(frame)
 
@@ -48,9 +47,9 @@ def test_patients_within_class_folders_are_groups(tmp_path, setting):
 
 def test_data_without_a_meaningful_score_is_refused(tmp_path):
     with pytest.raises(ExperimentError, match="only the class 'x'"):
-        draft(tmp_path, TABLE.assign(label="x"), "data.label=label")
-    with pytest.raises(ExperimentError, match="nothing but its label"):
-        draft(tmp_path, TABLE[["label"]].assign(remark=[f"R-{k:04}" for k in range(120)]))
+        prepare(draft(tmp_path, TABLE.assign(label="x"), "data.label=label").experiment())
+    with pytest.raises(ExperimentError, match="is the only variable"):
+        prepare(draft(tmp_path, TABLE[["label"]].assign(remark=[f"R-{k:04}" for k in range(120)])).experiment())
 
 
 @pytest.mark.slow
@@ -75,5 +74,5 @@ def test_a_table_of_many_sites_is_converted_checked_and_stratified_once(tmp_path
     with cProfile.Profile() as profile, parsing_once():
         prepare(draft(tmp_path, TABLE.assign(site=np.arange(120) % 12), "data.player=site").experiment())
     calls = {entry.code.co_name: entry.callcount for entry in profile.getstats() if not isinstance(entry.code, str)}
-    assert calls["dataset_of_cells"] == calls["_classes_by_site"] == calls["_offer"] == 1
+    assert calls["dataset_of_cells"] == calls["findings_in"] == calls["_offer"] == 1
     assert calls["strata"] < 12

@@ -4,6 +4,7 @@ import unicodedata
 import warnings
 from functools import cache
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pandas as pd
@@ -12,8 +13,9 @@ import pytest
 from PIL import Image
 
 from nashgossip.games.data.dataset import values_of
-from nashgossip.games.data.errors import DatasetError, DatasetWarning
+from nashgossip.games.data.errors import DatasetError
 from nashgossip.games.data.evaluation_rows import source_tests
+from nashgossip.games.data.preprocessing.columns import known_columns
 from nashgossip.runners import load_experiment, predict, run_experiment
 from nashgossip.runners.experiments.files.loading import load_stored
 from nashgossip.runners.experiments.files.objects import given_table
@@ -92,8 +94,8 @@ def houses(setting):
 
 @pytest.fixture(scope="module", autouse=True)
 def _beside_the_files(tmp_path_factory):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.chdir(tmp_path_factory.mktemp("houses"))
+    with pytest.MonkeyPatch.context() as context:
+        context.chdir(tmp_path_factory.mktemp("houses"))
         HOUSES.to_csv("houses.csv", index=False)
         for k in range(4):
             Image.fromarray(np.full((3, 3), 60 * k, np.uint8)).save(f"{k}.png")
@@ -122,10 +124,10 @@ def reader_of(run):
 def assert_same_rows(run, data, given, named, **test):
     """Compares both ways of reading. Each must warn of the variable `named`, and of nothing else."""
     reader = reader_of(run)
-    with warnings.catch_warnings(record=True, action="always") as caught:
+    with patch.object(known_columns._LOG, "warning") as log:
         ((_, parts),) = reader.read([given])
         tests = as_test_rows(data, file=given, **test)
-    messages = [str(warning.message) for warning in caught]
+    messages = [str(call.args) for call in log.call_args_list]
     assert len(messages) == (2 if named else 0), messages
     assert all(named in message for message in messages)
     expected = {part.variable.name: part for part in values_of(tests)}
@@ -228,8 +230,7 @@ def test_arrays_are_read_like_the_columns_of_a_table(setting):
     days = (pd.to_datetime(table["built"], dayfirst=True) - pd.Timestamp(0)).dt.days
     np.savez("new.npz", **table.assign(built=days).to_dict("list"))
     assert_same_rows(played(setting), houses(setting), "new.npz", "heating", source="npz")
-    with pytest.warns(DatasetWarning, match="heating"):
-        np.testing.assert_array_equal(predict(setting, "new.npz", player=0), predict(setting, table, player=0))
+    np.testing.assert_array_equal(predict(setting, "new.npz", player=0), predict(setting, table, player=0))
 
 
 @pytest.mark.slow

@@ -8,7 +8,8 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import classify, generate, load_personal, run_experiment
-from nashgossip.runners.experiments.files.loading import load_experiment
+from nashgossip.runners.experiments.experiment import as_stored
+from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import lean_plan_and_game, spec_sources
 from nashgossip.runners.runs.run import RunDirectoryError
@@ -70,8 +71,7 @@ def test_classify_knows_the_encoding_and_the_decimal_separator():
     for encoding in ("cp1250", "utf-8"):
         with open("new.csv", "w", encoding=encoding) as file:
             file.write("weight;town\n90,125;Plzeň\n70,250;Łódź\n")
-        with pytest.warns(UserWarning, match="decimal separator ','"):
-            assert labels(run, "new.csv") == ["ill", "well"]
+        assert labels(run, "new.csv") == ["ill", "well"]
 
 
 def test_the_file_holds_settings_and_inferences_and_serves_generate():
@@ -103,11 +103,15 @@ def test_an_audit_gets_the_rows_that_players_read_themselves(tmp_path):
         np.testing.assert_array_equal(game.specs[k].data["weight"], spec_sources(plan)(k)().data["weight"])
 
 
-def test_findings_are_notes_of_a_run():
-    TABLE.assign(drug=np.where(SICK, "pill", "none")).to_csv("rows.csv", index=False)
-    with pytest.warns(UserWarning, match="gives the label"):
-        run = played(file="rows.csv")
-    assert any("gives the label" in note for note in run.notes)
+def test_a_run_that_was_played_with_findings_is_read_as_it_was():
+    spelled = np.where(np.arange(90) % 2, TABLE["y"], TABLE["y"].str.upper())
+    TABLE.assign(drug=np.where(SICK, "pill", "none"), y=spelled).to_csv("rows.csv", index=False)
+    with pytest.raises(ValueError, match="column drug alone"):
+        played(file="rows.csv")
+    run_experiment(as_stored(load_experiment(content(file="rows.csv")), repairs=False), out="run", progress=False)
+    stored = Path("run/preprocessor.json")
+    stored.write_text(stored.read_text().replace('"repairs": false,', ""))
+    assert prepare(load_stored(Path("run"))).game.space(0)["y"].categories == 4
 
 
 def test_new_rows_with_missing_cells_are_predicted_like_the_rows_of_the_run():

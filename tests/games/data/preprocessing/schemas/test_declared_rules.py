@@ -5,7 +5,8 @@ import pytest
 
 from nashgossip.games import Dataset, Privacy
 from nashgossip.games.data import DatasetOptionError
-from nashgossip.games.data.preprocessing.classes import renamed, with_classes
+from nashgossip.games.data.dataset import renamed
+from nashgossip.games.data.preprocessing.classes import with_classes
 from nashgossip.games.data.preprocessing.columns.gap_variables import without_gaps
 from nashgossip.games.data.preprocessing.schemas.allowed import mended
 from nashgossip.games.data.preprocessing.schemas.declared_rules import breaks_rules, rules_of

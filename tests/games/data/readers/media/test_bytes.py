@@ -2,7 +2,6 @@
 
 import io
 import tracemalloc
-from dataclasses import replace
 
 import numpy as np
 import pandas as pd
@@ -10,10 +9,10 @@ import pytest
 from PIL import Image
 
 from nashgossip.games import Space, Variable
-from nashgossip.games.data.dataset import values_of
-from nashgossip.games.data.preprocessing.classes import renamed, with_classes, without_class, without_label
+from nashgossip.games.data.dataset import renamed, values_of
+from nashgossip.games.data.preprocessing.classes import with_classes, without_label
 from nashgossip.games.data.preprocessing.encoders.encoder import Encoder, load_encoder
-from nashgossip.games.data.preprocessing.matching import coded_like, with_same_kinds, with_same_words
+from nashgossip.games.data.preprocessing.matching import with_same_words
 from nashgossip.games.data.readers.arrays.npz import load_npz
 from nashgossip.games.data.readers.media.folders import load_folder
 from nashgossip.games.data.readers.media.images import load_images
@@ -80,14 +79,10 @@ def test_bytes_pass_through_preprocessing(tmp_path, container):
     data = loaded(container, tmp_path)
     wider = with_classes(data, "label", ["a", "b", "c"])
     results = [
-        data,
-        without_class(wider, "c"),
+        wider,
         without_label(data),
         renamed(data, "label", "kind"),
         with_same_words([data, wider])[0],
-        with_same_kinds([data, wider])[0],
-        coded_like(data, wider),
-        coded_like(replace(data, label=None), without_label(data)),
     ]
     assert all(isinstance(one.batch.compact["x"], Pixels) for one in results)
     assert np.shares_memory(batch_with_gaps(values_of(data))[0].compact["x"].levels, data.batch.compact["x"].levels)

@@ -8,9 +8,9 @@ from PIL import Image
 
 from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data.coding import renumbered
+from nashgossip.games.data.dataset import with_values
 from nashgossip.games.data.errors import EmptyLabel
 from nashgossip.games.data.preprocessing.columns.known_columns import table_like
-from nashgossip.games.data.preprocessing.matching import with_parts
 from nashgossip.games.data.readers.arrays.items import arrays_of_items, class_numbers
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.tables.cells import read_cells
@@ -39,7 +39,7 @@ def images():
 
 def as_test_table(folder):
     known = Dataset.of(rows(), "label")
-    return with_parts(known, table_like(known, read_cells(saved(rows(), folder)), {}), known.batch.space)
+    return with_values(known, table_like(known, read_cells(saved(rows(), folder)), {}).values())
 
 
 LOADERS = {

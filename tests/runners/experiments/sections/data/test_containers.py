@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 from nashgossip import load_experiment, run_experiment
-from nashgossip.games.data.errors import DatasetCorrupt, DatasetWarning
+from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.runners import classify, generate
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.data_view import view_data
@@ -232,8 +232,6 @@ def test_labels_are_collected_only_where_that_is_allowed():
     assert listed.labels[::8].tolist() == [3, 2, 0]
     with pytest.raises(ExperimentError, match="signed has negative labels, .* data.classes"):
         load_data(plan(signed, privacy=budget))
-    with pytest.warns(DatasetWarning, match="the label -1 is read as a class"):
-        load_data(plan(archive("doubtful", CLASSES - 1)))
 
 
 def four_logits():

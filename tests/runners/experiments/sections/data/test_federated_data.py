@@ -44,6 +44,7 @@ def test_a_client_may_lack_the_highest_class():
     np.savez("a.npz", x=X, y=Y % 2, visits=(Y % 2).astype(np.uint8))
     np.savez("b.npz", x=X, y=Y, visits=Y.astype(np.uint8))
     data = {"source": "npz", "label": "y", "players": {"0": {"file": "a.npz"}, "1": {"file": "b.npz"}}}
+    data["columns"] = ["x", "visits"]
     game = prepared("naive-bayes", **data).game
     assert game.space(0) == game.space(1)
     assert (game.space(0)["y"].categories, game.space(0)["visits"].kind) == (4, "count")
@@ -73,7 +74,7 @@ def test_a_test_file_gets_the_codes_of_the_private_rows():
         tests = load_tests(plan, [0, 1])[0]
         assert (tests.labels.tolist(), tests.batch.space) == ([3, 1], load_data(plan).batch.space)
     for arrays, message in (
-        ({"x": X[:1], "y": ["e"]}, "has y e, expected one of a, b"),
+        ({"x": X[:1], "y": ["e"]}, "has the y e, expected one of a, b"),
         ({"x": X[:1], "y": [0]}, "numbers the categories of y"),
         ({"z": X[:1], "y": ["a"]}, "lack x"),
         ({"x": X[:1, :2], "y": ["a"]}, "'x' has shape"),

@@ -1,4 +1,4 @@
-"""The same rows mean the same in every container, as a player's rows and as test rows, or a warning says otherwise."""
+"""The same rows mean the same in every container, as a player's rows and as test rows, or they are refused."""
 
 import sys
 from itertools import permutations
@@ -17,7 +17,13 @@ from nashgossip.runners import classify
 from nashgossip.runners.experiments.files.data_objects import with_data_objects
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.sections.data.entries import groups_of
-from nashgossip.runners.experiments.sections.data.loading import load_data, load_groups, load_tests, prepared_data
+from nashgossip.runners.experiments.sections.data.loading import (
+    data_findings,
+    load_data,
+    load_groups,
+    load_tests,
+    prepared_data,
+)
 from nashgossip.topology import trust
 
 pytestmark = pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
@@ -110,6 +116,11 @@ def private_sets(data, **sections):
     return load_groups(experiment, [own for own, _ in groups_of(experiment, [0, 1])])
 
 
+def finding(data, wanted=None, **sections):
+    experiment = plan(data | PLAIN, **sections)
+    return " ".join(data_findings(experiment, prepared_data(experiment, [0, 1], wanted)))
+
+
 def evaluation_set(data, **sections):
     return load_tests(plan(data | PLAIN, **sections), [0, 1])[0]
 
@@ -152,10 +163,8 @@ def test_floats_on_the_right_scale_are_kept(first, second):
     ("keys", "sections"),
     [({}, BUDGET), ({"noise": 1e-9}, {}), ({"encoders": {"x": "own_sets:flat"}}, {})],
 )
-def test_pixels_that_must_not_be_rescaled_give_a_warning(keys, sections):
-    with pytest.warns(DatasetWarning, match=r"x has values from 2 to 219 in float32, but pixels that were scaled to"):
-        floats = private_sets(two_files("uint8.npz", "float32.npz") | keys, **sections)[1]
-    np.testing.assert_allclose(flat(floats.batch["x"]), flat(PIXELS))
+def test_pixels_that_must_not_be_rescaled_are_a_finding(keys, sections):
+    assert "x has values from 0 to 256 in float32" in finding(two_files("uint8.npz", "float32.npz") | keys, **sections)
 
 
 def test_test_rows_on_any_other_scale_are_refused():
@@ -176,11 +185,10 @@ def test_test_rows_of_loaders_get_the_categories_of_all_players():
     assert load_tests(plan(data), [0, 1])[1].batch["ward"][:2].tolist() == [1, 2]
 
 
-def test_a_player_that_reads_its_own_unscaled_images_is_warned():
-    experiment = plan(two_files("uint8.npz", "float32.npz") | {"where": "players"}, play={"runner": "ray"})
-    prepared_data(experiment, [0, 1], [0])
-    with pytest.warns(DatasetWarning, match=r"files are not compared with data\.where=players"):
-        prepared_data(experiment, [0, 1], [1])
+def test_a_player_that_reads_its_own_unscaled_images_has_a_finding():
+    data = two_files("uint8.npz", "float32.npz") | {"where": "players"}
+    assert not finding(data, [0], play={"runner": "ray"})
+    assert "in float32" in finding(data, [1], play={"runner": "ray"})
 
 
 @pytest.mark.parametrize("style", ["classes", "class_to_idx", "strings"])
@@ -200,6 +208,8 @@ def test_classes_of_test_rows_match_by_name(style, names):
     ("first", "second", "keys", "sections"),
     [
         (["elm", "oak"], TREES, {}, {}),
+        (["Elm", "Oak"], TREES, {}, {}),
+        (["ash", "elm"], ["fir", "oak"], {}, {}),
         (["ash", "fir", "oak"], ["elm", "oak"], {}, {}),
         (["ash", "elm"], ["fir", "oak"], {"classes": TREES}, BUDGET),
     ],
@@ -211,10 +221,8 @@ def test_classes_of_players_match_by_name(first, second, keys, sections):
         assert dataset.classes == 4
 
 
-@pytest.mark.parametrize(("names", "sections"), [(["Ash", "Elm"], {}), (["ash", "oak"], BUDGET)])
-def test_classes_that_must_not_be_renumbered_give_a_warning(names, sections):
-    with pytest.warns(DatasetWarning, match=r"number their classes differently: .* list all names in data\.classes"):
-        assert private_sets(two_sets(TREES, names), **sections)[1].labels.tolist() == [0, 1]
+def test_classes_that_must_not_be_renumbered_are_a_finding():
+    assert "different numbers" in finding(two_sets(TREES, ["ash", "oak"]), **BUDGET)
 
 
 def test_an_unknown_class_of_the_test_rows_gives_a_warning():
@@ -297,7 +305,7 @@ def test_new_files_on_another_scale_are_rescaled_or_refused(tmp_path):
         classify(run, tmp_path / "deep.npz", player=1)
 
 
-def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path):
+def test_test_rows_that_cannot_be_matched_are_a_finding(tmp_path):
     np.savez(tmp_path / "a.npz", x=PIXELS, label=LABELS + 1.0)
     np.savez(tmp_path / "b.npz", x=PIXELS, label=LABELS)
     data = {
@@ -309,5 +317,4 @@ def test_test_rows_that_cannot_be_matched_cause_a_warning(tmp_path):
     experiment = experiment_of(
         {"name": "e", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data | PLAIN}
     )
-    with pytest.warns(DatasetWarning, match="the labels 0, which no private row has"):
-        load_tests(experiment, range(3))
+    assert "the labels 0, which no private row has" in data_findings(experiment, prepared_data(experiment, range(3)))[0]

@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 
 from nashgossip import runners, topology
 from nashgossip.games import Dataset
-from nashgossip.games.data.checks.findings import findings_of
+from nashgossip.games.data.checks.findings import findings_in
 from nashgossip.games.data.errors import DatasetOptionError
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.data_view import view_data
@@ -155,10 +155,10 @@ def test_a_python_caller_is_told_of_an_assumed_regression(caplog):
         ({}, {"privacy": {"epsilon": 1, "secret": False}}),
     ],
 )
-def test_an_experiment_that_classifies_keeps_its_classes_with_a_warning(data, sections):
+def test_an_experiment_that_classifies_keeps_its_classes_with_a_finding(data, sections):
     found = prepared(saved("table", "ages", 18 + np.arange(240) % 60) | data, **sections)
     assert found.datasets[0].classes == 60
-    assert any("looks like an amount" in finding.message for finding in findings_of(found))
+    assert any("looks like an amount" in finding for finding in findings_in(found))
 
 
 @pytest.mark.parametrize("form", ["table", "arrays"])
@@ -187,7 +187,7 @@ def test_groups_stay_together_and_a_copy_of_the_target_is_found():
     frame.assign(street=np.arange(120) // 4, logged=np.log(frame.price)).to_csv("rows.csv", index=False)
     found = prepared({"file": "rows.csv", "group": "street", "test_share": 0.2})
     assert set(np.bincount(found.test_shares[0] // 4)) == {0, 4}
-    assert ["logged alone" in finding.message for finding in findings_of(found)] == [True]
+    assert ["logged alone" in finding for finding in findings_in(found)] == [True]
 
 
 def test_a_placeholder_is_a_missing_target():
@@ -196,13 +196,9 @@ def test_a_placeholder_is_a_missing_target():
     assert dataset.labelled.tolist() == (target > 0).tolist()
 
 
-def test_a_draft_writes_its_task_and_refuses_a_constant_target():
+def test_a_draft_writes_its_task():
     draft = draft_experiment(Path(saved("table", "rows", prices(150), "target")["file"]))
     assert draft.content["data"]["options"] == {"kinds": {"target": "real"}}
-    with pytest.raises(ExperimentError, match="same value in all rows"):
-        draft_experiment(
-            Path(saved("table", "flat", np.ones(90))["file"]), ["data.label=price", "data.options.kinds.price=real"]
-        )
 
 
 @pytest.mark.slow_after(1)

@@ -186,7 +186,7 @@ def test_tables_keep_their_units_and_one_may_lack_the_label():
     game = specs({"a": {"file": "a.csv"}, "b": {"file": "b.csv"}}, source="table", label="ill")
     assert [spec.parts[0]["level"].tolist() for spec in game.values()] == [[1.5, 2.5], [100.5, 300.5]]
     schema = {"columns": {"level": {"kind": "real", "bounds": [0, 400], "decimals": 1}}}
-    with pytest.raises(ValueError, match=r"'level' has the scale 0 ± 1 in a\.csv, but the scale 200 ± "):
+    with pytest.raises(ValueError, match=r"'level' has the scale 0 ± 1 in a\.csv, but 200 ± "):
         specs({"a": {"file": "a.csv"}, "b": {"file": "b.csv", "source": "table", "schema": schema}}, source="table")
 
 

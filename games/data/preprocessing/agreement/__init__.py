@@ -1,1 +1,0 @@
-"""Gives sources that were converted on their own the same classes, categories, kinds and scales."""

@@ -14,8 +14,8 @@ import numpy as np
 import torch
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.models.neural.classification.cnn import cnn
+from nashgossip.agents.models.neural.classification.predictor import TorchClassifier
 from nashgossip.agents.models.neural.latent_flow import LatentFlowModel
 from nashgossip.agents.models.protocol import limited_threads
 from nashgossip.games import Batch, load_dataset

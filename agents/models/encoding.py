@@ -65,12 +65,12 @@ class Encoding:
         self._rule = rule or standardising
         self._dtype = dtype
         self._maps: dict[str, Map] = {}
-        self._obstacle: str | None = None
+        self._has_budget: bool | None = None  # It is None unless `disable` has left rows to be checked.
 
     def fit(self, sources: Sequence[Source]) -> None:
         """Fixes the maps of the variables that have none yet. After `disable`, it only checks the first rows."""
         for name in self._names:
-            if name in self._maps and self._obstacle is None:
+            if name in self._maps and self._has_budget is None:
                 continue
             parts = [s.batch[name] for s in contributing(sources) if name in s.batch.space]
             if not parts:
@@ -78,15 +78,19 @@ class Encoding:
             shift, scale = self._rule(np.concatenate(parts))
             fitted = np.asarray(shift).tolist(), np.asarray(scale).tolist()
             if self._maps.setdefault(name, fitted) != fitted:
-                _warn_unscaled(name, self._obstacle)
-        self._obstacle = None
+                _report_unscaled(name, has_budget=self._has_budget)
+        self._has_budget = None
 
-    def disable(self, obstacle: str) -> None:
-        """Leaves all values unchanged from now on. `obstacle` completes the warning of values that need a map."""
+    def disable(self, *, has_budget: bool) -> None:
+        """Leaves all values unchanged from now on, for a privacy budget or else for an exchange of parameters.
+
+        Values that need a map raise `ValueError`. Under a budget they cause a warning instead, because whether a player
+        takes part must not depend on its private rows.
+        """
         if len(self._maps) < len(self._names):
-            self._obstacle = obstacle
+            self._has_budget = has_budget
         for name in self._changing:
-            _warn_unscaled(name, obstacle)
+            _report_unscaled(name, has_budget=has_budget)
         self.load(None)
 
     def encode(self, arrays: Arrays) -> Arrays:
@@ -244,15 +248,17 @@ def _valid(variable: Variable, values: NDArray[Any], rng: np.random.Generator | 
     return np.asarray(lower + (rng.random(clipped.shape) < clipped - lower))
 
 
-def _warn_unscaled(name: str, obstacle: str | None) -> None:
-    warn_caller(
-        f"the values of {name} are far from the range 0 to 1, and a network cannot rescale them {obstacle}, so it "
-        "will generate another scale; divide them by a public constant",
-        UserWarning,
+def _report_unscaled(name: str, *, has_budget: bool | None) -> None:
+    text = (
+        f"the values of {name} are far from the range 0 to 1, and a network cannot rescale them under a privacy budget "
+        "or if players exchange parameters, so it would generate another scale; divide them by a public constant"
     )
+    if not has_budget:
+        raise ValueError(text)
+    warn_caller(text, UserWarning)
 
 
-# --- the inputs of predictors -------------------------------------------------------------------------------------------
+# --- the inputs of predictors -----------------------------------------------------------------------------------------
 
 
 class Examples(NamedTuple):

@@ -23,9 +23,7 @@ from ..models.encoding import Inputs
 from ..models.ensemble.model import ensemble_for
 from ..models.exponential_family import ExponentialFamilyModel
 from ..models.protocol import HasClasses, HasCompletion, HasLogDensity, HasValues, Source, State, has_numeric_target
-from ..models.scikit_learn.classifier import SklearnClassifier
-from ..models.scikit_learn.predictor import SklearnPredictor
-from ..models.scikit_learn.regressor import SklearnRegressor
+from ..models.scikit_learn.predictor import SklearnClassifier, SklearnRegressor
 from ..models.seeding import seeded_result
 from ..models.texts.text_classifier import TextClassifier
 
@@ -158,8 +156,6 @@ def _require_trainable(model: PersonalModel, spec: PlayerSpec, received: list[Sp
         raise ValueError(f"{type(model).__name__} has no log-density and does not classify, so it cannot be scored")
     if spec.personal.class_weights == "equal" and label not in model.space.labels:
         raise ValueError("class_weights is 'equal', but the model has no class label; leave class_weights out")
-    if isinstance(model, SklearnPredictor):
-        model.check()
     if inputs_of(model) is not None or isinstance(model, HasCompletion):
         return
     for space in (*row_spaces(spec), *received):
@@ -219,8 +215,7 @@ def _wrapper_of(model: Any, space: Space, label: str | None) -> Callable[..., Pe
         return None
     is_numeric = has_numeric_target(space, label)
     if _is_network(model):
-        from ..models.neural.classification.classifier import TorchClassifier
-        from ..models.neural.classification.regressor import TorchRegressor
+        from ..models.neural.classification.predictor import TorchClassifier, TorchRegressor
 
         return TorchRegressor if is_numeric else TorchClassifier
     name = type(model).__name__

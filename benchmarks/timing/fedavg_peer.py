@@ -37,8 +37,8 @@ from unittest.mock import patch
 import numpy as np
 import torch
 
-from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.models.neural.classification.cnn import cnn
+from nashgossip.agents.models.neural.classification.predictor import TorchClassifier
 from nashgossip.games import Batch
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.measurements import build_measurements

@@ -92,10 +92,7 @@ def measure_personal(
 
 
 def _trained(player: Player, *, alone: bool = False, played: object = None) -> GenerativeModel:
-    model = train_personal(player, alone=alone, played=played)
-    if isinstance(model, SklearnPredictor):  # Scores and gains use the same rows.
-        model.cache_predictions()
-    return cast("GenerativeModel", model)
+    return cast("GenerativeModel", train_personal(player, alone=alone, played=played))
 
 
 def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None:

@@ -183,7 +183,7 @@ def describe_player(spec: PlayerSpec) -> Description:
     return replace(describe(spec.traits.model_class), classifies=spec.traits.classifies)
 
 
-# --- what recommendations read from a game ------------------------------------------------------------------------------
+# --- what recommendations read from a game ----------------------------------------------------------------------------
 
 
 def class_count(spec: PlayerSpec) -> int:

@@ -11,9 +11,8 @@ from numpy.typing import ArrayLike, NDArray
 from torch import Tensor, nn
 
 from ....topology._support.cache import user_cache
-from ..protocol import State
-from .steps import as_arrays, load_arrays, use_threads
-from .tensors import initial_weights
+from ..seeding import seeded_globals
+from .steps import use_threads
 
 _BATCH, _RATE = 64, 4e-3
 
@@ -90,7 +89,7 @@ class Judge:
         use_threads(1)
         order = np.random.default_rng(seed).permutation(len(pictures))
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
-        with initial_weights(seed):
+        with seeded_globals(seed):
             network = _Network(pictures.shape[1], pictures.shape[2], classes)
         network.centre.fill_(float(pictures[kept].mean(dtype=np.float64)))
         network.spread.fill_(float(pictures[kept].std(dtype=np.float64)) or 1.0)
@@ -147,24 +146,6 @@ class Judge:
     def features(self, images: ArrayLike) -> NDArray[np.float32]:
         """Returns the activations of the last hidden layer, `[n, 64]`. Images are compared by these activations."""
         return self._chunked(images, self._network.features)
-
-    def state(self) -> State:
-        """Returns the weights, sizes and accuracy, as plain arrays and numbers."""
-        network = self._network
-        sizes = {"rows": network.size[0], "columns": network.size[1], "classes": network.classes}
-        return {"module": as_arrays(network), **sizes, "accuracy": self.accuracy}
-
-    @classmethod
-    def load(cls, state: State) -> "Judge":
-        """Restores a classifier from its `state()`.
-
-        Raises:
-            ArchitectureError: the weights belong to a different network.
-        """
-        with initial_weights(0):
-            network = _Network(int(state["rows"]), int(state["columns"]), int(state["classes"]))
-        load_arrays(network, state["module"])
-        return cls(network, float(state["accuracy"]))
 
     def _chunked(self, images: ArrayLike, network: Callable[[Tensor], Tensor]) -> NDArray[np.float32]:
         pictures = _check_images(images)

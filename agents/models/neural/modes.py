@@ -26,17 +26,18 @@ class TrainingMode:
         model_class: the class whose methods call the network.
 
     Attributes:
-        stackable: False if a layer is random or keeps running statistics, neither of which a `Stack` supports.
-        runs_users_code: whether the model or a layer has a class of which nothing is known.
+        stackable: False if the network may be random or have side effects, neither of which a `Stack` supports.
+        runs_users_code: whether the model or a layer has a class or a hook of which nothing is known.
     """
 
     def __init__(self, network: nn.Module, model_class: type) -> None:
         self._layers = [layer for layer in network.modules() if layer.training]
-        random = any(isinstance(layer, _RANDOM_LAYERS) for layer in self._layers)
         classes = [model_class, *map(type, network.modules())]
-        self.runs_users_code = not all(one.__module__.startswith(_KNOWN_PACKAGES) for one in classes)
-        self._may_be_random = random or self.runs_users_code
-        self.stackable = not random and not any(getattr(each, "track_running_stats", False) for each in self._layers)
+        has_hooks = any(layer._forward_hooks or layer._forward_pre_hooks for layer in network.modules())
+        self.runs_users_code = has_hooks or not all(one.__module__.startswith(_KNOWN_PACKAGES) for one in classes)
+        self._may_be_random = self.runs_users_code or any(isinstance(layer, _RANDOM_LAYERS) for layer in self._layers)
+        keeps_statistics = any(getattr(layer, "track_running_stats", False) for layer in self._layers)
+        self.stackable = not self._may_be_random and not keeps_statistics
         _set_mode(self._layers, False)
 
     def enabled(self) -> AbstractContextManager[None]:
@@ -51,6 +52,45 @@ class TrainingMode:
         if not self._may_be_random:
             return nullcontext()
         return seeded_globals(seed_of(stream.initial_seed()))
+
+
+@final
+class ModeSwitch:
+    """Keeps a user's plain network in evaluation mode, and calls its own method `train` around gradient steps.
+
+    Two kinds of parts stay in evaluation mode if they arrive in it: a part whose parameters are all frozen, and a
+    single layer whose parent is in training mode. Other parts are trained in training mode, because loaders of
+    pretrained weights return whole networks in evaluation mode.
+
+    Raises:
+        ValueError: the method `train` does not set the mode.
+    """
+
+    def __init__(self, network: nn.Module) -> None:
+        self.network = network
+        self._fixed = list(_fixed_parts(network))
+        refusal = ValueError(
+            f"{type(network).__name__}.train(False) does not switch to evaluation mode; if the method train of a "
+            "module is a training loop, give it another name"
+        )
+        network.training = True
+        try:
+            network.train(False)
+        except Exception as error:
+            raise refusal from error
+        if network.training:
+            raise refusal
+
+    @contextmanager
+    def training(self) -> Iterator[None]:
+        """Puts the network in training mode within the block."""
+        self.network.train(True)
+        for part in self._fixed:
+            part.train(False)
+        try:
+            yield
+        finally:
+            self.network.train(False)
 
 
 @contextmanager
@@ -78,3 +118,14 @@ def _switched(layers: Sequence[nn.Module], training: bool) -> Iterator[None]:
 def _set_mode(layers: Sequence[nn.Module], training: bool) -> None:
     for layer in layers:
         layer.training = training  # `train()` would also switch its children.
+
+
+def _fixed_parts(parent: nn.Module) -> Iterator[nn.Module]:
+    for part in parent.children():
+        in_evaluation_mode = not any(layer.training for layer in part.modules())
+        trainable = {parameter.requires_grad for parameter in part.parameters()}
+        singled_out = parent.training and not list(part.children())
+        if in_evaluation_mode and (trainable == {False} or singled_out):
+            yield part
+        else:
+            yield from _fixed_parts(part)

@@ -1,6 +1,5 @@
 """Trains or samples several instances of a `TorchModel` as one stacked network."""
 
-import logging
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -12,17 +11,10 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 from ....topology._support.machine_limits import usable_cpus
-from ..protocol import ModelError, Source
+from ..protocol import Source
 from ..sampling import minibatches
-from .adapting.settings import INTERNAL
-from .adapting.side_effects import is_pure
 from .steps import LossError, SourceRows, use_threads
 from .tensors import Rows, Stack, TorchStream, joined, length, to_batch, torch_stream
-
-_LOG = logging.getLogger(__name__)
-
-ALONE: set[type] = set()
-"""The model classes for which stacking has failed, and which are therefore called separately."""
 
 _LEAST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""
@@ -53,29 +45,13 @@ def run_in_stacks(method: str, models: Sequence[_Model], requests: _Requests) ->
     """Divides models of one kind into stacks, and runs these. The result is as for `run_stacked`."""
     if len(models) < _LEAST:
         return [None] * len(models)
-    first = models[0]
-    # In a stack, a side effect would be lost, or would reach the wrong player.
-    if first._mode.runs_users_code and not is_pure(first, partial(_rehearse, first, method, requests[0]), INTERNAL):
-        ALONE.add(type(first))
-        return [None] * len(models)
     # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
-    workers = usable_cpus() if first.device.type == "cpu" else 1
+    workers = usable_cpus() if models[0].device.type == "cpu" else 1
     size = min(_STACKED, -(-len(models) // workers))
     begins = range(0, len(models), size)
     with ThreadPoolExecutor(workers) as pool:
         parts = pool.map(lambda k: run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
         return [answer for answers in parts for answer in answers]
-
-
-def _rehearse(model: _Model, method: str, request: tuple[Any, ...], stream: torch.Generator) -> None:
-    """Calls the code that a stack would run for a request, with one minibatch and without a gradient step."""
-    if method != "learn":
-        model.draw(max(request[0], 1), stream)
-        return
-    (picks,) = minibatches(request[0], model.batch, 1, np.random.default_rng(0))
-    with model._mode.enabled():
-        for each in model.losses(model._minibatch(request[0], picks), stream):
-            each.loss(each.rows)
 
 
 def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
@@ -84,20 +60,14 @@ def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> l
     Returns the result of each model in a tuple of length one. If the stacked call fails, it returns None for each
     model, and the models must be called separately.
     """
-    first, before = models[0], [rng.bit_generator.state for _, rng in requests]
+    before = [rng.bit_generator.state for _, rng in requests]
     use_threads(1)
-    first._stands_for_others = True
     try:
         return _learn_stacked(models, requests) if method == "learn" else _generate_stacked(models, requests)
-    except Exception as error:  # each model is then called separately, and reports its own error
+    except Exception:  # each model is then called separately, and reports its own error
         for (_, rng), state in zip(requests, before, strict=True):
             rng.bit_generator.state = state
-        if not isinstance(error, LossError | ModelError):  # a `ModelError` comes from the sender's model
-            ALONE.add(type(first))
-            _LOG.info("%s cannot be stacked: %s: %s", type(first).__name__, type(error).__name__, error)
         return [None] * len(models)
-    finally:
-        first._stands_for_others = False
 
 
 def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
@@ -128,7 +98,7 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[
             total += loss.detach()
             stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)
     if not (bool(total.isfinite()) and stack.is_finite()):
-        raise first._trainer.lost("the loss of a player is not finite", steps)
+        raise LossError("the loss of a player is not finite")
     stack.write()
     for trainer in trainers:
         trainer.steps += steps

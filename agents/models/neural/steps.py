@@ -178,10 +178,6 @@ class Trainer:
         since = step if restart is None or step < restart else step - restart
         return rate if decay is None else rate / (1 + since / decay)
 
-    def lost(self, what: str, steps: int) -> LossError:
-        """Returns the `LossError` for steps that led to a non-finite value."""
-        return _loss_error(f"{what} within {steps} steps after step {self.steps}")
-
     def _descend(self, losses: Callable[[int], Tensor | Iterator[Tensor]], k: int) -> Tensor:
         self.optimizer.param_groups[0]["lr"] = self.rate_at(self.steps + k)
         self.optimizer.zero_grad()

@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, TypeAlias, TypeVar, cast, final
@@ -17,7 +16,6 @@ from ....games import Batch, Space, Variable
 from ....games.messages.stratified import Stratified
 from ....topology._support.values.mappings import by_key
 from ..encoding import Encoding
-from ..seeding import seeded_globals
 
 # --- rows -------------------------------------------------------------------------------------------------------------
 
@@ -107,24 +105,6 @@ def perceptron(*widths: int, activation: Callable[[], nn.Module] = nn.SiLU) -> n
 def pixel_log_sigma(image: Variable) -> nn.Parameter | None:
     """Returns a trainable log σ for Gaussian pixels, or None for Bernoulli pixels."""
     return None if image.kind == "binary" else nn.Parameter(torch.tensor(math.log(0.3)))
-
-
-@contextmanager
-def initial_weights(seed: int) -> Iterator[None]:
-    """Seeds the initial weights of the networks that are created on the CPU inside this block.
-
-    Torch layers are initialised from the global generator, and cannot be given another generator. The block seeds that
-    generator and restores it afterwards, so that other code is not affected.
-
-    >>> with initial_weights(3):
-    ...     first = torch.nn.Linear(2, 2)
-    >>> with initial_weights(3):
-    ...     second = torch.nn.Linear(2, 2)
-    >>> bool((first.weight == second.weight).all())
-    True
-    """
-    with seeded_globals(seed):
-        yield
 
 
 # --- random numbers ---------------------------------------------------------------------------------------------------

@@ -19,17 +19,18 @@ from torch import Tensor, nn
 from ....games import Batch, Privacy, Space
 from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
+from ....topology._support.values.mappings import without
 from ..accounting import PrivacyPlan
 from ..encoding import Encoding
 from ..protocol import Source, State, require_at_least
 from ..sampling import PrivateMinibatches, minibatches
 from ..schedule_accounting import ScheduleAccountant, StepAccountant, dp_sgd_accountant
+from ..seeding import seeded_globals
 from .adapting.attributes import Path, Snapshot
-from .adapting.settings import INTERNAL, gradient_settings, stacking_settings
 from .adapting.side_effects import require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
-from .stacking import ALONE, run_in_stacks
+from .stacking import run_in_stacks
 from .steps import (
     MemoryLimitError,
     PrivateSteps,
@@ -40,9 +41,18 @@ from .steps import (
     learned_tensors,
     use_threads,
 )
-from .tensors import Rows, TorchStream, as_array, initial_weights, to_batch, torch_stream
+from .tensors import Rows, TorchStream, as_array, to_batch, torch_stream
 
 Net = TypeVar("Net", bound=nn.Module)
+
+_INTERNAL = {
+    *("accountant", "_mode", "_trainer", "_private", "_query", "_requested_device", "_row_encoding"),
+    *("_stacking_key", "_untrained_values", "_harmless_paths"),
+}
+"""The attributes of `TorchModel` that are neither settings of a model nor changed by its subclass."""
+
+_COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
+"""The types of the attributes that count as settings."""
 
 
 class TorchModel(ABC, Generic[Net]):
@@ -59,9 +69,6 @@ class TorchModel(ABC, Generic[Net]):
 
     `state` also holds the frozen parameters and the attributes that training has changed, such as averaged weights. To
     find them, the model keeps a copy of their initial values. Modules must exist before training.
-
-    Eight or more models with the same architecture and attributes in one process train as one batched computation, if
-    they implement `draw` and have no privacy budget, dropout, batch normalisation or side effects.
 
     Arguments:
         space: the variables.
@@ -171,8 +178,7 @@ class TorchModel(ABC, Generic[Net]):
         self.device, self._requested_device = choose_device(device), str(device)
         self.batch, self.chunk = batch, chunk
         self.threads, self._steps, self._warmup = threads, steps, warmup
-        self._stands_for_others = False
-        with initial_weights(seed):
+        with seeded_globals(seed):
             self.network = make()
         self.network.to(self.device)
         self._trainer = Trainer(self.network, rate, decay, restart_at)
@@ -187,7 +193,7 @@ class TorchModel(ABC, Generic[Net]):
             with self._mode.enabled():
                 self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
             with suppress(AttributeError):  # A subclass may set attributes later. `learn` then detects the fault.
-                require_rows_apart(self, self._trial_losses, INTERNAL)
+                require_rows_apart(self, self._trial_losses, _INTERNAL)
 
     @abstractmethod
     def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
@@ -196,7 +202,7 @@ class TorchModel(ABC, Generic[Net]):
         Arguments:
             minibatch: the rows of each source.
             stream: the random stream, for `tensors.uniform` and `tensors.normal`. A model may also pass the stream
-                directly to torch, but then cannot be stacked with other models for batched training.
+                directly to torch.
         """
 
     def draw(self, n: int, stream: TorchStream) -> Rows:
@@ -204,10 +210,6 @@ class TorchModel(ABC, Generic[Net]):
 
         Floats are clipped to the range of their variable, and are valid for discrete variables too. A bit is sampled
         with the given probability, a count is rounded up or down at random, and a category is rounded.
-
-        A model that implements this method can be stacked with other models of its kind, so that they all run as one
-        batched network. It is not stacked if it overrides `generate`, or if a trial of `losses` or `draw` shows a side
-        effect.
         """
         raise NotImplementedError(f"{type(self).__name__} needs a method `draw` or `generate`")
 
@@ -234,14 +236,7 @@ class TorchModel(ABC, Generic[Net]):
 
     @property
     def steps(self) -> int:
-        """The number of gradient steps taken so far.
-
-        Raises:
-            RuntimeError: the property is read inside `losses` or `draw` while several models run as one stacked
-                network. Their step counts may differ, so the models are then called separately.
-        """
-        if self._stands_for_others:
-            raise RuntimeError("models that are computed at once have no common number of steps")
+        """The number of gradient steps taken so far."""
         return self._trainer.steps
 
     def planned_steps(self, moves: int) -> int | None:
@@ -268,7 +263,7 @@ class TorchModel(ABC, Generic[Net]):
         before = self._other_state()
         try:
             if self.accountant is not None:
-                self._row_encoding.disable("under a privacy budget")
+                self._row_encoding.disable(has_budget=True)
             self._row_encoding.fit(sources)
             if self._private is not None and self.accountant is not None and any(source.own for source in sources):
                 self._learn_privately(self._private, sources, rng)
@@ -293,7 +288,7 @@ class TorchModel(ABC, Generic[Net]):
             self._train(losses, steps, stream)
             return
         before = self._trainer.state()  # a failed call would otherwise restore only the initial weights
-        self._untrained_values.undo(self)
+        self._untrained_values.undo()
         self._trainer.load(self._first)
         try:
             self._train(losses, steps, stream)
@@ -312,7 +307,7 @@ class TorchModel(ABC, Generic[Net]):
 
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
         """Sets the parameters, given in the form that `get_parameters` returns."""
-        self._row_encoding.disable("if players exchange parameters")  # Each player would have other units.
+        self._row_encoding.disable(has_budget=self.accountant is not None)  # Each player would have other units.
         own = learned_tensors(self.network)  # its tensors share memory with the network
         with torch.no_grad():
             for name, values in parameters.items():
@@ -346,24 +341,27 @@ class TorchModel(ABC, Generic[Net]):
 
     @property
     def kind(self) -> Hashable:
-        """The key by which model calls are batched. Models with equal keys can run as one stacked network.
+        """The key by which model calls are batched. Eight or more models with equal keys run as one stacked network.
 
-        Keys are equal if the models have the same settings and the same network shape, and will take the same number of
-        steps in their next call of `learn`.
-
-        A key of None disables stacking. The key is None if the model has a privacy budget, uses `epochs` or lacks
-        `draw`. It is also None if the model has dropout, batch normalisation or attributes that cannot be compared, or
-        if stacking has failed before for its class.
+        Keys are equal if the models have the same settings and the same network, and will take the same number of
+        steps in their next call of `learn`. Only built-in networks that implement `draw` are stacked, and only without
+        a privacy budget, `epochs` and `anew`. The key of other models is None.
         """
-        mine = type(self)
-        stackable = mine.draw is not TorchModel.draw and mine.generate is TorchModel.generate and mine not in ALONE
-        if not stackable or self.accountant is not None or self._epochs is not None or self._settings is None:
+        if self.accountant is not None or self._stacking_key is None:
             return None
-        return type(self), self._settings, self._next_steps
+        return self._stacking_key, self._next_steps
 
     @cached_property
-    def _settings(self) -> Hashable:
-        return stacking_settings(self)
+    def _stacking_key(self) -> Hashable:
+        has_usual_steps = self._epochs is None and self._first is None
+        if not (self._mode.stackable and has_usual_steps and type(self).generate is TorchModel.generate):
+            return None
+        trainable = tuple((p.shape, p.requires_grad) for p in self.network.parameters())
+        return type(self), tuple(self._plain_settings().items()), repr(self.network), trainable, self._trainer.pace
+
+    def _plain_settings(self) -> dict[str, Any]:
+        attributes = without(vars(self), *_INTERNAL)
+        return {name: value for name, value in attributes.items() if isinstance(value, _COMPARED)}
 
     @final
     def at_once(
@@ -389,12 +387,12 @@ class TorchModel(ABC, Generic[Net]):
         """The values that the trainer does not store, from before the first training or loading."""
         if self._private is not None:
             _ = self._query  # It is fixed now too, so that a restored model draws the same noise.
-        ignored = {*INTERNAL, "_first", *(f"network.{name}" for name in learned_tensors(self.network))}
+        ignored = {*_INTERNAL, "_first", *(f"network.{name}" for name in learned_tensors(self.network))}
         return Snapshot(self, ignored | set(vars(self)) if self._changes_only_by_gradients else ignored)
 
     def _other_state(self) -> State:
         """Returns the parts of the state that the trainer and the accountant lack. Empty parts are left out."""
-        attributes = self._untrained_values.saved_changes(self, self._may_store)
+        attributes = self._untrained_values.saved_changes(self._may_store)
         parts = {"attributes": attributes, "scales": self._row_encoding.state()}
         return {name: part for name, part in parts.items() if part}
 
@@ -406,14 +404,14 @@ class TorchModel(ABC, Generic[Net]):
         return isinstance(owner, nn.Module) and ".".join(path[1:]) in owner.state_dict()
 
     def _load_other_state(self, state: State) -> None:
-        self._untrained_values.load_changes(self, state.get("attributes", ()), self._may_store)
+        self._untrained_values.load_changes(state.get("attributes", ()))
         # A trained model without scales has learned the unchanged values.
         self._row_encoding.load(state.get("scales", None if state.get("steps") else {}))
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
         if self._harmless_paths is None and self._mode.runs_users_code:
-            self._harmless_paths = require_no_side_channel(self, self._trial_losses, INTERNAL)
+            self._harmless_paths = require_no_side_channel(self, self._trial_losses, _INTERNAL)
         filled = PrivateMinibatches(sources, self.batch, private.accountant.max_rate)
         coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trainer.state()))
         steps = private.accountant.affordable(filled.rate, self._steps)
@@ -430,7 +428,11 @@ class TorchModel(ABC, Generic[Net]):
 
     @cached_property
     def _query(self) -> object:
-        return gradient_settings(self)
+        """The settings that determine the gradients of the private rows, given the weights of the network."""
+        settings = without(self._plain_settings(), "chunk", "device", "threads")
+        layers = [(name, type(layer).__name__, layer.extra_repr()) for name, layer in self.network.named_modules()]
+        implementation = next(base for base in type(self).__mro__ if not _is_empty(base))
+        return implementation.__name__, settings, layers, self._trainer.pace
 
     def _minibatch(
         self, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], *, expected: int = 0
@@ -460,3 +462,9 @@ class TorchModel(ABC, Generic[Net]):
         minibatch = self._minibatch([Source(rows, 1.0, own=True)], [np.arange(len(rows))], expected=len(rows))
         with self._mode.enabled():
             yield from self.losses(minibatch, stream)
+
+
+def _is_empty(model_class: type) -> bool:
+    """Returns whether a class has only one base class, and only the members that Python gives to every class."""
+    members = [name for name in vars(model_class) if name == "__init__" or not name.startswith(("__", "_abc_"))]
+    return not members and len(model_class.__bases__) == 1

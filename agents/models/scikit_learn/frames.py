@@ -10,22 +10,19 @@ from ....games import Batch, Space
 from ....games.data.preprocessing.columns.source_types import categories_of, source_cells, with_number_type
 from ....games.metadata.columns import Column, column_of, has_plain_numbers
 from ....games.metadata.grid import PRESENT
+from ....topology._support.phrases import abridged
 from ..protocol import Array
+from .parameters import Expectations
 
 
 @dataclass(frozen=True)
 class Layout:
-    """The columns of a frame. A column without a variable keeps the others in their places, and is constant.
+    """The columns of a frame. A column without a variable is constant.
 
     Between batches and frames, rows are a matrix of values, `[n, columns]`, with NaN for a missing value.
     """
 
     columns: tuple[Column, ...]
-
-    @property
-    def names(self) -> list[str]:
-        """The names of the columns."""
-        return [column.name for column in self.columns]
 
     def values(self, batches: Sequence[Batch]) -> Array:
         """Returns the matrix of the rows of all batches."""
@@ -69,29 +66,37 @@ class Layout:
         return typical
 
 
-def layouts_of(space: Space, label: str, columns: Sequence[Column], *, by_position: bool) -> list[Layout]:
-    """Returns the frames that an estimator may have been written for, the most likely first.
+def layout_for(expected: Expectations, space: Space, label: str, columns: Sequence[Column]) -> Layout | None:
+    """Returns the frame that an estimator gets, or None if the rows are no table, because a variable is an array.
 
-    None of them has the label. They differ in the columns that the model cannot use. The result is empty if the rows
-    are no table, because a variable is an array.
+    The frame lacks the label. Of the columns that the model cannot use, it has those that the estimator drops by name.
 
     Arguments:
+        expected: what the estimator expects.
         space, label: the variables of the model, and its class variable.
         columns: the columns of the user's table. Without them, each variable is a column.
-        by_position: whether the estimator selects columns by position.
+
+    Raises:
+        ValueError: the estimator uses a column that the model lacks, or such a column makes its positions ambiguous.
     """
     variables = [v for v in space if v.name != label and v.gap_of is None]
     if any(v.shape for v in variables):
-        return []
+        return None
     described = {column.variable for column in columns}
     table = [c if c.variable in space else replace(c, variable=None) for c in columns if c.variable != label]
     table += [Column(v.name, v.name, v.kind) for v in variables if v.name not in described]
-    usable = [column for column in table if column.variable is not None]
-    # The user knows of dropped columns and of the player column, but does not expect an identifier to be left out.
-    expected = [column for column in table if column.kind not in ("dropped", "player")]
-    without_player = [column for column in table if column.kind != "player"]
-    ordered = (expected, without_player, table, usable) if by_position else (usable, table)
-    return [Layout(one) for one in dict.fromkeys(map(tuple, ordered))]
+    lacking = [column.name for column in table if column.variable is None]
+    if used := expected.used.intersection(lacking):
+        raise ValueError(
+            f"the estimator selects the column {min(used)}, which the personal model does not have; `nashgossip data` "
+            "shows why a column is left out"
+        )
+    if expected.by_position and any(column.variable is None for column in table[: len(table) - len(lacking)]):
+        raise ValueError(
+            f"the estimator selects columns by position, but it is unclear whether these count {abridged(lacking, 6)}, "
+            "which the personal model does not have; select the columns by name"
+        )
+    return Layout(tuple(column for column in table if column.variable is not None or column.name in expected.named))
 
 
 def labels_of(space: Space, label: str, columns: Sequence[Column]) -> list[Any] | None:

@@ -22,7 +22,7 @@ class Expectations:
         uses_missing: whether it makes features of which values are missing, which the one-hot matrix does not show.
         has_pipeline: whether it contains a pipeline, to which a meta-estimator cannot pass weights.
         by_position: whether it selects any column by its position.
-        columns: the names of the columns that it selects and uses.
+        named, used: the names of the columns that it selects, and of those among them that it does not drop.
         labels: the labels that it names, as in `class_weight` and `pos_label`, or to which it was fitted and frozen.
         has_positive_class: whether it has a positive class, which by default is the last one in sorted order.
     """
@@ -31,7 +31,8 @@ class Expectations:
     uses_missing: bool
     has_pipeline: bool
     by_position: bool
-    columns: frozenset[str]
+    named: frozenset[str]
+    used: frozenset[str]
     labels: frozenset[Any]
     has_positive_class: bool
 
@@ -61,7 +62,8 @@ def expectations_of(estimator: Any) -> Expectations:
         uses_missing=adds_indicators or any(isinstance(one, MissingIndicator) for one in estimators),
         has_pipeline=any(isinstance(one, Pipeline) for one in estimators),
         by_position=any(not isinstance(key, str) and not callable(key) for key in keys),
-        columns=frozenset(key for key in used_keys if isinstance(key, str)),
+        named=frozenset(key for key in keys if isinstance(key, str)),
+        used=frozenset(key for key in used_keys if isinstance(key, str)),
         labels=frozenset(label for name, value in parameters for label in _labels(name, value)),
         has_positive_class=any(name == "pos_label" for name, _ in parameters),
     )

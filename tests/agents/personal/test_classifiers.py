@@ -13,9 +13,9 @@ from torch import nn
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.encoding import Inputs
-from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
 from nashgossip.agents.models.neural.classification.cnn import cnn
-from nashgossip.agents.models.scikit_learn.classifier import SklearnClassifier
+from nashgossip.agents.models.neural.classification.predictor import TorchClassifier
+from nashgossip.agents.models.scikit_learn.predictor import SklearnClassifier
 from nashgossip.games import Space, Variable
 
 LABEL = Variable("c", "categorical", categories=3)

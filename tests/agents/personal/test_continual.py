@@ -13,7 +13,7 @@ from torch import nn
 from nashgossip import Game, attach_alpha, play, run_experiment
 from nashgossip.agents import LowRankMixtureModel, Source, blueprints
 from nashgossip.agents.models.neural.classification.averaged_network import AveragedNetwork
-from nashgossip.agents.models.neural.classification.classifier import TorchClassifier
+from nashgossip.agents.models.neural.classification.predictor import TorchClassifier
 from nashgossip.agents.personal.training import train_personal
 from nashgossip.games import GameError, Gossip, Personal, Privacy
 from nashgossip.runners import Duration, Link, Measurements, Network, Virtual, load_personal, rounds, virtual

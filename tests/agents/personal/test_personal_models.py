@@ -202,7 +202,7 @@ def test_ray_trains_the_same_models_as_rounds():
     [
         (
             partial(network, classes=5),
-            "returns the shape [3, 5] for a batch of the shape [3, 1, 4, 4], expected [3, 3]",
+            "has the shapes [[3, 5]], expected exactly one of [3, 3]",
         ),
         (nn.Conv2d(3, 3, 4), "the network fails on a float32 batch of the shape [3, 1, 4, 4] (RuntimeError"),
         (network(3).requires_grad_(False), "the network has no trainable parameter"),
@@ -218,7 +218,7 @@ def test_ray_trains_the_same_models_as_rounds():
 )
 def test_unusable_model_is_refused_before_play(personal, message):
     with pytest.raises(GameError, match=f"the personal model of player 0 cannot be used: .*{re.escape(message)}"):
-        next(rounds(game_with(personal), seed=0, moves=1))
+        played(game_with(personal))
 
 
 def test_invalid_specifications_are_refused():

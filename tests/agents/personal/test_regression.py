@@ -105,23 +105,16 @@ def test_both_gains_are_a_paired_t_test_of_the_squared_errors() -> None:
         assert [gain.verdict for gain in compare(played, alone, [test], "test", "price").measured] == [verdict] * 2
 
 
-def test_scoring_repeats_no_fit_and_no_prediction() -> None:
-    calls = []
+def test_scoring_repeats_no_fit() -> None:
+    fits = []
 
     class Counting(Ridge):  # type: ignore[misc]
         def fit(self, X: Any, y: Any) -> Any:
-            calls.append("fit")
+            fits.append(len(y))
             return super().fit(X, y)
 
-        def predict(self, X: Any) -> Any:
-            calls.append(f"{len(X)} rows")
-            return super().predict(X)
-
-    game = two_towns(Personal(Counting(), label="price"))
-    play(game, moves=1)
-    assert calls.count("fit") == 1 + 2 * 2  # the trial, and each player with and without the exchange
-    play(game, moves=1, measurements=Measurements(test=houses(77, 9), label="price"))
-    assert calls.count("77 rows") == 2 * 2
+    play(two_towns(Personal(Counting(), label="price")), moves=1)
+    assert len(fits) == 1 + 2 * 2  # the trial, and each player with and without the exchange
 
 
 def test_a_constant_target_is_predicted_and_has_no_r2() -> None:
@@ -167,7 +160,7 @@ def test_a_network_needs_one_output_in_either_shape() -> None:
     layer = nn.Linear(3, 1)
     column, flat = (fitted(network, rows, steps=5) for network in (layer, nn.Sequential(layer, nn.Flatten(0))))
     assert column.predict_values(rows) == pytest.approx(flat.predict_values(rows))
-    with pytest.raises(ValueError, match="one output for the numeric target price"):
+    with pytest.raises(ValueError, match="one for a numeric target"):
         fitted(nn.Linear(3, 2), rows)
     with pytest.raises(ValueError, match="label_smoothing"):
         fitted(layer, rows, label_smoothing=0.1)

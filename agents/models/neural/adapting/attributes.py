@@ -2,7 +2,7 @@
 
 import copy
 from collections import deque
-from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FunctionType
@@ -12,9 +12,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from .....topology._support.ignored import warn_caller
 from .....topology._support.user_code.ownership import is_users
-from .....topology._support.values.mappings import without
 from ....plugin_state import decode, encode
 from ...protocol import State
 from ..steps import ArchitectureError
@@ -22,9 +20,6 @@ from ..tensors import as_array
 
 Path: TypeAlias = tuple[str, ...]
 """The attribute names, keys and indices that lead from a model to a value."""
-
-_REGISTERS = ("_parameters", "_buffers", "_modules")
-"""The dictionaries in which a module keeps attributes apart from its `__dict__`."""
 
 _OF_EVERY_MODULE = frozenset(vars(nn.Module()))
 
@@ -34,6 +29,9 @@ _CONTAINERS = (dict, list, tuple, deque, set)
 
 _HOLDING_VALUES = ("types", "torch.distributions", "sklearn")
 """The libraries whose objects are followed. Those of others, such as loggers, lead to the state of the process."""
+
+_NEW = (object(), ())
+"""The record of a path that a snapshot does not have."""
 
 
 class _Slot(NamedTuple):
@@ -54,165 +52,144 @@ class Snapshot:
     single tensors on the CPU.
 
     Arguments:
-        model: an object with the attribute `network`.
+        model: an object with the attributes `network` and `device`.
         ignored: the dotted paths that are left out, such as `network.layer.weight`.
         saves_constants: whether `saved_changes` includes the tensors and arrays that have not changed.
     """
 
     def __init__(self, model: Any, ignored: Container[str], *, saves_constants: bool = False) -> None:
+        self._model = model
         self._ignored = ignored
-        self._saves_constants = saves_constants
-        self._objects: dict[Path, Any] = {}
-        self._copies: dict[Path, Any] = {}
+        self._always_saved = (Tensor, np.ndarray) if saves_constants else ()
         self._adopted: set[Path] = set()
-        for path, slot in self._slots(model).items():
-            self._record(path, slot.value)
+        # Each path has its object, and a copy of the content of that object.
+        self._records = {path: (slot.value, _copied(slot.value)) for path, slot in self._slots().items()}
 
-    def adopt(self, model: Any) -> bool:
+    def adopt(self) -> bool:
         """Adds the parameters, layers and other objects that the model has created since, and returns whether it has.
 
         Their values are always saved. A model that loads them must have created and adopted such objects too.
         """
-        created = {path for path, slot in self._changed_slots(model).items() if self._is_created(path, slot.value)}
-        for path, slot in self._slots(model).items():
-            if path in created or _is_within(path, created):
-                self._record(path, slot.value)
+        created = self._outermost(self._is_created)
+        for path, slot in self._slots().items():
+            if _is_within(path, created):
+                self._records[path] = slot.value, _copied(slot.value)
                 self._adopted.add(path)
         return bool(created)
 
-    def changes(self, model: Any) -> list[Path]:
+    def changes(self) -> set[Path]:
         """Returns the paths of the values and objects that are new or have changed since the snapshot."""
-        return list(self._changed_slots(model))
+        return set(self._outermost(self._has_changed))
 
-    def undo(self, model: Any, *, kept: Container[Path] = ()) -> None:
+    def undo(self, *, kept: Container[Path] = ()) -> None:
         """Gives the model the values of the snapshot again, apart from those at the paths `kept`."""
-        for path, (holder, key, _, _) in self._changed_slots(model).items():
-            if path in kept:
-                continue
-            if path not in self._objects:
+        changed = {path: slot for path, slot in self._outermost(self._has_changed).items() if path not in kept}
+        for path, (holder, key, _, _) in changed.items():
+            if path not in self._records:
                 del holder[key]
-                continue
-            if not isinstance(holder, tuple):
-                holder[key] = self._objects[path]
-            # A replaced container may have had its members changed in place before.
-            for inner in (one for one in self._copies if one[: len(path)] == path):
-                if self._has_changed(inner, self._objects[inner]):
-                    _fill(self._objects[inner], self._copies[inner])
+            elif not isinstance(holder, tuple):
+                holder[key] = self._records[path][0]
+        for path, (original, content) in self._records.items():
+            if content is not None and _is_within(path, changed) and self._has_changed(path, original):
+                _fill(original, content)
 
-    def saved_changes(self, model: Any, may_store: Callable[[Path], bool]) -> list[State]:
-        """Returns the changes since the snapshot as plain values, and warns of those that are left out."""
-        saved, lost = self._encoded_changes(model, may_store)
-        if lost:
-            warn_caller(
-                f"stored runs and checkpoints lack the attribute {'.'.join(lost[0])} of {type(model).__name__}, which "
-                "training has changed. They can hold neither a new object nor, under a privacy budget, values that may "
-                "depend on private rows; if the model needs it, make it a part of the network",
-                UserWarning,
-            )
+    def saved_changes(self, may_store: Callable[[Path], bool] = bool) -> list[State]:
+        """Returns the changes since the snapshot as plain values, at the paths that `may_store` accepts.
+
+        Raises:
+            ValueError: training has created an object that a checkpoint cannot hold.
+        """
+        saved: list[State] = []
+        for path, (_, _, value, place) in self._outermost(self._is_saved).items():
+            if not may_store(path):
+                continue
+            original, _ = self._records.get(path, _NEW)
+            # A container is replaced, because other models may share it, as they may share a log.
+            in_place = value is original and not isinstance(value, _CONTAINERS + _SCALARS)
+            if _has_state(value) and type(value) is type(original):
+                value = _content(value)
+                in_place = True
+            elif hasattr(value, "_make") and type(value) is type(original):  # a named tuple
+                value = tuple(value)
+            try:
+                saved.append({"path": list(path), "value": encoded(value), "in_place": in_place, "place": place})
+            except TypeError as error:
+                raise ValueError(
+                    f"training has set the attribute {'.'.join(path)}, but {error}; create the object in the "
+                    "constructor, and change only its tensors and numbers"
+                ) from None
         return saved
 
-    def load_changes(self, model: Any, saved: Sequence[State], may_store: Callable[[Path], bool]) -> None:
-        """Applies a result of `saved_changes`, and undoes the other changes. What cannot be stored is left alone.
+    def load_changes(self, saved: Sequence[State]) -> None:
+        """Applies a result of `saved_changes`, and undoes the other changes.
 
         Raises:
             ArchitectureError: the model has no place for a saved value.
         """
-        replaced = {tuple(change["path"]) for change in saved if not change["in_place"]}
-        self.undo(model, kept={*replaced, *self._encoded_changes(model, may_store)[1]})
-        slots = self._slots(model)
+        self.undo(kept={tuple(change["path"]) for change in saved if not change["in_place"]})
+        slots = self._slots()
         for change in saved:
             path = tuple(change["path"])
-            holder, key, old, _ = slots.get(path) or _new_slot(model, slots, path, change["place"])
-            value = decoded(change["value"], old.device if isinstance(old, Tensor) else model.device)
-            in_place = change["in_place"] and not (isinstance(old, np.ndarray) and old.shape != value.shape)
-            if (in_place or isinstance(holder, tuple)) and _equal(value, _copied(old)):  # A constant may be read-only.
+            holder, key, old, _ = slots.get(path) or self._new_slot(slots, path, change["place"])
+            value = decoded(change["value"], old.device if isinstance(old, Tensor) else self._model.device)
+            in_place = change["in_place"] or isinstance(holder, tuple)
+            if in_place and _key(value) == _key(_content(old)):  # A constant may be read-only.
                 continue
-            if old is not None and (in_place or isinstance(old, nn.Parameter)):
+            is_resized = isinstance(old, np.ndarray) and old.shape != np.shape(value)
+            if isinstance(old, nn.Parameter) or (in_place and old is not None and not is_resized):
                 _fill(old, value)
             else:
-                holder[key] = old._make(value) if old is not None and _is_named_tuple(old) else value
+                holder[key] = old._make(value) if hasattr(old, "_make") else value
 
-    def _record(self, path: Path, value: Any) -> None:
-        self._objects[path] = value
-        self._copies.pop(path, None)
-        if _is_value(value) or isinstance(value, _CONTAINERS):
-            self._copies[path] = _copied(value)
+    def _new_slot(self, slots: Mapping[Path, _Slot], path: Path, place: int) -> _Slot:
+        holders = [vars(self._model)]
+        if len(path) > 1:
+            holders = _holders(slots[path[:-1]].value) if path[:-1] in slots else []
+        if place >= len(holders):
+            raise ArchitectureError(
+                f"the state has {'.'.join(path)}, which this model lacks; create the model with the settings with "
+                "which it was saved"
+            )
+        return _Slot(holders[place], path[-1], None)
+
+    def _slots(self) -> dict[Path, _Slot]:
+        attributes = vars(self._model)
+        # The network comes first, so that a tensor with several names is found under its name in the network.
+        slots = {name: _Slot(attributes, name, attributes[name]) for name in ("network", *attributes)}
+        return dict(_walk(slots, (), self._ignored, set(), {id(self._model)}))
+
+    def _outermost(self, is_wanted: Callable[[Path, Any], bool]) -> dict[Path, _Slot]:
+        found: dict[Path, _Slot] = {}
+        for path, slot in self._slots().items():
+            if not _is_within(path, found) and is_wanted(path, slot.value):
+                found[path] = slot
+        return found
+
+    def _has_changed(self, path: Path, value: Any) -> bool:
+        original, content = self._records.get(path, _NEW)
+        if _is_value(value):
+            return path not in self._records or bool(_key(_content(value)) != _key(content))
+        if isinstance(value, _CONTAINERS):  # Its members have slots of their own.
+            return value is not original or len(value) != len(content)
+        is_alike = type(value) is type(original) and _is_transparent(value)
+        return value is not original and not is_alike and not _is_temporary(value)
+
+    def _is_saved(self, path: Path, value: Any) -> bool:
+        is_always_saved = path in self._adopted or isinstance(value, self._always_saved)
+        return (is_always_saved and _is_value(value)) or self._has_changed(path, value)
 
     def _is_created(self, path: Path, value: Any) -> bool:
-        """Returns whether a changed value can be restored only by filling an object that the model's code creates."""
-        if value is self._objects.get(path) and not isinstance(value, _CONTAINERS):
-            return path not in self._copies  # A lazy layer has materialised it.
+        """Returns whether a value can be restored only by filling an object that the model's code has created."""
+        original, content = self._records.get(path, _NEW)
+        if not self._has_changed(path, value):
+            return False
+        if value is original and not isinstance(value, _CONTAINERS):
+            return content is None  # A lazy layer has materialised it.
         try:
             encoded(value)
         except TypeError:
             return _is_followed(value)
         return isinstance(value, nn.Parameter)
-
-    def _encoded_changes(self, model: Any, may_store: Callable[[Path], bool]) -> tuple[list[State], list[Path]]:
-        """Returns the changes that can be stored, and the paths of the others."""
-        saved: list[State] = []
-        lost: list[Path] = []
-        for path, (_, _, value, place) in self._outermost(model, self._is_saved).items():
-            original: Any = self._objects.get(path)
-            # A container is replaced, because other models may share it, as they may share a log.
-            in_place = value is original and not isinstance(value, _CONTAINERS + _SCALARS)
-            if _has_state(value) and type(value) is type(original):
-                value, in_place = _state(value), True
-            elif _is_named_tuple(value) and type(value) is type(original):
-                value = tuple(value)
-            try:
-                change = {"path": list(path), "value": encoded(value), "in_place": in_place, "place": place}
-            except TypeError:
-                change = None
-            if change is None or not may_store(path):
-                lost.append(path)
-            else:
-                saved.append(change)
-        return saved, lost
-
-    def _changed_slots(self, model: Any) -> dict[Path, _Slot]:
-        """Returns the outermost slots that have changed."""
-        return self._outermost(model, self._has_changed)
-
-    def _outermost(self, model: Any, is_wanted: Callable[[Path, Any], bool]) -> dict[Path, _Slot]:
-        found: dict[Path, _Slot] = {}
-        for path, slot in self._slots(model).items():
-            if not _is_within(path, found) and is_wanted(path, slot.value):
-                found[path] = slot
-        return found
-
-    def _slots(self, model: Any) -> dict[Path, _Slot]:
-        # The network comes first, so that a tensor with several names is found under its name in the network.
-        names = sorted(vars(model), key=lambda name: name != "network")
-        slots = {name: _Slot(vars(model), name, vars(model)[name]) for name in names}
-        return dict(_walk(slots, (), self._ignored, set(), {id(model)}))
-
-    def _is_saved(self, path: Path, value: Any) -> bool:
-        is_always_saved = path in self._adopted or (self._saves_constants and isinstance(value, Tensor | np.ndarray))
-        return (is_always_saved and _is_value(value)) or self._has_changed(path, value)
-
-    def _has_changed(self, path: Path, value: Any) -> bool:
-        if _is_temporary(value):
-            return False
-        if path not in self._copies:
-            original: Any = self._objects.get(path)
-            if isinstance(value, Tensor) and _is_value(value):
-                return True
-            return value is not original and not (type(value) is type(original) and _is_transparent(value))
-        before = self._copies[path]
-        if _is_value(value) or not isinstance(value, _CONTAINERS):
-            return not _equal(_state(value) if _has_state(value) else value, before)
-        return value is not self._objects[path] or len(value) != len(before)  # Its members have slots of their own.
-
-
-def layer_settings(network: nn.Module) -> Hashable:
-    """Returns a key of the layers' classes and plain attributes, which is equal only if they compute alike.
-
-    Objects that define no equality are compared by identity. The key may be unhashable.
-    """
-    return tuple(
-        (name, type(layer), _key(without(vars(layer), *_REGISTERS))) for name, layer in network.named_modules()
-    )
 
 
 def move_tensors(network: nn.Module, device: torch.device) -> None:
@@ -221,8 +198,8 @@ def move_tensors(network: nn.Module, device: torch.device) -> None:
     for _, (holder, key, value, _) in list(_walk(_slots_of(network), (), (), set(), {id(network)})):
         if isinstance(value, torch.optim.Optimizer) and value.state:
             value.load_state_dict(value.state_dict())  # It moves the state to the devices of the parameters.
-        elif not isinstance(holder, tuple) and (moved := _moved(value, device)) is not value:
-            holder[key] = moved
+        elif isinstance(value, Tensor) and _is_value(value) and not isinstance(holder, tuple):
+            holder[key] = value.to(device)
 
 
 def encoded(value: Any) -> Any:
@@ -276,10 +253,9 @@ def _holders(owner: Any) -> list[Any]:
     if isinstance(owner, torch.jit.ScriptModule):  # It keeps its values outside Python.
         return []
     if isinstance(owner, nn.Module):
-        return [vars(owner), *(getattr(owner, name) for name in _REGISTERS)]
+        return [vars(owner), owner._parameters, owner._buffers, owner._modules]
     if isinstance(owner, FunctionType):
-        captured = _Captured(owner) if is_users(str(owner.__module__)) else {}
-        return [captured] if captured else []
+        return [_Captured(owner)] if is_users(str(owner.__module__)) else []
     attributes, module = getattr(owner, "__dict__", None), type(owner).__module__
     is_followed = module.startswith(_HOLDING_VALUES) or is_users(module)
     return [attributes] if isinstance(attributes, dict) and is_followed else []
@@ -294,7 +270,7 @@ class _Captured(dict[str, Any]):
         for name, cell in self._cells.items():
             with suppress(ValueError):  # The variable of a cell may be unassigned.
                 if isinstance(cell.cell_contents, Tensor | np.ndarray | nn.Module | torch.optim.Optimizer):
-                    super().__setitem__(name, cell.cell_contents)
+                    self[name] = cell.cell_contents
 
     def __setitem__(self, name: str, value: Any) -> None:
         self._cells[name].cell_contents = value
@@ -302,7 +278,8 @@ class _Captured(dict[str, Any]):
 
 
 def _is_within(path: Path, outer: Container[Path]) -> bool:
-    return any(path[:length] in outer for length in range(1, len(path)))
+    """Returns whether a path is one of `outer`, or continues one."""
+    return any(path[: length + 1] in outer for length in range(len(path)))
 
 
 def _is_followed(value: Any) -> bool:
@@ -317,18 +294,6 @@ def _is_transparent(owner: Any) -> bool:
     return bool(_holders(owner)) and not isinstance(owner, FunctionType)
 
 
-def _new_slot(model: Any, slots: Mapping[Path, _Slot], path: Path, place: int) -> _Slot:
-    if len(path) == 1:
-        return _Slot(vars(model), path[0], None)
-    holders = _holders(slots[path[:-1]].value) if path[:-1] in slots else []
-    if place >= len(holders):
-        raise ArchitectureError(
-            f"the state has {'.'.join(path)}, which this model lacks; create the model with the settings with which it "
-            "was saved"
-        )
-    return _Slot(holders[place], path[-1], None)
-
-
 # --- single values ----------------------------------------------------------------------------------------------------
 
 
@@ -340,8 +305,7 @@ def _is_value(value: Any) -> bool:
     if isinstance(value, np.ndarray):
         return value.dtype.kind in "biuf"
     if isinstance(value, _CONTAINERS):
-        kinds = set(map(type, value.values() if isinstance(value, dict) else value))
-        return all(issubclass(kind, _SCALARS) for kind in kinds)
+        return all(isinstance(member, _SCALARS) for member in (value.values() if isinstance(value, dict) else value))
     return isinstance(value, _SCALARS) or _has_state(value)
 
 
@@ -350,89 +314,71 @@ def _is_temporary(value: Any) -> bool:
     return isinstance(value, Tensor) and torch.func.debug_unwrap(value) is not value
 
 
-def _is_named_tuple(value: Any) -> bool:
-    return isinstance(value, tuple) and hasattr(value, "_make")
-
-
 def _has_state(value: Any) -> bool:
     """Returns whether an object exports its state itself. A module does not count, because it has slots."""
     is_exporting = hasattr(type(value), "load_state_dict") and not isinstance(value, nn.Module)
     return is_exporting or isinstance(value, torch.Generator | np.random.Generator | np.random.RandomState)
 
 
-def _state(value: Any) -> Any:
+def _content(value: Any) -> Any:
+    """Returns the state that an object exports, or else the object itself."""
+    if not _has_state(value):
+        return value
     if isinstance(value, np.random.Generator):
         return value.bit_generator.state
-    return value.get_state() if isinstance(value, torch.Generator | np.random.RandomState) else value.state_dict()
+    return value.state_dict() if hasattr(value, "state_dict") else value.get_state()
 
 
 def _copied(value: Any) -> Any:
-    if isinstance(value, Tensor):
-        return value.detach().to("cpu", copy=True)
-    return copy.deepcopy(_state(value)) if _has_state(value) else copy.copy(value)
+    """Returns a copy of the content of a value, a shallow copy of a container, and None for other objects."""
+    if isinstance(value, _SCALARS):
+        return value
+    if isinstance(value, _CONTAINERS):
+        return copy.copy(value)
+    if not _is_value(value):
+        return None
+    return value.detach().to("cpu", copy=True) if isinstance(value, Tensor) else copy.deepcopy(_content(value))
 
 
-def _moved(value: Any, device: torch.device) -> Any:
-    if type(value) is tuple and any(isinstance(member, Tensor) for member in value):
-        return tuple(_moved(member, device) for member in value)
-    return value.to(device) if isinstance(value, Tensor) and _is_value(value) else value
-
-
-def _fill(target: Any, values: Any) -> None:
-    """Changes an object in place, so that other references to it see the values too."""
-    if isinstance(target, Tensor) and target.shape == values.shape and 0 not in target.stride():
-        target.detach().copy_(values)
+def _fill(target: Any, content: Any) -> None:
+    """Changes an object in place, so that other references to it see the content too."""
+    if isinstance(target, Tensor) and target.shape == content.shape and 0 not in target.stride():
+        target.detach().copy_(content)
     elif isinstance(target, Tensor):
-        target.data = values.to(target.device, copy=True)
+        target.data = content.to(target.device, copy=True)
     elif isinstance(target, np.ndarray):
-        target[...] = values
+        target[...] = content
     elif isinstance(target, dict | set):
         target.clear()
-        target.update(values)
+        target.update(content)
     elif isinstance(target, list | deque):
         target.clear()
-        target.extend(values)
+        target.extend(content)
     elif isinstance(target, np.random.Generator):
-        target.bit_generator.state = values
+        target.bit_generator.state = content
     elif isinstance(target, np.random.RandomState):
-        target.set_state(values)
+        target.set_state(content)
     elif isinstance(target, torch.Generator):
-        target.set_state(values.cpu())
+        target.set_state(content.cpu())
     else:
-        target.load_state_dict(copy.deepcopy(values))
-        if isinstance(target, torch.optim.Optimizer):
-            _match_layouts(target)
-
-
-def _match_layouts(optimizer: torch.optim.Optimizer) -> None:
-    """Gives loaded moments the memory layout of their parameters. A fused optimiser pairs them by their addresses."""
-    for parameter, state in optimizer.state.items():
-        if isinstance(parameter, Tensor) and not parameter.is_contiguous():
+        target.load_state_dict(copy.deepcopy(content))
+    if isinstance(target, torch.optim.Optimizer):
+        # A fused optimiser pairs moments and parameters by their addresses, so they need the same memory layout.
+        for parameter, state in target.state.items():
             for name, values in state.items():
-                if isinstance(values, Tensor) and values.shape == parameter.shape:
+                if isinstance(values, Tensor) and values.ndim > 1 and values.shape == parameter.shape:
                     state[name] = torch.empty_like(parameter, dtype=values.dtype).copy_(values)
 
 
-def _equal(value: Any, other: Any) -> bool:
-    """Returns whether two values are equal. A NaN that has not changed equals itself."""
-    if isinstance(value, Tensor) and isinstance(other, Tensor):
-        is_alike = value.shape == other.shape and value.dtype == other.dtype
-        return is_alike and bool(((value.cpu() == other) | (value.cpu().isnan() & other.isnan())).all())
-    if isinstance(value, _CONTAINERS) and _is_value(value) and _is_value(other):
-        return type(value) is type(other) and bool(value == other)
-    return value is other or bool(_key(value) == _key(other))
-
-
 def _key(value: Any) -> Any:
+    """Returns a key that is equal for equal contents. Unlike with `==`, a NaN equals itself."""
     if isinstance(value, Tensor):
-        return _key(as_array(value.to_dense()))
+        value = as_array(value.to_dense())
     if isinstance(value, np.ndarray):
-        return value.dtype.str, value.shape, value.tobytes()
-    if isinstance(value, FunctionType):
-        return value.__code__, _key([value.__defaults__, *(cell.cell_contents for cell in value.__closure__ or ())])
+        return value.dtype, value.shape, value.tobytes()
     if isinstance(value, Mapping):
-        return tuple((key, _key(inner)) for key, inner in value.items())
-    return tuple(map(_key, value)) if isinstance(value, _CONTAINERS) else value
+        return [(key, _key(inner)) for key, inner in value.items()]
+    return list(map(_key, value)) if isinstance(value, list | tuple | deque) else [value]
 
 
 def _arrays(value: Any) -> list[Any]:
@@ -440,7 +386,7 @@ def _arrays(value: Any) -> list[Any]:
     if isinstance(value, torch.Size):
         return [list(value), "Size"]
     if not isinstance(value, Tensor) or not _is_value(value):
-        raise TypeError(f"a checkpoint cannot hold this {type(value).__name__}")
+        raise TypeError(f"a checkpoint cannot hold a {type(value).__name__}")
     real = torch.view_as_real(value.resolve_conj()) if value.is_complex() else value
     return [as_array(real), str(value.dtype).removeprefix("torch.")]
 

@@ -1,4 +1,4 @@
-"""Trial calls of a model's code, which show the side effects that stacking and DP-SGD do not allow.
+"""Trial calls of a model's code, which show the side effects that DP-SGD does not allow.
 
 A trial can detect an effect, but cannot prove that there is none.
 """
@@ -36,20 +36,6 @@ Weights of 0 could hide a dependence, and an average that still equals the weigh
 
 _VALUES = (1000.0, -1000.0, 3.0, -3.0, 0.5)
 """The values that replace rows. Extreme ones show a maximum, and moderate ones pass a model's checks of its input."""
-
-
-def is_pure(model: Any, call: Callable[[torch.Generator], object], ignored: Container[str]) -> bool:
-    """Returns whether a call succeeds, and changes neither the model nor a global random generator.
-
-    `ignored` holds the attributes of the model that are not compared; see `Snapshot`. The model is left unchanged.
-    """
-    with _perturbed(model, ignored) as stream:
-        before, random = Snapshot(model, ignored), global_states()
-        try:
-            call(stream)
-        except Exception:  # The real call reports it.
-            return False
-        return global_states() == random and not before.changes(model)
 
 
 def require_rows_apart(model: Any, losses_of: LossesOf, ignored: Container[str]) -> None:
@@ -141,8 +127,8 @@ def _trial(
             return None
         random = global_states(), stream.get_state().numpy().tobytes()
         snapshot = Snapshot(model, ignored)
-        changed = set(before.changes(model))
-        differing = set() if first is None else set(first.snapshot.changes(model))
+        changed = before.changes()
+        differing = set() if first is None else first.snapshot.changes()
         generated = None
         with suppress(Exception):  # A model may refuse to generate before its first gradient step.
             generated = model.generate(_GENERATED, np.random.default_rng(0))
@@ -176,7 +162,7 @@ def _perturbed(model: Any, ignored: Container[str]) -> Iterator[torch.Generator]
                     p.add_(_NEAR * torch.randn(p.shape, generator=stream, device=model.device))
             yield stream
     finally:
-        before.undo(model)
+        before.undo()
 
 
 def _invented(space: Space, value: float = 0.0, replaced: int = 0) -> Batch:

@@ -3,34 +3,40 @@
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, ClassVar
+from typing import Any, final
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
+from torch.nn import functional
 
 from .....games import Batch, Space
 from .....games.exchange.moments import Moments
 from .....topology._support.ignored import warn_caller
+from .....topology._support.phrases import error_text
 from .....topology._support.values.counts import require_count
 from .....topology._support.values.mappings import only
 from ...encoding import Inputs
 from ...protocol import Array, Source, State, note_activity, took_step
 from ...sampling import allocated_indices
 from ...seeding import seeded_globals
-from ..adapting.outputs import OutputError
-from ..adapting.rehearsal import changed_buffers, copied_buffers, rehearse
-from ..adapting.switching import ModeSwitch
+from ..adapting.copying import copy_network
 from ..devices import choose_device
-from ..modes import inference, running_statistics
+from ..modes import ModeSwitch, inference, running_statistics
 from .local_sgd import LocalSGD
+from .outputs import logits_in, values_in
 
 _CHUNK = 250
 """The number of rows that are predicted at once. Larger chunks leave the CPU's cache, and are slower."""
 
 _WARM_UP = 0.15
 """The fraction of the steps over which the learning rate rises."""
+
+_TRIAL_PASSES = 3
+
+_BOUNDED = {"SigmoidBackward0": "sigmoid", "TanhBackward0": "tanh"}
+"""The activations with bounded values, by the names of their nodes in the autograd graph."""
 
 
 class TorchPredictor(ABC):
@@ -40,7 +46,7 @@ class TorchPredictor(ABC):
     Minibatches are drawn in proportion to the weights of the rows. The network is in evaluation mode outside of
     `learn`, and its random layers are seeded from the generator that `learn` gets.
 
-    If the network fails on a batch of one row, that row is repeated. A final sigmoid or tanh causes a warning.
+    If the network fails on a batch of one row, that row is repeated.
 
     Arguments:
         network: the network, which is trained in place. `encoding.Inputs` describes its input, and `ModeSwitch` its
@@ -60,9 +66,6 @@ class TorchPredictor(ABC):
 
     Source: Smith & Topin, *Super-Convergence: Very Fast Training of Neural Networks Using Large Learning Rates*, 2019.
     """
-
-    _BOUNDED_OUTPUTS: ClassVar[str]
-    """What is wrong with the values of a last activation such as a sigmoid."""
 
     def __init__(
         self,
@@ -95,16 +98,26 @@ class TorchPredictor(ABC):
         self._mode = ModeSwitch(network)
         self._fixed_scaling = False
         self._layout = torch.contiguous_format
-        self._require_outputs()
-        if len(self.inputs.shape) == 3:
-            self._prefer_channels_last()
-        self._behaviour = rehearse(self._mode, self._blank(), self._read)
-        if self._behaviour.squashing:
-            warn_caller(
-                f"the network ends in a {self._behaviour.squashing}, whose bounded values {self._BOUNDED_OUTPUTS}; "
-                "remove this activation",
-                UserWarning,
-            )
+        self._needs_two_rows = False
+        try:
+            with inference(network):
+                self._outputs(self._blank())  # This also creates the weights of lazy layers.
+            if len(self.inputs.shape) == 3:
+                self._prefer_channels_last()
+            with seeded_globals(0), torch.enable_grad():
+                self._rehearse(copy_network(self._mode))
+        except Exception as error:
+            shape = list(self._blank().shape)
+            raise ValueError(
+                f"the network fails on a float32 batch of the shape {shape} ({error_text(error):.400})"
+            ) from error
+        if not self._trainable():
+            raise ValueError("the network has no trainable parameter; unfreeze a layer")
+
+    def check(self) -> None:
+        """Raises `ValueError` if the last activation keeps the network from returning logits or all targets."""
+        if self._bounded_by is not None:
+            raise ValueError(f"the network ends in a {self._bounded_by}, whose values are bounded; remove it")
 
     @property
     def steps(self) -> int:
@@ -193,7 +206,7 @@ class TorchPredictor(ABC):
                 note_activity()
                 self._backward(inputs[rows], targets[rows], 0.0)
                 optimizer.step()
-        if changed := changed_buffers(self.network, constants):
+        if changed := _changed_buffers(self.network, constants):
             warn_caller(
                 f"training changed the buffer {min(changed)}, which is not exchanged because it stayed constant in "
                 "trial passes before play; each player keeps its own values",
@@ -207,7 +220,7 @@ class TorchPredictor(ABC):
 
     def constants(self) -> dict[str, Tensor]:
         """Returns copies of the floating-point buffers that training does not change, such as masks."""
-        return only(copied_buffers(self.network), self._behaviour.constants)
+        return only(_copied_buffers(self.network), self._constants)
 
     def start_like(self, other: "TorchPredictor") -> None:
         """Copies the parameters of another network, and the constants that have the same name and shape in both."""
@@ -250,13 +263,13 @@ class TorchPredictor(ABC):
     def trained_tensors(self) -> dict[str, Tensor]:
         """Returns each floating-point tensor that training changes once. They share their memory with the network."""
         tensors: dict[str, Tensor] = {name: one for name, one in self.network.named_parameters() if one.requires_grad}
-        varying = self.network.state_dict().keys() - self._behaviour.constants
+        varying = self.network.state_dict().keys() - self._constants
         tensors |= only(dict(self.network.named_buffers()), varying)
         return {name: one.detach() for name, one in tensors.items() if one.is_floating_point()}
 
     @abstractmethod
     def _read(self, output: object, rows: int) -> Tensor:
-        """Returns the values in the network's output, `[rows, outputs]`, or raises `OutputError`."""
+        """Returns the values in the network's output, `[rows, outputs]`, or raises `ValueError`."""
 
     @abstractmethod
     def _loss(self, outputs: Tensor, targets: NDArray[Any], label_smoothing: float) -> Tensor:
@@ -272,6 +285,13 @@ class TorchPredictor(ABC):
             for start in range(0, len(batch), _CHUNK):
                 rows = slice(start, start + _CHUNK)
                 outputs[rows] = self._outputs(self.inputs.encode(batch.select(rows))).cpu().double().numpy()
+        undefined = ~np.isfinite(outputs.max(axis=1))
+        if undefined.any():  # An attack can ruin a network, which must then get a poor score instead of none.
+            warn_caller(
+                "the network's output is not finite for some rows, which get equal probabilities or the mean target",
+                UserWarning,
+            )
+            outputs[undefined] = 0.0
         return outputs
 
     def _trainable(self) -> list[nn.Parameter]:
@@ -279,7 +299,7 @@ class TorchPredictor(ABC):
             return [parameter for parameter in self.network.parameters() if parameter.requires_grad]
 
     def _outputs(self, inputs: NDArray[np.float32]) -> Tensor:
-        if len(inputs) == 1 and self._behaviour.needs_two_rows:
+        if len(inputs) == 1 and self._needs_two_rows:
             with running_statistics(self.network):  # Two equal rows have no variance to normalise by.
                 return self._outputs(np.repeat(inputs, 2, axis=0))[:1]
         return self._read(self.network(self._tensor(inputs)), len(inputs))
@@ -287,39 +307,28 @@ class TorchPredictor(ABC):
     def _tensor(self, inputs: NDArray[np.float32]) -> Tensor:
         return torch.from_numpy(inputs).to(self._device).clone(memory_format=self._layout)
 
-    def _blank(self) -> Tensor:
-        return self._tensor(np.zeros((3, *self.inputs.shape), np.float32))
+    def _blank(self) -> NDArray[np.float32]:
+        return np.zeros((3, *self.inputs.shape), np.float32)
 
-    def _probe(self) -> object:
-        """Returns the network's output for three blank rows. It also creates the weights of lazy layers."""
-        with inference(self.network):
-            return self.network(self._blank())
-
-    def _require_outputs(self) -> None:
-        shape = [3, *self.inputs.shape]
+    def _rehearse(self, copied: ModeSwitch) -> None:
+        """Finds out how the network behaves in training mode, by passes of a copy on random inputs."""
+        network = copied.network
+        blank = self._tensor(self._blank())
+        before = _copied_buffers(network)
+        with copied.training():
+            for _ in range(_TRIAL_PASSES):
+                outputs = self._read(network(torch.rand_like(blank)), len(blank))
+            self._constants = before.keys() - _changed_buffers(network, before)
+            for prefix, layer in network.named_modules():  # A random pass may have skipped a normalisation layer.
+                if layer.training and getattr(layer, "track_running_stats", False):
+                    self._constants -= dict(layer.named_buffers(prefix)).keys()
+        self._bounded_by = _BOUNDED.get(type(outputs.grad_fn).__name__)
         try:
-            output = self._probe()
-        except Exception as error:
-            cause = str(error).strip().partition("\n")[0]
-            raise ValueError(
-                f"the network fails on a float32 batch of the shape {shape} ({type(error).__name__}: {cause}); make "
-                "its layers fit this shape"
-            ) from error
-        try:
-            self._read(output, 3)
-        except OutputError:
-            if not isinstance(output, Tensor) or not output.is_floating_point():
-                raise
-            inputs = self.inputs
-            wanted = (
-                f"the numeric target {inputs.label}" if inputs.is_numeric else f"each of the {inputs.classes} classes"
-            )
-            raise ValueError(
-                f"the network returns the shape {list(output.shape)} for a batch of the shape {shape}, expected "
-                f"[3, {inputs.outputs}]; give its last layer one output for {wanted}"
-            ) from None
-        if not self._trainable():
-            raise ValueError("the network has no trainable parameter; unfreeze a layer")
+            with copied.training():
+                self._read(network(blank[:1]), 1)
+            self._read(network(blank[:1]), 1)
+        except Exception:  # as with `squeeze()` or batch normalisation
+            self._needs_two_rows = True
 
     def _prefer_channels_last(self) -> None:
         """Switches to the memory layout in which convolutions are fastest, unless the network cannot use it."""
@@ -328,10 +337,47 @@ class TorchPredictor(ABC):
                 if isinstance(layer, nn.Conv2d):
                     layer.weight.data = layer.weight.data.clone(memory_format=self._layout)
             try:
-                self._probe()
+                with inference(self.network):
+                    self._outputs(self._blank())
             except RuntimeError:  # `Tensor.view` needs the contiguous layout
                 continue
             return
+
+
+@final
+class TorchClassifier(TorchPredictor):
+    """Trains a network that returns one logit per class, by cross-entropy; see `TorchPredictor` and `logits_in`."""
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """Returns the probability of each class, `[n, classes]`, computed in evaluation mode."""
+        return torch.from_numpy(self._evaluate(batch)).softmax(1).numpy()
+
+    def _read(self, output: object, rows: int) -> Tensor:
+        return logits_in(output, rows, self.inputs.classes)
+
+    def _loss(self, outputs: Tensor, targets: NDArray[Any], label_smoothing: float) -> Tensor:
+        classes = torch.from_numpy(targets).to(self._device)
+        return functional.cross_entropy(outputs, classes, label_smoothing=label_smoothing)
+
+
+@final
+class TorchRegressor(TorchPredictor):
+    """Trains a network with one output, by half the squared error; see `TorchPredictor`.
+
+    The network learns the standardised target, so that the same learning rate suits every unit. Its output y stands
+    for the value `inputs.target_mean` + y × `inputs.target_deviation` of the variable.
+    """
+
+    def predict_values(self, batch: Batch) -> Array:
+        """Returns the predicted target of each row, `[n]`, on the scale of its variable."""
+        return self.inputs.target_mean + self._evaluate(batch)[:, 0] * self.inputs.target_deviation
+
+    def _read(self, output: object, rows: int) -> Tensor:
+        return values_in(output, rows, 1)
+
+    def _loss(self, outputs: Tensor, targets: NDArray[Any], label_smoothing: float) -> Tensor:
+        standardised = (targets - self.inputs.target_mean) / (self.inputs.target_deviation or 1.0)
+        return functional.mse_loss(outputs[:, 0], torch.from_numpy(standardised).to(outputs)) / 2
 
 
 def copied_arrays(tensors: dict[str, Tensor]) -> dict[str, NDArray[Any]]:
@@ -343,3 +389,15 @@ def _cycle(progress: float) -> float:
     """Returns the learning rate as a fraction of its peak. It rises and then falls along half a cosine wave each."""
     distance = 1 - progress / _WARM_UP if progress < _WARM_UP else (progress - _WARM_UP) / (1 - _WARM_UP)
     return (1 + math.cos(math.pi * distance)) / 2
+
+
+def _copied_buffers(network: nn.Module) -> dict[str, Tensor]:
+    """Returns copies of the floating-point buffers that `state_dict` includes."""
+    buffers = only(dict(network.named_buffers()), network.state_dict())
+    return {name: values.detach().clone() for name, values in buffers.items() if values.is_floating_point()}
+
+
+def _changed_buffers(network: nn.Module, before: Mapping[str, Tensor]) -> set[str]:
+    """Returns the names of the buffers that differ from their copies in `before`."""
+    now = dict(network.named_buffers(remove_duplicate=False))
+    return {name for name, old in before.items() if not old.nan_to_num().equal(now[name].nan_to_num())}

@@ -2,22 +2,17 @@
 
 import inspect
 import math
-import sys
 import traceback
 from collections.abc import Callable, Collection, Mapping, Sequence
 from numbers import Real
-from typing import Any, final
+from typing import Any
 
 import torch
 from torch import Tensor, nn
-from torch.overrides import TorchFunctionMode
 
 from .....topology._support.phrases import error_text
 from ...protocol import UnsuitableDataError
 from ..steps import is_out_of_memory
-
-_WATCHED_EVERY = 20
-"""If `train_step` returns no loss, the loss is read from one in so many steps, because watching slows them down."""
 
 
 class ContractError(UnsuitableDataError):
@@ -82,20 +77,12 @@ def mean_loss(module: Any, x: Tensor, labels: Mapping[str, Tensor]) -> Tensor:
     return loss.mean() if loss.dim() else loss
 
 
-def own_step(module: Any, x: Tensor, labels: Mapping[str, Tensor], k: int) -> Tensor | float | None:
-    """Calls `train_step` for step k of the run, and returns its loss, or None if that is unknown.
-
-    The loss is the number that the method returns, or else the sum of the tensors on which it calls `backward`.
-    """
-    watcher = _BackwardWatcher()
-    if k % _WATCHED_EVERY:
-        result = module.train_step(x, **labels)
-    else:
-        with watcher:
-            result = module.train_step(x, **labels)
+def own_step(module: Any, x: Tensor, labels: Mapping[str, Tensor]) -> Tensor | float | None:
+    """Calls `train_step`, and returns its result if that is a number, which is taken for the loss."""
+    result = module.train_step(x, **labels)
     if isinstance(result, Tensor) and result.numel() == 1:
         return result.detach()
-    return float(result) if isinstance(result, Real) else watcher.total
+    return float(result) if isinstance(result, Real) else None
 
 
 def samples(module: Any, n: int, labels: Mapping[str, Tensor], shape: tuple[int, ...]) -> Tensor:
@@ -116,30 +103,26 @@ def samples(module: Any, n: int, labels: Mapping[str, Tensor], shape: tuple[int,
     return torch.as_tensor(drawn).reshape(n, *shape)
 
 
-def tried(attempts: Sequence[Callable[[], object]], call: str, hint: str) -> bool:
-    """Makes attempts at a trial call on invented values, and returns whether one succeeds.
+def tried(attempt: Callable[[], object], call: str, hint: str) -> bool:
+    """Makes a trial call on invented values, and returns whether it succeeds.
 
     A module that rejects these values may still accept real rows, so this is no error.
 
     Raises:
-        ContractError: the last attempt has failed for another reason. The message describes the `call`.
+        ContractError: the call has failed for another reason. The message describes the `call`.
     """
-    for attempt in attempts:
-        try:
-            attempt()
-        except ContractError:
-            raise
-        except Exception as error:
-            if is_out_of_memory(error):  # A real step reports it with a remedy.
-                break
-            if attempt is attempts[-1] and not _may_concern_values(error):
-                raise ContractError(
-                    f"the trial call {call} failed ({error_text(error)}); the constructor can take `shape` and "
-                    f"`classes`, and {hint}; see docs/guides/models.md"
-                ) from error
-        else:
-            return True
-    return False
+    try:
+        attempt()
+    except ContractError:
+        raise
+    except Exception as error:
+        if is_out_of_memory(error) or _may_concern_values(error):  # A real step reports it if it fails too.
+            return False
+        raise ContractError(
+            f"the trial call {call} failed ({error_text(error)}); the constructor can take `shape` and `classes`, and "
+            f"{hint}; see docs/guides/models.md"
+        ) from error
+    return True
 
 
 def require_gradients(module: nn.Module) -> None:
@@ -159,25 +142,6 @@ def require_same_parameters(module: nn.Module, before: Sequence[Tensor], *, by_i
             f"{type(module).__name__} has created parameters during training, which can be neither optimised nor "
             "stored for it; create all layers, also averaged copies, in its constructor or its first step"
         )
-
-
-@final
-class _BackwardWatcher(TorchFunctionMode):
-    """Adds up the losses on which `backward` is called inside its block, without the factor of a `GradScaler`."""
-
-    total: Tensor | None = None
-    _scale: Tensor | float = 1.0
-
-    def __torch_function__(
-        self, function: Callable[..., Any], types: Any, args: Sequence[Any] = (), kwargs: dict[str, Any] | None = None
-    ) -> Any:
-        if function is Tensor.backward:
-            loss = args[0].detach().mean() / self._scale
-            self.total = loss if self.total is None else self.total + loss
-            self._scale = 1.0
-        elif function is Tensor.mul and sys._getframe(1).f_globals.get("__name__") == torch.amp.GradScaler.__module__:
-            self._scale = args[1].clone()
-        return function(*args, **(kwargs or {}))
 
 
 def _may_concern_values(error: Exception) -> bool:

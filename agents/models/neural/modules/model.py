@@ -22,14 +22,12 @@ from ...seeding import draw_seed, seeded_globals
 from ...wrapping.flat_rows import completed, hot_deck, picked_rows
 from ..adapting.attributes import Snapshot, decoded, encoded, move_tensors
 from ..adapting.copying import copy_network
-from ..adapting.switching import ModeSwitch
 from ..devices import choose_device
+from ..modes import ModeSwitch
 from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract
-from .extra_state import extra_state, load_extra_state
 from .loss_history import LossHistory
-from .quick_adam import adam_step
 from .rows import RowArray
 from .schedule import Schedule
 from .tokens import TokenArray
@@ -38,6 +36,8 @@ _CHUNK = 500
 """The largest number of rows that one call of `sample` is asked for."""
 
 _WITHOUT_SCORES = "a module is scored through a predictor, which needs a label that its methods take as a parameter y"
+
+_LABEL_HINT = "the labels go only to a parameter named y"
 
 _TRIAL_ROWS = 5
 """The rows of the trial sample. The number is unlikely to equal the length of another axis."""
@@ -54,7 +54,7 @@ class ModuleModel:
 
     - `loss(x)` returns the mean loss of a minibatch, or one value for each row. It is minimised by Adam.
     - `train_step(x)` takes one step with the module's own optimisers. If it returns a number, that is recorded as its
-      loss, and otherwise the sum of the losses on which it calls `backward`.
+      loss.
 
     If these methods have a parameter `y`, it gets the class of each row, `[n]`. The classes for `sample` are drawn from
     the class shares of the training mixture. Without a label, they are all 0.
@@ -144,8 +144,6 @@ class ModuleModel:
         self._steps_per_move = None if anew else steps  # However short, a move then completes its fit.
         if anew:
             self._schedule.long_move = 1
-        self._parameters: list[nn.Parameter] = []  # It is filled after the first step.
-        self._optimizer: torch.optim.Adam | None = None
         encoding = TokenArray if contract.asks_for_tokens(module, options or ()) else RowArray
         self._rows = encoding(space, label)
         self._classes = 1 if label is None else space[label].categories or 1
@@ -157,7 +155,7 @@ class ModuleModel:
 
         self._module, self._options, self._seed = module, dict(options or {}), seed
         self._trains_itself = contract.training_method(module_class) == "train_step"
-        self._build()
+        self._start()
         self._try_module()
         self._start()
 
@@ -167,7 +165,7 @@ class ModuleModel:
         Raises:
             LossError: a loss or a parameter was not finite.
             MemoryLimitError: memory ran out.
-            ValueError: the module has created parameters, which could not be trained or stored.
+            ValueError: the module has created parameters or other objects that could not be trained or stored.
         """
         sources = contributing(sources)
         if not sources:
@@ -189,6 +187,8 @@ class ModuleModel:
         with self._running(int(rng.integers(2**63))), self._training():
             losses = take_steps(step, steps, self._history.steps, self._parameters, has_chunks=False)
         contract.require_same_parameters(self.network, self._parameters, by_identity=not self._trains_itself)
+        if not self._history.steps:  # What cannot be stored must not surface only at the end of a run.
+            self.state()
         self._history.add(losses, steps)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
@@ -202,13 +202,15 @@ class ModuleModel:
 
     def state(self) -> State:
         """Returns the values of the module and its optimisers, with the scale of the rows."""
+        parameters = dict(self.network.named_parameters())
+        gradients = {name: p.grad for name, p in parameters.items() if p.grad is not None and not p.grad.is_sparse}
         return {
-            "changes": self._untrained.saved_changes(self, lambda path: True),
-            "extra": extra_state(self.network),
+            "changes": self._untrained.saved_changes(),
+            "extra": self._extra_state(),
             "creates": self._creates,
             "seed": self._seed,
-            "trainable": self._trainable(),
-            "gradients": self._gradients(),
+            "trainable": [p.requires_grad for p in parameters.values()],  # A GAN may leave a network frozen.
+            "gradients": encoded(gradients),
             "rows": self._rows.state(),
             "shares": None if self._shares is None else self._shares.copy(),
             "losses": self._history.state(),
@@ -216,12 +218,19 @@ class ModuleModel:
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`. This model then continues exactly like the saved model."""
-        if self._anew:  # The state holds the changes to the module of that seed.
-            self._seed = int(state["seed"])
-            self._start()
-        self._prepare_for(state.get("creates", True))
-        self._untrained.load_changes(self, state["changes"], lambda path: True)
-        load_extra_state(self.network, state.get("extra", {}), self.device)
+        self._seed = int(state.get("seed", self._seed))  # The state holds the changes to the module of that seed.
+        self._start()
+        creates = state.get("creates", True)
+        if creates:
+            self._try_step()
+        if creates is not None:
+            self._complete()
+        self._untrained.load_changes(state["changes"])
+        if extra := state.get("extra"):
+            entries = self.network.state_dict()
+            entries.update({name: decoded(value, torch.device("cpu")) for name, value in extra.items()})
+            self.network.load_state_dict(entries)
+            move_tensors(self.network, self.device)
         for name, saved in state.get("buffers", {}).items():  # A state may hold constant buffers apart.
             if not np.array_equal(as_array(values := self.network.get_buffer(name)), saved):
                 values.detach().copy_(torch.as_tensor(np.array(saved)))
@@ -278,24 +287,23 @@ class ModuleModel:
         return np.zeros(len(rows), np.int64) if self.label is None else rows[self.label]
 
     def _step(self, x: Tensor, y: Tensor, k: int, steps: int) -> Tensor | float | None:
-        taken = self._history.steps
         if self._optimizer is not None:
             _drop_gradients(self._parameters)
-        loss = self._call(x, y, taken + k)
+        loss = self._call(x, y)
         if self._creates is None:
             self._complete()
         if self._optimizer is not None:
             group = self._optimizer.param_groups[0]
-            group["lr"] = self._schedule.rate(k, steps, taken)
+            group["lr"] = self._schedule.rate(k, steps, self._history.steps)
             # Fused Adam takes each parameter as one block of memory. A module can change the layout in any step.
             group["fused"] = group["fused"] and all(map(Tensor.is_contiguous, self._parameters))
-            adam_step(self._optimizer)
+            self._optimizer.step()
         return loss
 
-    def _call(self, x: Tensor, y: Tensor, number: int) -> Tensor | float | None:
+    def _call(self, x: Tensor, y: Tensor) -> Tensor | float | None:
         """Lets the module take its own step, or computes its gradients, and returns the loss."""
         if self._trains_itself:
-            return contract.own_step(self.network, x, self._labels(y), number)
+            return contract.own_step(self.network, x, self._labels(y))
         loss = contract.mean_loss(self.network, x, self._labels(y))
         loss.backward()  # type: ignore[no-untyped-call]
         return loss.detach()
@@ -348,23 +356,28 @@ class ModuleModel:
         is_double = any(p.dtype == torch.float64 for p in self._parameters or self.network.parameters())
         return torch.from_numpy(values).to(self.device, torch.float64 if is_double else torch.float32)
 
-    def _gradients(self) -> Any:
-        """Returns the dense gradients that the last step has left, as plain values."""
-        gradients = {name: p.grad for name, p in self.network.named_parameters() if p.grad is not None}
-        return encoded({name: values for name, values in gradients.items() if not values.is_sparse})
-
-    def _trainable(self) -> list[bool]:
-        """Returns which parameters need gradients. A GAN may leave one of its networks frozen between steps."""
-        return [p.requires_grad for p in self.network.parameters()]
+    def _extra_state(self) -> State:
+        """Returns the entries of the module's `state_dict` that a snapshot does not see, as plain values."""
+        parts = [part for part in self.network.modules() if not isinstance(part, torch.jit.ScriptModule)]
+        seen = {id(one) for part in parts for one in (*part._parameters.values(), *part._buffers.values())}
+        entries = self.network.state_dict(keep_vars=True)
+        return {name: encoded(value) for name, value in entries.items() if id(value) not in seen}
 
     # --- construction -------------------------------------------------------------------------------------------------
 
-    def _build(self) -> None:
-        """Creates the module on the CPU, so that its weights do not depend on the device, and then moves it."""
+    def _start(self) -> None:
+        """Replaces the module by a new one. It is created on the CPU, so that no weight depends on the device."""
+        for name in ("network", "_mode", "_untrained"):  # Two modules may not fit in memory.
+            vars(self).pop(name, None)
+        self._optimizer: torch.optim.Adam | None = None
+        self._parameters: list[nn.Parameter] = []  # It is filled after the first step.
+        self._creates: bool | None = None  # Whether the first step has created objects; None before that step.
         with seeded_globals(self._seed):
             self.network = self._new_module()
         move_tensors(self.network, self.device)
         self._mode = ModeSwitch(self.network)
+        ignored = {*vars(self), "_untrained"} - {"network", "_optimizer"}
+        self._untrained = Snapshot(self, ignored, saves_constants=True)
 
     def _new_module(self) -> nn.Module:
         if isinstance(self._module, nn.Module):
@@ -383,34 +396,14 @@ class ModuleModel:
         filled = only(known, named)
         return self._module(**filled | copy_network(self._options))  # It may change a list that all players get.
 
-    def _start(self) -> None:
-        """Replaces the module by one that has seen no rows."""
-        del self.network, self._mode  # Two modules may not fit in memory.
-        self._build()
-        self._optimizer = None
-        self._parameters = []
-        self._creates: bool | None = None  # Whether the first step has created objects; None before that step.
-        ignored = {*vars(self), "_untrained"} - {"network", "_optimizer"}
-        self._untrained = Snapshot(self, ignored, saves_constants=True)
-
     def _complete(self) -> None:
         """Takes over the layers, optimisers and other objects that the module has created in its first step."""
-        self._creates = self._untrained.adopt(self)
+        self._creates = self._untrained.adopt()
         self._parameters += self.network.parameters()  # In place, because the running move holds this list.
         if not self._trains_itself:
             can_fuse = all(p.is_floating_point() for p in self._parameters)  # Fused Adam takes no complex parameters.
             self._optimizer = torch.optim.Adam(self._parameters, betas=(0.9, 0.99), fused=can_fuse)
-            self._untrained.adopt(self)
-
-    def _prepare_for(self, creates: bool | None) -> None:
-        """Gives the module the objects of a saved one, whose attribute `_creates` is given."""
-        if creates is None and self._creates is not None:
-            self._start()
-        elif creates is not None and self._creates is None:
-            if creates:
-                self._try_step()
-            self._complete()
-            self._untrained.undo(self)  # The state does not replace what it could not store.
+            self._untrained.adopt()
 
     def _try_module(self) -> None:
         """Raises `ContractError` if a step on noise or a sample shows that the module does not fit the data."""
@@ -418,7 +411,7 @@ class ModuleModel:
             call = f"{type(self.network).__name__}.sample(n{', y' if self._is_conditional else ''})"
             draw = partial(self._draw, self._trial_classes(_TRIAL_ROWS))
             with self._running(self._seed):
-                contract.tried([draw], call, "sample runs in evaluation mode without gradients")
+                contract.tried(draw, call, "sample runs in evaluation mode without gradients")
 
     def _try_step(self) -> bool:
         """Takes a step on uniform noise, or else on random bits, and returns whether the module accepts either."""
@@ -426,12 +419,12 @@ class ModuleModel:
         if isinstance(self._rows, TokenArray):
             noise = (noise * self._rows.vocab_size).astype(np.int64)
         y = self._trial_classes(len(noise))
-        attempts = [partial(self._call, self._as_tensor(x), y, 0) for x in (noise, noise.round())]
+        attempts = (partial(self._call, self._as_tensor(x), y) for x in (noise, noise.round()))
         name, labels = type(self.network).__name__, ", y" if self._is_conditional else ""
         call = f"{name}.{contract.training_method(type(self.network))}(x{labels})"
         data = f"x of the shape {noise.shape}" + (f" and y below {self._classes}" if labels else "")
         with self._running(self._seed), self._training():
-            is_accepted = contract.tried(attempts, f"{call} with {data}", "the labels go only to a parameter named y")
+            is_accepted = any(contract.tried(one, f"{call} with {data}", _LABEL_HINT) for one in attempts)
             if is_accepted and not self._trains_itself:
                 contract.require_gradients(self.network)
         return is_accepted

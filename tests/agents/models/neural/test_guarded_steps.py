@@ -6,11 +6,11 @@ from torch import Tensor, nn
 
 from nashgossip.agents.models.neural import ArchitectureError, LossError, MemoryLimitError
 from nashgossip.agents.models.neural.steps import Trainer
-from nashgossip.agents.models.neural.tensors import initial_weights
+from nashgossip.agents.models.seeding import seeded_globals
 
 
 def line() -> nn.Linear:
-    with initial_weights(0):
+    with seeded_globals(0):
         return nn.Linear(2, 1)
 
 
@@ -107,13 +107,3 @@ def test_a_state_of_another_module_is_refused_before_anything_is_changed(trainer
     with pytest.raises(ArchitectureError, match=r"1 other parameters: weight has shape \(1, 3\), expected \(1, 2\)"):
         trainer.load(other.state())
     assert frozen(trainer) == before
-
-
-def test_initial_weights_come_from_their_seed_and_disturb_nobody() -> None:
-    before = torch.random.get_rng_state()
-    first, again = line(), line()
-    with initial_weights(1):
-        other = nn.Linear(2, 1)
-    assert torch.equal(first.weight, again.weight)
-    assert not torch.equal(first.weight, other.weight)
-    assert torch.equal(before, torch.random.get_rng_state())

@@ -8,7 +8,8 @@ import torch
 from torch import nn
 
 from nashgossip.agents import ConformanceError, Source, check_model
-from nashgossip.agents.models.neural import HVAE, Fast
+from nashgossip.agents.models.neural import HVAE, Fast, TorchModel
+from nashgossip.agents.models.neural.modes import TrainingMode
 from nashgossip.games import Privacy, Space, Variable
 
 SPACE = Space((Variable("label", "categorical", (), categories=2), Variable("x", "binary", (4, 4))))
@@ -80,7 +81,10 @@ def test_dropout_follows_the_seed_under_a_privacy_budget():
 
 
 def test_networks_with_dropout_or_running_statistics_are_not_stacked():
-    assert [model_with(layer).kind is None for layer in (nn.Identity, nn.Dropout, batch_norm)] == [False, True, True]
+    modes = [
+        TrainingMode(nn.Sequential(layer), TorchModel) for layer in (nn.Identity(), nn.Dropout(), nn.BatchNorm1d(2))
+    ]
+    assert [mode.stackable for mode in modes] == [True, False, False]
 
 
 class AlwaysTraining:

@@ -61,13 +61,12 @@ def test_no_scale_is_estimated_under_a_privacy_budget():
     assert model.state()["scales"] == {"x": [0.0, 1.0]}
 
 
-def test_networks_that_exchange_parameters_share_one_scale():
+def test_networks_that_exchange_parameters_refuse_values_that_need_a_scale():
     first, second = trained(hvae, 16.0), hvae()
-    with pytest.warns(UserWarning, match="values of x"):
+    with pytest.raises(ValueError, match="values of x"):
         first.set_parameters(first.get_parameters())
     second.set_parameters(first.get_parameters())
-    assert first.generate(5, np.random.default_rng(0)) == second.generate(5, np.random.default_rng(0))
-    with pytest.warns(UserWarning, match="values of x"):
+    with pytest.raises(ValueError, match="values of x"):
         second.learn([Source(rows_on(16.0), 1.0, own=True)], np.random.default_rng(0))
 
 

@@ -1,6 +1,6 @@
 """Networks that are computed as one learn and generate what each would alone, within rounding."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -13,9 +13,7 @@ from nashgossip.agents import ModelError, Source
 from nashgossip.agents.deferred_calls import call_model, run_batched
 from nashgossip.agents.models.neural import HVAE, TorchModel, stacking
 from nashgossip.agents.models.neural.hvae_networks import Fast, _Autoregressive
-from nashgossip.agents.models.neural.steps import LossError, RowLosses
-from nashgossip.agents.models.neural.tensors import Rows, normal
-from nashgossip.agents.models.neural.training import SourceRows
+from nashgossip.agents.models.neural.steps import LossError
 from nashgossip.agents.models.protocol import Request
 from nashgossip.games import Batch, Space, Variable
 
@@ -141,78 +139,31 @@ def test_learned_and_adaptive_class_priors_are_trained_in_separate_stacks() -> N
         np.testing.assert_allclose(weights(other)["shares"], weights(one)["shares"], atol=2e-5)
 
 
-class Centre(TorchModel[nn.ParameterDict]):
-    """A mean; a model of a user's own. `own_way` draws by torch itself, which has no rule for a stack."""
+def test_only_networks_without_code_of_a_user_are_stacked() -> None:
+    class Mine(HVAE):
+        pass
 
-    def __init__(self, own_way: bool = False) -> None:
-        super().__init__(
-            Space((Variable("x", "real"),)), lambda: nn.ParameterDict({"m": torch.zeros(1)}), steps=3, rate=0.1
-        )
-        self.own_way = own_way
+    class Hooked(Fast):
+        def latent(self, given: int, size: int) -> nn.Module:
+            network = super().latent(given, size)
+            network.register_forward_hook(lambda *_: None)
+            return network
 
-    def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
-        x = torch.cat([part.rows["x"] for part in minibatch])
-        noise = torch.randn(x.shape, generator=stream) if self.own_way else normal(x.shape, stream)
-        yield RowLosses(lambda rows: (rows["x"] - self.network["m"]).square(), {"x": x + 0.01 * noise})
-
-    def draw(self, n: int, stream: Any) -> Rows:
-        return {"x": self.network["m"] + normal((n,), stream)}
-
-
-class OwnWay(Centre):
-    """Of another type, as a type that failed once works alone from then on."""
-
-
-class Annealed(Centre):
-    """What it learns depends on the steps that it has taken, of which a stack has no common number."""
-
-    def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
-        x = torch.cat([part.rows["x"] for part in minibatch]) / (1 + self.steps)
-        yield RowLosses(lambda rows: (rows["x"] - self.network["m"]).square(), {"x": x})
-
-
-def test_a_model_that_asks_for_its_steps_learns_alone() -> None:
-    alone, stack = [Annealed() for _ in range(3)], [Annealed() for _ in range(3)]
-    sources = [[Source(alone[0].space.batch({"x": np.full(9, 1.0)}), 1.0, own=True)]] * 3
-    for models in (alone, stack):
-        move(models[0], 0, sources[0])
-    expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
-    for before, after in zip(expected, side_by_side(stack, sources), strict=True):
-        np.testing.assert_allclose(before["x"], after["x"], atol=1e-6)
-
-
-@pytest.mark.parametrize("make", [Centre, partial(OwnWay, own_way=True)])
-def test_a_model_of_ones_own_takes_part_or_works_alone(make: Any) -> None:
-    space = Space((Variable("x", "real"),))
-    sources = [[Source(space.batch({"x": np.full(9, float(k))}), 1.0, own=True)] for k in range(3)]
-    alone, stack = [make() for _ in range(3)], [make() for _ in range(3)]
-    expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
-    found = side_by_side(stack, sources)
-    for before, after in zip(expected, found, strict=True):
-        np.testing.assert_allclose(before["x"], after["x"], atol=1e-5)
-    assert (stack[0].kind is None) == (make is not Centre)
-
-
-def test_a_model_with_settings_that_cannot_be_compared_works_alone() -> None:
-    model = Centre()
-    model.odd = ([1], {"a": 2})  # type: ignore[attr-defined]
-    assert model.kind is None
+    assert hvae(0).kind is not None
+    assert Mine(IMAGE, {"z": 2}).kind is hvae(0, architecture=Hooked()).kind is None
 
 
 def test_a_loss_that_is_not_finite_is_that_of_one_player() -> None:
-    space = Space((Variable("x", "real"),))
-    models = [Centre() for _ in range(3)]
-    sources = [[Source(space.batch({"x": np.full(9, value)}), 1.0)] for value in (1.0, 1e30, 1.0)]
-    found = run_batched(
-        {
-            k: partial(call_model, Request(k, 1, m, "learn", sources[k], np.random.default_rng(k)))
-            for k, m in enumerate(models)
-        }
-    )
+    models = [hvae(k) for k in range(3)]
+    nn.init.constant_(models[1].network.pixels.dense.linear.weight, torch.nan)
+    requests = [
+        Request(k, 1, m, "learn", [Source(rows(k), 1.0)], np.random.default_rng(k)) for k, m in enumerate(models)
+    ]
+    found = run_batched({k: partial(call_model, request) for k, request in enumerate(requests)})
     assert isinstance(found[1], ModelError)
     assert isinstance(found[1].__cause__, LossError)
     assert found[0] is found[2] is None
-    assert [model.steps for model in models] == [3, 0, 3]
+    assert [model.steps for model in models] == [4, 0, 4]
 
 
 @pytest.mark.parametrize("given", [0, 3])
@@ -228,68 +179,6 @@ def test_bits_that_are_drawn_one_by_one_have_the_probability_that_their_network_
     found = torch.bincount((drawn @ places.float()).long(), minlength=len(every)) / n
     assert float(expected.sum()) == pytest.approx(1.0, abs=1e-5)
     assert bool(((found - expected).abs() <= 5 * (expected / n).sqrt()).all())
-
-
-class Penalised(nn.Module):
-    def __init__(self, penalty: Any) -> None:
-        super().__init__()
-        self.m, self.penalty = nn.Parameter(torch.zeros(1)), penalty
-
-
-@pytest.mark.parametrize(
-    ("first", "same", "other"),
-    [
-        (0.0, 0.0, 9.0),
-        ([1, {"a": 2}], [1, {"a": 2}], [1, {"a": 3}]),
-        (torch.zeros(2), torch.zeros(2), torch.ones(2)),
-        (torch.tanh, torch.tanh, torch.relu),
-        tuple((lambda factor: lambda x: factor * x)(k) for k in (1, 1, 2)),
-    ],
-)
-def test_networks_with_other_plain_attributes_have_other_kinds(first: Any, same: Any, other: Any) -> None:
-    class Mine(Centre):
-        def __init__(self, penalty: Any) -> None:
-            TorchModel.__init__(self, Space((Variable("x", "real"),)), lambda: nn.Sequential(Penalised(penalty)))
-
-    assert Mine(first).kind == Mine(same).kind != Mine(other).kind
-
-
-def count_calls(model: Any) -> Any:
-    model.calls += 1
-    return model.calls
-
-
-def average_in_a_buffer(model: Any) -> Any:
-    model.network.average = 0.5 * model.network.average + 0.5 * model.network["m"].detach()
-    return model.network.average
-
-
-def draw_from_numpy(model: Any) -> Any:
-    return np.random.random()  # noqa: NPY002
-
-
-@pytest.mark.parametrize("effect", [count_calls, average_in_a_buffer, draw_from_numpy])
-@pytest.mark.parametrize("method", ["losses", "draw"])
-def test_a_model_with_side_effects_works_alone(method: str, effect: Any) -> None:
-    class WithEffect(Centre):
-        def __init__(self) -> None:
-            super().__init__()
-            self.calls = 0
-            self.network.register_buffer("average", torch.zeros(1))
-
-        def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
-            x = torch.cat([part.rows["x"] for part in minibatch]) + (effect(self) if method == "losses" else 0)
-            yield RowLosses(lambda rows: (rows["x"] - self.network["m"]).square(), {"x": x})
-
-        def draw(self, n: int, stream: Any) -> Rows:
-            return {"x": super().draw(n, stream)["x"] + (effect(self) if method == "draw" else 0)}
-
-    alone, stack = [WithEffect() for _ in range(3)], [WithEffect() for _ in range(3)]
-    sources = [[Source(alone[0].space.batch({"x": np.full(9, float(k))}), 1.0, own=True)] for k in range(3)]
-    expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
-    for before, after in zip(expected, side_by_side(stack, sources), strict=True):
-        np.testing.assert_allclose(before["x"], after["x"], atol=1e-5)
-    assert stack[0].kind is None
 
 
 def test_each_network_of_a_stack_keeps_the_scale_of_its_rows() -> None:

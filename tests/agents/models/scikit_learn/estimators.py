@@ -129,9 +129,7 @@ CASES = {
         HistGradientBoostingClassifier(categorical_features=["ward", "stage"], **_BOOSTING), with_gaps(patients())
     ),
     "boosting-by-position": Case(HistGradientBoostingClassifier(categorical_features=[0], **_BOOSTING)),
-    "dropped": Case(pipeline([0], [1, 3]), with_first_column("room", ["a", "b"]), {"drop": ["room"]}, ("room",)),
-    "dropped-but-counted": Case(pipeline([1], [2, 4]), with_first_column("room", ["a", "b"]), {"drop": ["room"]}),
-    "identifier": Case(pipeline([], [2]), with_first_column("id", range(320))),
+    "identifier-last": Case(pipeline([0], [1]), patients().assign(id=range(320)), without=("id",)),
     "identifier-dropped-by-name": Case(
         make_pipeline(make_column_transformer(("drop", ["id", "ward"]), remainder="passthrough"), GaussianNB()),
         with_first_column("id", range(320)),

@@ -1,7 +1,5 @@
 """A wrapped estimator gives the results of its own `fit` and `predict` on the same frame."""
 
-import warnings
-
 import numpy as np
 import pytest
 from sklearn.base import clone
@@ -18,18 +16,14 @@ from sklearn.svm import SVC
 
 from nashgossip.agents.models.encoding import Inputs
 from nashgossip.agents.models.protocol import Source, own_sources, predicted_classes
-from nashgossip.agents.models.scikit_learn.classifier import SklearnClassifier
+from nashgossip.agents.models.scikit_learn.predictor import SklearnClassifier
 from nashgossip.agents.models.seeding import seeded_globals
 from nashgossip.games import Dataset, Space
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from .estimators import CASES, TRAINING_ROWS, Booster, patients, pipeline, with_first_column, with_gaps
 
 TRAIN, TEST = slice(TRAINING_ROWS), slice(TRAINING_ROWS, None)
-
-AMBIGUOUS = ("dropped", "dropped-but-counted", "identifier")
-"""The cases that select by position in a table of which a column is left out."""
 
 
 def read(table, **options):
@@ -64,10 +58,7 @@ def own_fit(model, estimator, x, y, **weights):
 def test_results_equal_those_of_the_estimator_also_after_loading(name, tmp_path):
     case = CASES[name]
     data = read(case.table, **case.options)
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always", DatasetWarning)
-        model = wrapped(case.estimator, data)
-    assert any(one.category is DatasetWarning for one in caught) == (name in AMBIGUOUS)
+    model = wrapped(case.estimator, data)
     own = own_fit(model, case.estimator, case.features(TRAIN), case.table["ill"][TRAIN])
     expected = list(map(str, own.predict(case.features(TEST))))
     assert len(set(expected)) > 1
@@ -102,7 +93,7 @@ def test_estimator_without_columns_gets_the_one_hot_matrix_and_class_numbers(est
     weighted = {"sample_weight": weights * len(y)} if isinstance(estimator, RandomForestClassifier) else {}
     own = own_fit(model, estimator, x, y, **weighted)
     assert predictions(model, data) == [("no", "yes")[k] for k in own.predict(inputs.encode(data.batch.select(TEST)))]
-    assert set(model.state()["training"]) == {"inputs", "classes", "weights", "seed"}
+    assert model.state()["training"]["layout"] is None
 
 
 def test_imputer_without_indicators_keeps_the_standardised_matrix():
@@ -175,13 +166,15 @@ def test_cells_that_the_estimator_refuses_become_the_typical_ones():
     assert model.class_probabilities(data.batch) == pytest.approx(own.fit(filled, table["ill"]).predict_proba(table))
 
 
-def test_positions_in_the_one_hot_matrix_still_work_with_a_warning():
+def test_positions_never_refer_to_the_one_hot_matrix():
     estimator = make_pipeline(make_column_transformer(("passthrough", [3, 8])), GaussianNB())
-    data = read(patients())
-    with pytest.warns(DatasetWarning, match="one-hot matrix, in which the columns have moved"):
-        model = wrapped(estimator, data)
-    own = GaussianNB().fit(patients()[["age", "pulse"]][TRAIN], patients()["ill"][TRAIN])
-    assert predictions(model, data) == list(own.predict(patients()[["age", "pulse"]][TEST]))
+    with pytest.raises(ValueError, match=r"fails on a frame with the columns .*ward"):
+        wrapped(estimator, read(patients()))
+
+
+def test_positions_after_a_column_that_is_left_out_are_refused():
+    with pytest.raises(ValueError, match=r"by position.*room"):
+        wrapped(pipeline([0], [1, 3]), read(with_first_column("room", ["a", "b"]), drop=["room"]))
 
 
 @pytest.mark.filterwarnings("ignore")
@@ -193,6 +186,6 @@ def test_failure_on_few_rows_does_not_lead_to_other_columns():
         wrapped(search, read(table))
 
 
-def test_selected_column_that_is_left_out_causes_a_warning():
-    with pytest.warns(DatasetWarning, match="selects .?id.?, which the personal model does not have"):
+def test_selected_column_that_is_left_out_is_refused():
+    with pytest.raises(ValueError, match="selects the column id"):
         wrapped(pipeline(numbers=["id", "age"]), read(with_first_column("id", range(320))))

@@ -85,17 +85,6 @@ class OwnFlag(Plain):
         return super().scores(x + self.noise * torch.randn(x.shape))
 
 
-class OwnTrainingLoop(Plain):
-    def train(self, loader):
-        raise AssertionError("This method does not set the mode.")
-
-    def begin_training(self):
-        nn.Module.train(self)
-
-    def eval(self):
-        return nn.Module.train(self, False)
-
-
 class TwoNames(Plain):
     def adjust(self):
         self.all = nn.Sequential(self.body, self.head)
@@ -191,7 +180,6 @@ EXACT = [
     *Plain.__subclasses__(),
     Plain,
     returning("Features", lambda _, x, logits: (x.flatten(1), logits)),
-    returning("BothForms", lambda _, x, logits: (logits.softmax(1), logits)),
     returning("Dictionary", lambda _, x, logits: {"auxiliary": -logits, "logits": logits}),
     returning("Attribute", lambda _, x, logits: SimpleNamespace(logits=logits)),
     returning("TupleInTraining", lambda net, x, logits: (logits, x) if net.training else logits),

@@ -98,18 +98,13 @@ def test_a_copy_of_a_model_has_attributes_of_its_own():
     assert sample(model) == trained != sample(other) == sample(AverageBeside(PAIR))
 
 
-def test_a_module_that_training_creates_gets_a_warning_and_survives_loading():
+def test_a_module_that_training_creates_is_refused():
     class Late(Shift):
-        average = None
-
         def before_step(self, x):
             self.average = copy.deepcopy(self.network)
 
-    model = learn(Late(PAIR, steps=1))
-    with pytest.warns(UserWarning, match="attribute average of Late"):
-        state = model.state()
-    model.load(state)
-    assert isinstance(model.average, nn.Module)
+    with pytest.raises(ValueError, match="attribute average"):
+        learn(Late(PAIR, steps=1)).state()
 
 
 class Statistics(NamedTuple):

@@ -14,7 +14,7 @@ from nashgossip.agents import LowRankMixtureModel, Source, blueprints
 from nashgossip.agents.models.sampling import allocate
 from nashgossip.agents.personal.building import build_personal
 from nashgossip.games import Exchange, Game, Personal, PlayerSpec, Space, Variable
-from nashgossip.runners import rounds
+from nashgossip.runners import play, rounds
 from nashgossip.topology import attach_alpha, generate_graph, mixing_matrix
 
 from . import networks
@@ -161,9 +161,10 @@ def test_a_player_trains_on_a_single_row_and_on_a_single_last_row(kind):
 
 
 @pytest.mark.parametrize("activation", ["sigmoid", "tanh"])
-def test_a_bounded_last_activation_is_named(activation):
-    with pytest.warns(UserWarning, match=f"the network ends in a {activation}"):
-        built(networks.returning("Bounded", lambda _, x, logits: getattr(logits, activation)()))
+def test_a_bounded_last_activation_is_refused(activation):
+    kind = networks.returning("Bounded", lambda _, x, logits: getattr(logits, activation)())
+    with pytest.raises(ValueError, match=f"the network ends in a {activation}"):
+        play(game_of(kind, "fedavg"), moves=1)
 
 
 @pytest.mark.filterwarnings("ignore:.*torch.jit")
@@ -177,7 +178,7 @@ def test_a_torchscript_network_trains_like_its_source():
 
 def test_two_unnamed_heads_are_refused_before_training():
     kind = networks.returning("Heads", lambda net, x, logits: (logits, -logits) if net.training else logits)
-    with pytest.raises(ValueError, match=r"a tuple, has 2 tensors of the shape \[3, 3\].*return only the logits"):
+    with pytest.raises(ValueError, match=r"the shapes \[\[3, 3\], \[3, 3\]\].*return only the logits"):
         built(kind)
 
 
@@ -209,18 +210,7 @@ def test_a_converged_spectral_norm_is_reported_and_stays_with_its_player():
     assert not np.array_equal(first[prefix + "0._v"], second[prefix + "0._v"])
 
 
-def test_a_sparse_buffer_is_a_constant():
-    class Sparse(networks.Plain):
-        def adjust(self):
-            self.register_buffer("adjacency", torch.eye(3).to_sparse())
-
-    assert built(Sparse).get_parameters().keys() == built(networks.Plain).get_parameters().keys()
-
-
-def test_a_training_loop_that_is_called_train_only_causes_a_warning():
-    class Loop(networks.Plain):
-        def train(self, train, test):
-            raise NotImplementedError
-
-    with pytest.warns(UserWarning, match=r"Loop\.train\(mode\) failed"):
-        assert not built(Loop).network.training
+@pytest.mark.parametrize("train", [lambda self, loader: list(loader), lambda self, epochs: None])
+def test_a_training_loop_that_is_called_train_is_refused(train):
+    with pytest.raises(ValueError, match=r"Loop\.train\(False\)"):
+        built(type("Loop", (networks.Plain,), {"train": train}))

@@ -163,8 +163,7 @@ def test_a_log_of_private_values_is_allowed_but_not_stored():
     model = Logging(PAIR, steps=3, privacy=BUDGET)
     model.learn([Source(ROWS, 1.0, own=True)], np.random.default_rng(0))
     assert (len(model.means), model.calls) == (3, 3)  # The trials have left no trace.
-    with pytest.warns(UserWarning, match="attribute means"):
-        assert [change["path"] for change in model.state()["attributes"]] == [["calls"]]
+    assert [change["path"] for change in model.state()["attributes"]] == [["calls"]]
 
 
 @pytest.mark.slow

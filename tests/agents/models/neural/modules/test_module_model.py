@@ -197,23 +197,11 @@ def test_a_constructor_cannot_change_the_options_of_other_players():
     assert [ModuleModel(IMAGES, LateLayer, options=options).network.width for _ in range(2)] == [2, 2]
 
 
-class TwoLosses(nn.Module):
-    def __init__(self):
-        super().__init__()
-        self.weight = nn.Parameter(torch.ones(()))
-
-    def train_step(self, x):
-        (2 * self.weight).backward()
-        (3 * self.weight).backward()
-
-    def sample(self, n):
-        return torch.zeros(n, 64)
-
-
-def test_a_step_that_returns_nothing_has_the_sum_of_its_backward_losses():
-    model = ModuleModel(IMAGES, TwoLosses, steps=25)
+@pytest.mark.parametrize(("result", "curve"), [(None, []), (torch.tensor(5.0), [(1, 5.0), (2, 5.0)])])
+def test_the_loss_of_an_own_step_is_its_result(result, curve):
+    model = ModuleModel(IMAGES, variant(train_step=lambda self, x: result), steps=2)
     model.learn(images(), rng())
-    assert model._recorded_loss_curve() == [(1, 5.0), (21, 5.0)]
+    assert model._recorded_loss_curve() == curve
 
 
 class Diverges(Autoencoder):

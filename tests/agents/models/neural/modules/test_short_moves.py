@@ -2,11 +2,9 @@
 
 import numpy as np
 import pytest
-import torch
 
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import ModuleModel
-from nashgossip.agents.models.neural.modules.quick_adam import adam_step
 from nashgossip.agents.models.neural.modules.rows import RowArray
 from nashgossip.agents.models.sampling import stratified_picks
 from nashgossip.games import Space, Variable
@@ -83,16 +81,3 @@ def test_a_model_that_is_stored_between_two_fits_continues_exactly(tmp_path):
     for one in (model, restored):
         one.learn([own, Source(rows(10, 1, largest=6.0), 0.5)], np.random.default_rng(0))
     assert model.generate(9, np.random.default_rng(0)) == restored.generate(9, np.random.default_rng(0))
-
-
-def test_the_quick_step_equals_that_of_the_optimiser():
-    found = []
-    for step in (adam_step, torch.optim.Adam.step):
-        always, sometimes = (torch.nn.Parameter(torch.arange(3.0)) for _ in range(2))
-        optimiser = torch.optim.Adam([always, sometimes], 0.1, betas=(0.9, 0.99), fused=True)
-        for k in range(8):
-            optimiser.zero_grad()
-            (always * (sometimes if k % 3 == 2 else 1)).sin().sum().backward()
-            step(optimiser)
-        found.append([*always.tolist(), *sometimes.tolist()])
-    assert found[0] == found[1]

@@ -12,7 +12,7 @@ from nashgossip.games import Space, Variable
 from nashgossip.runners.storage import model_cache
 
 from .....stored_states import through_store
-from .unusual_modules import MODULES, SIZE, Closures, Linear, MixedPrecision, ParameterOfFirstBatch
+from .unusual_modules import MODULES, SIZE, Closures, Linear, ParameterOfFirstBatch
 
 SPACE = Space((Variable("x", "real", (SIZE,)),))
 BITS = np.random.default_rng(0).integers(2, size=(64, SIZE))
@@ -108,11 +108,9 @@ class Opaque(Linear):
         return self.layer(self.centred(x))
 
 
-def test_an_object_that_cannot_be_stored_is_named_and_never_comes_from_noise():
-    restored = player(Opaque)
-    with pytest.warns(UserWarning, match="centred"):
-        restored.load(play(player(Opaque), 0).state())
-    assert restored.network.centred is None
+def test_an_object_that_cannot_be_stored_is_refused_in_the_first_fit():
+    with pytest.raises(ValueError, match=r"attribute network\.centred"):
+        play(player(Opaque), 0)
 
 
 GLOBAL = Linear()
@@ -145,19 +143,13 @@ def test_a_cached_object_keeps_its_closures_and_its_present_weights(in_this_proc
     torch.testing.assert_close(trained(model.network), trained(plain_loop(Closures)))
 
 
-def test_the_loss_of_a_gradient_scaler_is_recorded_without_its_scale():
-    [(_, loss)] = play(player(MixedPrecision), 0)._recorded_loss_curve()
-    [(_, expected), *_] = play(player(Linear), 0)._recorded_loss_curve()
-    assert loss == pytest.approx(expected)
-
-
 def test_plain_tensors_move_to_the_device():
     module = nn.Sequential(Linear())
     part = module[0]
-    part.alpha_bar, part.pair, part.levels = torch.ones(3), (torch.ones(1), 2), {"low": [torch.ones(1)]}
+    part.alpha_bar, part.levels = torch.ones(3), {"low": [torch.ones(1)]}
     part.prior = torch.distributions.Normal(0.0, 1.0)
     move_tensors(module, torch.device("meta"))
-    tensors = [part.layer.weight, part.alpha_bar, part.pair[0], part.levels["low"][0], part.prior.scale]
+    tensors = [part.layer.weight, part.alpha_bar, part.levels["low"][0], part.prior.scale]
     assert all(tensor.is_meta for tensor in tensors)
 
 

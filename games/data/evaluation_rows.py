@@ -2,27 +2,25 @@
 
 import logging
 from collections.abc import Hashable, Sequence
-from dataclasses import replace
 from functools import partial
 
 import numpy as np
 
-from .dataset import Dataset
+from .dataset import Dataset, keys_of_rows, values_by_name, with_values
 from .errors import DataSpecError, abridged
-from .partition.common_tests import common_tests
 from .partition.parts import training_rows
 from .partition.repeats import Selection, new_rows
 from .pipeline import PreparedData
 from .preprocessing.classes import with_classes
-from .preprocessing.conversion import converted, person_arrays, with_noise
+from .preprocessing.conversion import converted, person_arrays, unbounded, with_noise
 from .preprocessing.equal_rows import with_digests
-from .preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, cells_to_impute, imputation_notes
-from .preprocessing.preprocessor import Preprocessor
+from .preprocessing.imputation import imputation_notes
 from .preprocessing.targets import with_same_target
 from .readers.parsed_files import parsed
 from .readers.sources import read
 from .readers.task import with_task
 from .spec import DataSpec
+from .values import Values
 
 _LOG = logging.getLogger(__name__)
 
@@ -35,52 +33,21 @@ def source_tests(prepared: PreparedData) -> list[Dataset | None]:
     return parsed(("tests", prepared), partial(_source_tests, prepared))
 
 
-def _source_tests(prepared: PreparedData) -> list[Dataset | None]:
-    spec = prepared.spec
-    shares = zip(prepared.datasets, prepared.test_shares, strict=True)
-    found = [_or_none(_scorable(dataset.select(rows))) for dataset, rows in shares]
-    if spec.partitioning.common_tests:
-        found = common_tests(prepared.datasets, [rows for rows in found if rows is not None])
-
-    transformed: dict[Hashable, Dataset] = {}
-    for k, preprocessor in enumerate(prepared.preprocessors):
-        if (test := preprocessor.source.test) is None:
-            continue
-        key = _key_of(preprocessor)
-        if key not in transformed:
-            transformed[key] = _scorable(preprocessor.transform(read(test, spec)))
-            if spec.finds_repeats(preprocessor.source):
-                transformed[key] = _without_repeats(transformed[key], prepared)
-        others_may_have_rows = len(found) > 1 and not spec.preprocessing.separate
-        found[k] = _or_none(transformed[key]) if others_may_have_rows else transformed[key]
-
-    if spec.partitioning.test_share and all(rows is None for rows in found):
-        raise DataSpecError("data.test_share leaves no labelled row to test on; raise it, or label more rows")
-    return found
-
-
 def player_tests(prepared: PreparedData, tests: Sequence[Dataset | None]) -> list[Dataset | None]:
     """Returns the test rows of each player, given those of each source. Each player imputes its own copy."""
-    how = prepared.spec.preprocessing
-    by_medians = how.imputation == "median"
-    _log_imputation(tests, OWN_MEDIAN if by_medians else ROW_MEAN)
-    found = _by_player(tests, prepared.spec)
-    for k, rows in enumerate(found):
-        if rows is not None and by_medians and any(mask.any() for mask in rows.missing_cells.values()):
-            found[k] = replace(rows, batch=prepared.parts[k].medians().fill(rows.batch, cells_to_impute(rows)))
-    return found
+    found = _by_player(tests, prepared.spec, prepared.spec.preprocessing.imputation)
+    return [None if rows is None else prepared.parts[k].imputed(rows) for k, rows in enumerate(found)]
 
 
 def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
     """Returns the test rows of each player, if the private rows and their preprocessors stay with the players."""
     spec = with_task(spec, ())  # The test rows must not decide it.
-    found: list[Dataset | None] = []
-    for source in spec.sources:
+    found: list[Dataset | None] = [None] * len(spec.sources)
+    for k, source in enumerate(spec.sources):
         if source.test is None:
-            found.append(None)
             continue
         raw = read(source.test, spec)
-        rows = converted(raw, spec, person_arrays([raw], spec))
+        rows = with_noise(converted(raw, spec, person_arrays([raw], spec)), source.test, spec)
         if rows.predicted is None and spec.classes != 0:
             raise DataSpecError(f"the test rows of {rows.name} have no {spec.label}; give them labels")
         if loose := [c.name for c in rows.columns if c.words and not c.public and c.variable != spec.label]:
@@ -88,14 +55,69 @@ def remote_player_tests(spec: DataSpec) -> list[Dataset | None]:
                 f"the categories of {abridged(loose, 6)} in {rows.name} cannot be matched with data.where=players; "
                 "declare them in data.schema"
             )
-        rows = with_noise(rows, source.test, spec)
         if rows.target is not None:
             (rows,) = with_same_target([rows], spec)
         elif spec.classes:
             rows = with_classes(rows, spec.label, spec.classes)
-        found.append(_scorable(rows))
-    _log_imputation(found, ROW_MEAN)
-    return _by_player(found, spec)
+        found[k] = _scorable(rows)
+    return _by_player(found, spec, "row mean")
+
+
+def _source_tests(prepared: PreparedData) -> list[Dataset | None]:
+    spec = prepared.spec
+    shares = zip(prepared.datasets, prepared.test_shares, strict=True)
+    found = [_scorable(dataset.select(rows)) or None for dataset, rows in shares]
+    if spec.partitioning.common_tests:
+        likes = {dataset.batch.space: dataset for dataset in reversed(prepared.datasets)}
+        joined = {space: _joined(list(filter(None, found)), like) for space, like in likes.items()}
+        found = [joined[dataset.batch.space] for dataset in prepared.datasets]
+
+    transformed: dict[Hashable, Dataset] = {}
+    for k, preprocessor in enumerate(prepared.preprocessors):
+        if (test := preprocessor.source.test) is None:
+            continue
+        template = preprocessor.template
+        pixels = [name for name, scale in template.coding.scales.items() if scale.intensities]
+        key = template.batch.space, template.columns, repr((test, template.coding.classes, pixels))
+        if key not in transformed:
+            transformed[key] = _scorable(preprocessor.transform(read(test, spec)))
+            if spec.finds_repeats(preprocessor.source):
+                transformed[key] = _without_repeats(transformed[key], prepared)
+        found[k] = transformed[key] or None
+
+    if spec.partitioning.test_share and not any(found):
+        raise DataSpecError("data.test_share leaves no labelled row to test on; raise it, or label more rows")
+    if transformed and not any(found):
+        raise DataSpecError("no row of data.test has a label; label some, or use data.test_share")
+    return found
+
+
+def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset | None:
+    """Concatenates those test sets that have the variables of `like`. An indicator that one lacks is missing there."""
+    space = unbounded(like.batch.space)
+
+    def fitting(rows: Dataset) -> dict[str, Values]:
+        forms = {(v.name, v.kind, v.shape, v.categories) for v in rows.batch.space}
+        parts = values_by_name(rows)
+        return {v.name: parts[v.name] for v in space if (v.name, v.kind, v.shape, v.categories) in forms}
+
+    tests = [rows for rows in tests if fitting(rows).keys() >= {v.name for v in space if v.gap_of is None}]
+    if not tests:
+        return None
+    owned = [(fitting(rows), np.ones(len(rows), bool)) for rows in tests]
+    parts = []
+    for v in space:
+        _, values, missing = zip(*(own.get(v.name, (v, ~ones, ones)) for own, ones in owned), strict=True)
+        parts.append(Values(v, np.concatenate(values), np.concatenate(missing)))
+    cells = {
+        name: np.concatenate([rows.missing_cells.get(name, np.zeros(rows.batch[name].shape, bool)) for rows in tests])
+        for name in space.names
+        if any(name in rows.missing_cells for rows in tests)
+    }
+    names = {name for rows in tests for name in rows.row_keys}
+    keys = {name: np.concatenate([keys_of_rows(rows, name) for rows in tests]) for name in sorted(names)}
+    title = ", ".join(dict.fromkeys(rows.name for rows in tests))
+    return with_values(like, parts, name=title, owners=None, missing_cells=cells, row_keys=keys)
 
 
 def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
@@ -109,22 +131,13 @@ def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
     return scored.dataset.select(rows) if notes else scored.dataset
 
 
-def _key_of(preprocessor: Preprocessor) -> Hashable:
-    """Returns a value that is equal for preprocessors that give the same test rows."""
-    template = preprocessor.template
-    pixels = [name for name, scale in template.coding.scales.items() if scale.intensities]
-    return template.batch.space, template.columns, repr((preprocessor.source.test, template.coding.classes, pixels))
-
-
-def _by_player(tests: Sequence[Dataset | None], spec: DataSpec) -> list[Dataset | None]:
+def _by_player(tests: Sequence[Dataset | None], spec: DataSpec, imputation: str) -> list[Dataset | None]:
+    """Returns the test rows of each player's source, and reports their missing cells."""
+    incomplete = [rows for rows in tests if rows and rows.missing_cells]
+    for note in dict.fromkeys(note for rows in incomplete for note in imputation_notes(rows, imputation)):
+        _LOG.warning("test rows: %s", note)
     by_position = {k: rows for source, rows in zip(spec.sources, tests, strict=True) for k in source.players}
     return [by_position[k] for k in range(len(spec.players))]
-
-
-def _log_imputation(tests: Sequence[Dataset | None], method: str) -> None:
-    notes = [note for rows in tests if rows and rows.missing_cells for note in imputation_notes(rows, method)]
-    for note in dict.fromkeys(notes):
-        _LOG.warning("test rows: %s", note)
 
 
 def _scorable(tests: Dataset) -> Dataset:
@@ -132,7 +145,3 @@ def _scorable(tests: Dataset) -> Dataset:
     if tests.predicted is None or tests.labelled.all():
         return tests
     return tests.select(np.flatnonzero(tests.labelled))
-
-
-def _or_none(tests: Dataset) -> Dataset | None:
-    return tests if len(tests) else None

@@ -9,7 +9,7 @@ import numpy as np
 from .dataset import Dataset
 from .errors import abridged, require_few_classes
 from .partition.parts import Part, partition
-from .partition.splits import Rows
+from .partition.shards import Rows
 from .preprocessing.chosen_categories import with_chosen
 from .preprocessing.preprocessor import Preprocessor, fit_transform
 from .readers.parsed_files import parsed, parsing_once

@@ -87,7 +87,7 @@ def specs_and_data(
     for k in wanted:
         player = players[k]
         if prepared is not None and parts[k].group is not None:
-            groups = row_groups(parts[k], k, specs[player].variables, prepared.spec)
+            groups = row_groups(parts[k], specs[player].variables)
             specs[player] = replace(specs[player], groups=groups)
         if k in parts and parts[k].pixels:
             specs[player] = replace(specs[player], pixels=parts[k].pixels)
@@ -245,7 +245,7 @@ def _black_box_specs(
         raise ExperimentError(f"an option of the model has an invalid value: {error}") from None
     with as_experiment_errors():
         rows = private_rows(parts, spaces, prepared.spec)
-        with_gaps = holdouts_with_gaps(parts, [holdout for _, holdout in rows], prepared.spec)
+        with_gaps = holdouts_with_gaps(parts, [holdout for _, holdout in rows])
     data = [train for train, _ in rows]
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
     if private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True))):

@@ -1,16 +1,16 @@
 """Divides one data set among simulated sites."""
 
 import inspect
-from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
 
 from ....topology import named, require_name
-from ....topology.graph import name_some
 from ..dataset import Dataset
+from ..preprocessing.classes import classes_of
 from ..preprocessing.columns.columns import key_of
-from .shards import Shard, random_shard, with_complete_holdout
+from .shards import Shard, random_shard, shard_of
 from .splits import SPLITS, SplitError
 
 
@@ -74,39 +74,18 @@ def split_dataset(
         labelled = np.flatnonzero(dataset.labelled)  # rows without a label go to no player
         parts = [labelled[rows] for rows in split(strata[labelled], players, rng, **options)]
     shards = [random_shard(dataset, rows, holdout_fraction, rng, player) for player, rows in enumerate(parts)]
-    return shards if holdout_gaps else [with_complete_holdout(shard, dataset) for shard in shards]
-
-
-def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:
-    """Returns a note on the rows that `split_dataset` gave to no player, or an empty list if every row has an owner.
-
-    The note names the classes that no player owns, and counts the omitted rows that have no class.
-    """
-    owned = np.zeros(len(dataset), bool)
-    for shard in shards:
-        owned[np.asarray(shard.indices, np.int64)] = True
-    if owned.all():
-        return []
-    count = int((~owned).sum())
-    note = f"the split gives {count:,} of {len(owned):,} rows ({100 * count / len(owned):.3g} %) to no player"
-    if dataset.labels is not None:
-        words, labels, classed = _class_names(dataset), dataset.labels, dataset.classed
-        if lost := [words[c] if words else c for c in np.setdiff1d(labels[classed], labels[classed & owned]).tolist()]:
-            note += f"; no player owns the class{'es' * (len(lost) > 1)} {name_some(lost)}"
-    if dataset.predicted is not None and (unlabelled := int((~dataset.labelled & ~owned).sum())):
-        note += f"; {unlabelled:,} of the omitted rows have no {dataset.predicted}"
-    return [note]
-
-
-def _class_names(dataset: Dataset) -> Sequence[str]:
-    """Returns the names of a data set's classes. The result is empty if they have none."""
-    return next((column.words for column in dataset.columns if column.variable == dataset.label), ())
+    if holdout_gaps or dataset.gaps is None:
+        return shards
+    for k, shard in enumerate(shards):
+        held = shard.holdout_indices[~dataset.gaps[shard.holdout_indices].any(axis=1)]
+        shards[k] = replace(shard_of(dataset, np.setdiff1d(shard.indices, held), held, None), holdout_gaps=None)
+    return shards
 
 
 def _classes_named(dataset: Dataset, owned: Any) -> Any:
     """Returns a player's list of classes with each class name replaced by the index of that class."""
-    words = _class_names(dataset)
-    if not words or not isinstance(owned, list | tuple):
+    words = 0 if dataset.label is None else classes_of(dataset, dataset.label)
+    if isinstance(words, int) or not isinstance(owned, list | tuple):
         return owned
     numbers = {key_of(word): k for k, word in enumerate(words)}
     for one in owned:

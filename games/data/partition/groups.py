@@ -8,11 +8,9 @@ reads its own rows. Rows beyond `data.train_rows` are left out instead of held o
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..dataset import Dataset
-from .shards import holdout
-from .splits import Rows, SplitError
+from ..dataset import Dataset, keys_of_rows
+from .shards import Rows, SplitError, holdout
 
 
 @final
@@ -20,7 +18,7 @@ class Groups:
     """The groups of the rows of a data set. A group with several owners counts once for each.
 
     Arguments:
-        keys: the group of each row, `[n]`. A row with an empty key, or without `keys`, is a group of its own.
+        name: the row key that holds the groups. A row with an empty key is a group of its own.
         sides: whether each key is held out. It is shared between sources and owners, and the first decision holds.
         rng: chooses the row whose class counts as that of its group.
 
@@ -28,22 +26,18 @@ class Groups:
         representatives: the data set with one row for each group.
     """
 
-    def __init__(
-        self, dataset: Dataset, keys: NDArray[Any] | None, sides: dict[Any, bool], rng: np.random.Generator
-    ) -> None:
-        self._dataset = dataset
+    def __init__(self, dataset: Dataset, name: str, sides: dict[Any, bool], rng: np.random.Generator) -> None:
         self._sides = sides
-        self._keys = [""] * len(dataset) if keys is None else keys.tolist()
+        self._keys = keys_of_rows(dataset, name).tolist()
         owners = [""] * len(dataset) if dataset.owners is None else dataset.owners.tolist()
         numbers: dict[Any, int] = {}
         names = [row if key == "" else (owners[row], key) for row, key in enumerate(self._keys)]
-        self._group_of = np.array([numbers.setdefault(name, len(numbers)) for name in names], np.int64)
-        self._by_group = np.argsort(self._group_of, kind="stable")
-        self._starts = np.searchsorted(self._group_of[self._by_group], np.arange(len(numbers) + 1))
+        group_of = np.array([numbers.setdefault(one, len(numbers)) for one in names], np.int64)
+        self._members = np.split(np.argsort(group_of, kind="stable"), np.cumsum(np.bincount(group_of)))
 
         order = rng.permutation(len(dataset))
         order = order[np.argsort(~dataset.labelled[order], kind="stable")]  # Splits by class omit unlabelled rows.
-        self._chosen = order[np.unique(self._group_of[order], return_index=True)[1]]
+        self._chosen = order[np.unique(group_of[order], return_index=True)[1]]
         self.representatives = dataset.select(self._chosen)
 
     def divided(
@@ -58,14 +52,9 @@ class Groups:
         for some, is_held in ((kept, False), (held, True)):
             for group in some.tolist():
                 key = self._keys[self._chosen[group]]
-                sides[is_held if key == "" else self._sides.setdefault(key, is_held)].append(group)
+                sides[is_held if key == "" else self._sides.setdefault(key, is_held)].extend(self._members[group])
         if not sides[False]:
             raise SplitError(
-                f"all groups of a player in {self._dataset.name} are held out, because others hold them out"
+                f"all groups of a player in {self.representatives.name} are held out, because others hold them out"
             )
-        return self._members(sides[False]), self._members(sides[True])
-
-    def _members(self, groups: list[int]) -> Rows:
-        """Returns the rows of some groups in ascending order, in a time that does not grow with the data set."""
-        parts = [self._by_group[self._starts[group] : self._starts[group + 1]] for group in groups]
-        return np.sort(np.concatenate([np.empty(0, np.int64), *parts]))
+        return np.array(sorted(sides[False]), np.int64), np.array(sorted(sides[True]), np.int64)

@@ -2,30 +2,32 @@
 
 import logging
 import math
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
+from functools import cached_property
 from hashlib import blake2b
+from pathlib import Path
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....topology._support.notes import Note
+from ....topology._support.values.mappings import by_key
 from ...metadata.inferences import Inference
 from ...space import Batch, with_groups
 from ...variables.variable import Variable
-from ..dataset import Dataset, keys_of_rows
-from ..errors import DataSpecError
-from ..preprocessing.imputation import OWN_MEDIAN, ROW_MEAN, Masks, Medians, cells_to_impute, imputation_notes
+from ..dataset import Dataset, keys_of_rows, values_by_name, with_values
+from ..errors import DataSpecError, abridged
+from ..preprocessing.classes import row_classes
+from ..preprocessing.imputation import imputation_notes, with_medians
 from ..preprocessing.preprocessor import Preprocessor
 from ..readers.options import naming_options
 from ..spec import OWN_FILES, DataSpec, PlayerData, Source
 from ..streams import Purpose, spawned_rng
-from .dividing import split_dataset, unowned_notes
+from ..values import Values
+from .dividing import split_dataset
 from .groups import Groups
-from .inferences import BLIND_SPLITS, split_inferences
 from .owners import in_order_of_owners, split_by_owner
 from .repeats import (
     PLAIN_SPLIT,
@@ -33,49 +35,61 @@ from .repeats import (
     coarsest_keys,
     large_groups,
     new_rows,
+    noun_of,
+    repeated_persons,
     with_linking_keys,
     with_single_rows,
 )
-from .shards import Shard, holdout, limit_training_rows, shard_of, with_fewer_held_out
-from .splits import Rows, SplitError, counts_rows
+from .shards import Rows, Shard, SplitError, holdout, shard_of
+from .splits import counts_rows
 
-_LOG = logging.getLogger(__name__)
+BLIND_SPLITS = ("iid", "indices", "quantity")
+"""The kinds of split that assign each row to at most one player, independently of the row's values."""
 
 
 @dataclass(frozen=True, eq=False)
 class Part:
-    """A player's share of a data set (`shard`), together with the whole data set.
+    """A player's share of a data set.
 
     Arguments:
-        source, player: the specifications of the data set and of the player.
-        notes: sentences on the rows of the data set that the split gave to no player, and on imputed cells.
-        pool: the rows of `dataset` that the indices of `shard` refer to, which exclude test rows that were set aside.
-        missing_cells: the masks of `Dataset.missing_cells` for these rows.
+        dataset, preprocessor: all rows of the player's source, and what has made them.
+        position: the position of the player.
+        training_rows, held_out_rows: the indices of the player's rows in `dataset`.
+        owner: the name of the player's site in the data, or None.
         group: the row key whose groups the splits have kept together, or None.
-        lacks_labels: whether the game has a label that the data set lacks.
-        inferred: what was inferred from several rows on the way to this share.
+        notes: sentences on rows that no player has or that are not scored, and on imputed cells.
+        kept_share: the fraction of its training rows that `data.train_rows` has left.
     """
 
     dataset: Dataset
-    shard: Shard
-    source: Source
-    player: PlayerData
-    pool: Rows
-    notes: Sequence[str] = ()
-    group: str | None = None
-    lacks_labels: bool = False
-    inferred: tuple[Inference, ...] = ()
-    missing_cells: Masks = field(default_factory=dict)
+    preprocessor: Preprocessor
+    position: int
+    training_rows: Rows
+    held_out_rows: Rows
+    owner: str | None
+    group: str | None
+    notes: Sequence[str]
+    kept_share: float = 1.0
 
     @property
-    def training_rows(self) -> Rows:
-        """The indices of the player's training rows in `dataset`."""
-        return self.pool.take(np.asarray(self.shard.train_indices, np.int64))
+    def source(self) -> Source:
+        """The source of the data set."""
+        return self.preprocessor.source
 
     @property
-    def held_out_rows(self) -> Rows:
-        """The indices of the player's held-out rows in `dataset`."""
-        return self.pool.take(np.asarray(self.shard.holdout_indices, np.int64))
+    def player(self) -> PlayerData:
+        """The limits on the player's rows."""
+        return self.preprocessor.spec.players[self.position]
+
+    @cached_property
+    def shard(self) -> Shard:
+        """The player's rows, with their groups, and with its medians in missing cells."""
+        shard = shard_of(self.dataset, self.training_rows, self.held_out_rows, self.owner)
+        if self.preprocessor.spec.classes and self.source.kind != "table":  # A table also infers spellings and gaps.
+            columns = (replace(c, public=c.public or c.variable == self.dataset.label) for c in shard.columns)
+            shard = replace(shard, columns=tuple(columns))
+        train = self._finished(shard.train, self.training_rows)
+        return replace(shard, train=train, holdout=self._finished(shard.holdout, self.held_out_rows))
 
     @property
     def pixels(self) -> tuple[str, ...]:
@@ -85,11 +99,16 @@ class Part:
         own = [name for name in scaled if self.source.kind in OWN_FILES or dataset.origin(name).bounds]
         return tuple(name for name in own if name not in dataset.encoders)
 
-    def medians(self) -> Medians:
-        """Returns the medians of the observed cells in the player's training rows."""
-        shard = self.shard
-        masks = {name: mask[shard.train_indices] for name, mask in self.missing_cells.items()}
-        return Medians.of(Dataset(self.dataset.name, shard.train, gaps=shard.gaps, missing_cells=masks))
+    @cached_property
+    def inferred(self) -> tuple[Inference, ...]:
+        """What was inferred from several rows on the way to this share. The rows of built-in data sets are public."""
+        return () if self.source.is_public else (*self.preprocessor.inferred, *_inferences_of_split(self))
+
+    def imputed(self, rows: Dataset) -> Dataset:
+        """Fills the missing cells of arrays with the medians of the player's training rows, if the settings allow."""
+        if rows.missing_cells and self.preprocessor.spec.preprocessing.imputation == "median":
+            return with_medians(rows, self.dataset.select(self.training_rows), f"player {self.player.name}")
+        return rows
 
     def observes(self, variable: Variable) -> bool:
         """Returns whether the settings and the layout of the file allow the player's rows to have a variable."""
@@ -97,6 +116,16 @@ class Part:
         if self.player.observed is not None and name not in self.player.observed:
             return False
         return self.player.missing.get(name) != 1 and not self.dataset.origin(name).absent
+
+    def _finished(self, batch: Batch, rows: Rows) -> Batch:
+        """Imputes some rows, and gives each group the same number at all players. An empty key is no group."""
+        if self.dataset.missing_cells:
+            batch = self.imputed(self.dataset.select(rows)).batch
+        if (keys := self.dataset.row_keys.get(str(self.group))) is None:
+            return batch
+        names = (str(keys[row]) or f"{self.position}/{row}" for row in rows)
+        numbers = b"".join(blake2b(name.encode(), digest_size=8).digest() for name in names)
+        return with_groups(batch, np.frombuffer(numbers, np.int64))
 
 
 def partition(
@@ -109,18 +138,17 @@ def partition(
     """
     by_number = dict(zip(datasets, preprocessors, strict=True))
     # A player that reads only its own file must get the same rows as a process that reads all.
-    together = [[number] for number in datasets] if spec.preprocessing.at_players else [list(datasets)]
-    keyed: dict[int, Dataset] = {}
+    together = [{k: one} for k, one in datasets.items()] if spec.preprocessing.at_players else [datasets]
+    keyed: list[Dataset] = []
     parts: dict[int, Part] = {}
-    test_shares: dict[int, Rows] = {}
-    for numbers in together:
-        splitter = _Splitter({number: datasets[number] for number in numbers}, spec)
+    tests: list[Rows] = []
+    for some in together:
+        splitter = _Splitter(some, spec)
         own_parts, own_tests = splitter.divide(by_number)
-        keyed |= splitter.datasets
+        keyed += splitter.datasets.values()
         parts |= own_parts
-        test_shares |= own_tests
-    finished = {k: _finished(parts[k], k, spec) for k in wanted}
-    return [keyed[number] for number in datasets], finished, [test_shares[number] for number in datasets]
+        tests += own_tests.values()
+    return keyed, {k: parts[k] for k in wanted}, tests
 
 
 def without_tests(dataset: Dataset, spec: DataSpec) -> Dataset:
@@ -131,13 +159,17 @@ def without_tests(dataset: Dataset, spec: DataSpec) -> Dataset:
 
 def training_rows(parts: Iterable[Part]) -> list[Selection]:
     """Returns the rows of each data set on which any of these players trains."""
-    by_dataset: dict[int, list[Part]] = defaultdict(list)
-    for part in parts:
-        by_dataset[id(part.dataset)].append(part)
     return [
         Selection(own[0].dataset, np.unique(np.concatenate([part.training_rows for part in own])))
-        for own in by_dataset.values()
+        for own in by_key((id(part.dataset), part) for part in parts).values()
     ]
+
+
+def lacks_labels(dataset: Dataset, spec: DataSpec) -> bool:
+    """Returns whether the game has a label that a data set lacks. If the split is blind, only its layout counts."""
+    if dataset.predicted is None:
+        return False
+    return dataset.origin(dataset.predicted).absent if spec.preprocessing.blind else not dataset.labelled.any()
 
 
 @final
@@ -160,9 +192,10 @@ class _Splitter:
         self.datasets = {**datasets, **self._searched}
 
         self._group: dict[int, str | None] = dict.fromkeys(datasets, how.group)
-        if own and how.group is None and not spec.preprocessing.blind and not counts_rows(how.split, how.split_options):
-            for (number, one), name in zip(own.items(), coarsest_keys(keyed), strict=True):
-                self._group[number] = name if one.held_out is None else None
+        if own and how.group is None and not spec.preprocessing.blind:
+            for number, name in zip(own, coarsest_keys(keyed), strict=True):
+                if name and own[number].held_out is None and not counts_rows(how.split, how.split_options):
+                    self._group[number] = name
 
         self._tested: dict[Any, bool] = {}
         for number, one in self._searched.items():
@@ -176,31 +209,23 @@ class _Splitter:
         parts: dict[int, Part] = {}
         tests: dict[int, Rows] = {}
         # A source without labels gives no test rows, but must give up the groups that the others test on.
-        labelled_first = sorted(self.datasets, key=lambda number: _lacks_labels(self.datasets[number], spec))
+        labelled_first = sorted(self.datasets, key=lambda number: lacks_labels(self.datasets[number], spec))
         set_aside = {number: self.set_aside(number) for number in labelled_first}
         for number, dataset in self.datasets.items():
-            source = spec.sources[number]
-            kept, tests[number] = set_aside[number]
-            pool = dataset.select(kept) if len(kept) < len(dataset) else dataset
-            if spec.classes and source.kind != "table":  # A table also infers the spelling and the gaps.
-                pool = _with_public_classes(pool)
-            shards = self._shards(pool, number)
-            if self._how.ordered_sites and pool.owners is not None:
-                shards = in_order_of_owners(shards, [spec.players[k].name for k in source.players])
+            pool, tests[number] = set_aside[number]
+            shards = self._shards(_labels_alone(dataset).select(pool), number)
             if self._how.holdout == "test":
-                tests[number] = _held_out(shards)
-
-            notes = unowned_notes(pool, shards) if pool.owners is None else []
-            notes += _imputation_notes(dataset, spec)
-            common: dict[str, Any] = {
-                "notes": notes,
-                "group": self._group[number],
-                "lacks_labels": _lacks_labels(dataset, spec),
-                "inferred": preprocessors[number].inferred,
-                "missing_cells": cells_to_impute(pool),
-            }
-            for k, shard in zip(source.players, shards, strict=True):
-                parts[k] = _limited(Part(dataset, shard, source, spec.players[k], kept, **common), k, spec)
+                tests[number] = np.sort(np.concatenate([shard.holdout_indices for shard in shards]))
+            notes = _unowned_notes(dataset, pool, shards)
+            if dataset.missing_cells:
+                notes += imputation_notes(dataset, spec.preprocessing.imputation)
+            for note in notes if spec.preprocessing.at_players and not spec.preprocessing.private else ():
+                logging.getLogger(__name__).warning(note)  # The driver gets no notes from the players.
+            for k, shard in zip(spec.sources[number].players, shards, strict=True):
+                rows = pool[shard.train_indices], pool[shard.holdout_indices]
+                parts[k] = _limited(
+                    Part(dataset, preprocessors[number], k, *rows, shard.owner, self._group[number], notes)
+                )
         return self._without_repeats(parts, tests) if self._searched else (parts, tests)
 
     def set_aside(self, number: int) -> tuple[Rows, Rows]:
@@ -210,14 +235,15 @@ class _Splitter:
         group = self._group[number]
         if how.test_share == 0 or how.holdout == "test":
             return np.arange(len(dataset)), np.arange(0)
-        if _lacks_labels(dataset, self._spec):
-            keys = keys_of_rows(dataset, str(group))
-            return np.flatnonzero([not self._tested.get(key) for key in keys.tolist()]), np.arange(0)
+        if lacks_labels(dataset, self._spec):
+            return np.flatnonzero([not self._tested.get(key) for key in keys_of_rows(dataset, str(group))]), np.arange(
+                0
+            )
         rng = spawned_rng(self._spec.seed, Purpose.TESTS)
         if group is None:
-            return holdout(np.arange(len(dataset)), how.test_share, rng, self._unstratified(dataset).strata)
+            return holdout(np.arange(len(dataset)), how.test_share, rng, dataset.strata if how.stratified else None)
         # The test rows have no owners.
-        groups = Groups(replace(dataset, owners=None), dataset.row_keys.get(group), self._tested, rng)
+        groups = Groups(replace(_labels_alone(dataset), owners=None), group, self._tested, rng)
         with self._counting(groups, group):
             everything = np.arange(len(groups.representatives))
             return groups.divided(everything, how.test_share, rng, stratified=how.stratified)
@@ -226,37 +252,44 @@ class _Splitter:
         """Splits the data set of a source among its players, and holds out some rows of each."""
         spec = self._spec
         how = self._how
-        group = self._group[number]
+        if dataset.held_out is not None and (how.group is not None or (how.holdout and "holdout" in how.given)):
+            raise DataSpecError(
+                f"data set {dataset.name!r} was loaded with its published held-out rows, which data.holdout and "
+                "data.group cannot change; leave these out, or load it without them"
+            )
+        if dataset.owners is not None and "split" in how.given:
+            raise DataSpecError("option 'split' means nothing with data.player; leave it out")
         names = [spec.players[k].name for k in spec.sources[number].players]
         rng = spawned_rng(spec.seed, Purpose.SPLIT, number) if number else spawned_rng(spec.seed, Purpose.SPLIT)
-        self._require_applicable(dataset)
         fraction = how.test_share if how.holdout == "test" else how.holdout
         options = dict(how.split_options)
-        if group is None:
-            return self._split(dataset, names, fraction, rng, options)
+        if (group := self._group[number]) is None:
+            return self._in_order(self._split(dataset, names, fraction, rng, options), names)
 
-        groups = Groups(dataset, dataset.row_keys.get(group), self._held_out, rng)
+        groups = Groups(dataset, group, self._held_out, rng)
         if how.group is None and isinstance(rows := options.get("minimum"), int):  # It was meant to count rows.
             options["minimum"] = max(min(rows, 2), math.ceil(rows * len(groups.representatives) / len(dataset)))
         shards = []
         with self._counting(groups, group):
             for own in self._split(groups.representatives, names, 0.0, rng, options):
-                train, held = groups.divided(np.asarray(own.indices), fraction, rng, stratified=how.stratified)
+                train, held = groups.divided(own.indices, fraction, rng, stratified=how.stratified)
                 shards.append(shard_of(dataset, train, held, own.owner))
-        return shards
+        return self._in_order(shards, names)
+
+    def _in_order(self, shards: list[Shard], names: Sequence[str]) -> list[Shard]:
+        return in_order_of_owners(shards, names) if self._how.ordered_sites and shards[0].owner else shards
 
     def _split(
         self, dataset: Dataset, names: Sequence[str], fraction: float, rng: np.random.Generator, options: dict[str, Any]
     ) -> list[Shard]:
-        if dataset.owners is not None:
-            return split_by_owner(self._unstratified(dataset), names, rng, holdout_fraction=fraction)
-
         kind = self._how.split
+        stays_stratified = self._how.stratified or (kind == "indices" and not self._spec.preprocessing.blind)
+        if not stays_stratified and (dataset.owners is not None or kind in BLIND_SPLITS):
+            dataset = replace(dataset, label=None, target=None)
+        if dataset.owners is not None:
+            return split_by_owner(dataset, names, rng, holdout_fraction=fraction)
         if kind == "indices":
             options = {"names": names, **options}
-        stays_stratified = kind == "indices" and not self._spec.preprocessing.blind
-        if kind in BLIND_SPLITS and not stays_stratified:
-            dataset = self._unstratified(dataset)
         if len(names) == 1 and dataset.predicted is not None and not dataset.labelled.any():
             kind = "iid"  # A split by class would leave the player without rows.
             options = {}
@@ -269,38 +302,18 @@ class _Splitter:
         self, parts: dict[int, Part], tests: dict[int, Rows]
     ) -> tuple[dict[int, Part], dict[int, Rows]]:
         """Leaves out the test rows and held-out rows that repeat training rows. No training row changes."""
-        searched = {k: part for k, part in parts.items() if self._spec.finds_repeats(part.source)}
-        training = training_rows(searched.values())
+        searched = [part for part in parts.values() if self._spec.finds_repeats(part.source)]
+        training = training_rows(searched)
         scored = [Selection(dataset, tests[number]) for number, dataset in self._searched.items()]
         new_tests, notes = new_rows(training, scored, "test rows", self._how.group)
-        held_out = [part.held_out_rows for part in searched.values()]
+        held_out = [part.held_out_rows for part in searched]
         if self._how.split != "whole":  # Its players train on each other's held-out rows by design.
-            scored = [Selection(part.dataset, part.held_out_rows) for part in searched.values()]
+            scored = [Selection(part.dataset, part.held_out_rows) for part in searched]
             held_out, of_held_out = new_rows(training, scored, "held-out rows", self._how.group)
             notes = notes or of_held_out
-        for (k, part), rows in zip(searched.items(), held_out, strict=True):
-            shard = with_fewer_held_out(part.shard, np.isin(part.held_out_rows, rows))
-            searched[k] = replace(part, shard=shard, notes=[*part.notes, *notes])
-        return parts | searched, tests | dict(zip(self._searched, new_tests, strict=True))
-
-    def _require_applicable(self, dataset: Dataset) -> None:
-        how = self._how
-        if dataset.held_out is not None and how.holdout != 0 and "holdout" in how.given:
-            raise DataSpecError(
-                f"data.holdout is {how.holdout}, but data set {dataset.name!r} was loaded with its published "
-                "held-out rows; set data.holdout=0, or load it without them"
-            )
-        if dataset.held_out is not None and how.group is not None:
-            raise DataSpecError(
-                f"data set {dataset.name!r} was loaded with its published held-out rows, which data.group cannot "
-                "move; leave it out"
-            )
-        if dataset.owners is not None and "split" in how.given:
-            raise DataSpecError("option 'split' means nothing with data.player; leave it out")
-
-    def _unstratified(self, dataset: Dataset) -> Dataset:
-        """Returns the data set without its label if its splits must not be stratified."""
-        return dataset if self._how.stratified else replace(dataset, label=None, target=None)
+        for part, rows in zip(searched, held_out, strict=True):
+            parts[part.position] = replace(part, held_out_rows=rows, notes=[*part.notes, *notes])
+        return parts, tests | dict(zip(self._searched, new_tests, strict=True))
 
     @contextmanager
     def _counting(self, groups: Groups, name: str) -> Iterator[None]:
@@ -312,76 +325,68 @@ class _Splitter:
             raise SplitError(Note(f"{counted}: {error}", "" if self._how.group else Note("; ", PLAIN_SPLIT))) from error
 
 
-def _held_out(shards: Sequence[Shard]) -> Rows:
-    return np.sort(np.concatenate([np.asarray(shard.holdout_indices) for shard in shards]))
+def _labels_alone(dataset: Dataset) -> Dataset:
+    """Returns a data set without features, so that a split does not copy them."""
+    nothing = np.zeros(len(dataset), bool)
+    part = values_by_name(dataset).get(str(dataset.predicted)) or Values(Variable("row", "binary"), nothing, nothing)
+    return with_values(dataset, [part], missing_cells={})
 
 
-def _lacks_labels(dataset: Dataset, spec: DataSpec) -> bool:
-    """Returns whether the game has a label that a data set lacks. If the split is blind, only its layout counts."""
-    if dataset.predicted is None:
-        return False
-    if spec.preprocessing.blind:
-        return dataset.origin(dataset.predicted).absent
-    return not dataset.labelled.any()
-
-
-def _with_public_classes(dataset: Dataset) -> Dataset:
-    """Returns a data set whose class names count as declared, and not as taken from its rows."""
-    columns = [replace(one, public=True) if one.variable == dataset.label else one for one in dataset.columns]
-    return replace(dataset, columns=tuple(columns))
-
-
-def _finished(part: Part, position: int, spec: DataSpec) -> Part:
-    """Imputes the missing cells of a player's rows, and records their groups and the inferences."""
-    imputes = bool(part.missing_cells) and spec.preprocessing.imputation == "median"
-    if imputes:
-        part = _with_medians(part)
-    if (keys := part.dataset.row_keys.get(str(part.group))) is not None:
-        train = _grouped(part.shard.train, part.training_rows, keys, position)
-        held_out = _grouped(part.shard.holdout, part.held_out_rows, keys, position)
-        part = replace(part, shard=replace(part.shard, train=train, holdout=held_out))
-    of_split = split_inferences(part.dataset, part.shard, part.source, spec, medians=imputes)
-    return replace(part, inferred=(*part.inferred, *of_split))
-
-
-def _grouped(batch: Batch, rows: Rows, keys: NDArray[Any], position: int) -> Batch:
-    """Gives each group the same number at all players. A row with an empty key is a group of its own."""
-    names = (str(keys[row]) or f"{position}/{row}" for row in rows)
-    numbers = b"".join(blake2b(name.encode(), digest_size=8).digest() for name in names)
-    return with_groups(batch, np.frombuffer(numbers, np.int64))
-
-
-def _limited(part: Part, position: int, spec: DataSpec) -> Part:
-    """Limits the number of a player's training rows.
-
-    The surplus rows are held out, unless the data set defines its own held-out rows or they belong to groups.
-    """
-    if part.player.train_rows is None:
+def _limited(part: Part) -> Part:
+    """Applies `data.train_rows`. The surplus rows are held out, unless those are published or they belong to groups."""
+    if (most := part.player.train_rows) is None:
         return part
-    rng = spawned_rng(spec.seed, Purpose.TRAIN_ROWS, position)
-    shard = limit_training_rows(part.shard, part.player.train_rows, rng)
-    if part.dataset.held_out is not None or part.group is not None:
-        shard = replace(part.shard, train=shard.train, gaps=shard.gaps, train_indices=shard.train_indices)
-    return replace(part, shard=shard)
+    rows = part.training_rows
+    order = spawned_rng(part.preprocessor.spec.seed, Purpose.TRAIN_ROWS, part.position).permutation(len(rows))
+    kept = rows[np.sort(order[:most])]
+    held_out = part.held_out_rows
+    if part.dataset.held_out is None and part.group is None:
+        held_out = np.concatenate([held_out, rows[np.sort(order[most:])]])
+    return replace(part, training_rows=kept, held_out_rows=held_out, kept_share=len(kept) / len(rows))
 
 
-def _with_medians(part: Part) -> Part:
-    """Imputes the missing cells of a player's training and held-out rows from its training rows."""
-    medians = part.medians()
-    if medians.empty_columns:
-        name = part.player.name
-        _LOG.warning("player %s has no value in %d of its columns, and trains on 0 there", name, medians.empty_columns)
-    shard = part.shard
-    masks = part.missing_cells.items()
-    train = medians.fill(shard.train, {name: mask[shard.train_indices] for name, mask in masks})
-    held_out = medians.fill(shard.holdout, {name: mask[shard.holdout_indices] for name, mask in masks})
-    return replace(part, shard=replace(shard, train=train, holdout=held_out))
+def _unowned_notes(dataset: Dataset, pool: Rows, shards: Sequence[Shard]) -> list[str]:
+    """Returns a note on the rows of the `pool` that a split gave to no player, if there are any."""
+    owned = np.isin(np.arange(len(pool)), np.concatenate([shard.indices for shard in shards]))
+    if owned.all() or dataset.owners is not None:
+        return []
+    note = f"the split gives {np.sum(~owned):,} of {len(pool):,} rows ({100 * np.mean(~owned):.3g} %) to no player"
+    classes = row_classes(dataset)[pool]
+    if lost := sorted(set(classes) - {"", *classes[owned]}):
+        note += f"; no player owns the class{'es' * (len(lost) > 1)} {abridged(lost, 8)}"
+    if dataset.predicted is not None and (unlabelled := np.sum(~dataset.labelled[pool] & ~owned)):
+        note += f"; {unlabelled:,} of the omitted rows have no {dataset.predicted}"
+    return [note]
 
 
-def _imputation_notes(dataset: Dataset, spec: DataSpec) -> list[str]:
-    how = spec.preprocessing
-    notes = imputation_notes(dataset, OWN_MEDIAN if how.imputation == "median" else ROW_MEAN)
-    if how.at_players and how.imputation == "median":  # The driver gets no notes from the players.
-        for note in notes:
-            _LOG.warning(note)
-    return notes
+def _inferences_of_split(part: Part) -> Iterator[Inference]:
+    """Yields the ways in which one row can move other rows when they are divided, or is linked to them."""
+    spec = part.preprocessor.spec
+    how = spec.partitioning
+    if not spec.preprocessing.blind:
+        yield Inference(
+            "data.blind=false, with which one row can change the rows that players train on and the variables that "
+            "they send",
+            "leave it out in a new run",
+        )
+    if part.owner is None and how.split not in BLIND_SPLITS:
+        yield Inference(
+            f"the split {how.split!r}, in which one row can affect several players",
+            "set data.split.kind=iid, or name the owner of each row in data.player",
+        )
+    if how.group is not None and how.plain_split:
+        yield Inference("the group of a row, which decides where other rows go", "leave data.plain_split out")
+    for noun in map(noun_of, repeated_persons(part.dataset)):
+        yield Inference(
+            f"a person or other group with several rows: rows share their {noun}, but ε holds for one row, and is at "
+            "least m times as large for m rows",
+            f"keep one row for each {noun}",
+        )
+    if Path(str(part.source.options.get("file"))).is_dir() and len(part.training_rows) < len(part.dataset):
+        yield Inference(
+            "the paths of the files, and so their class folders, because the order of the paths determines the split",
+            "list the files in a table, or give each player its own folder, with data.holdout=0 and without "
+            "data.test_share",
+        )
+    if part.dataset.missing_cells and spec.preprocessing.imputation == "median":
+        yield Inference("the medians that replace missing cells", "set data.blind=true")

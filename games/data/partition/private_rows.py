@@ -8,13 +8,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology import require_name
+from ....topology._support.values.mappings import only
 from ...metadata.row_groups import RowGroups
-from ...space import Batch, Groups, Space, groups_of, over_space
+from ...space import Batch, Space, groups_of, over_space
 from ..errors import DataSpecError
 from ..spec import DataSpec
 from ..streams import Purpose, spawned_rng
-from .parts import Part
-from .splits import Rows
+from .parts import Part, lacks_labels
+from .shards import Rows
 
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
 
@@ -34,7 +35,7 @@ def private_rows(parts: Mapping[int, Part], spaces: Sequence[Space], spec: DataS
     variables = list(dict.fromkeys(name for part in parts.values() for name in part.dataset.batch.space.names))
     titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts.values()))
     result = []
-    for (k, part), space in zip(parts.items(), spaces, strict=True):
+    for part, space in zip(parts.values(), spaces, strict=True):
         player = part.player
         for key, names in ((player.observed_key, player.observed), (player.missing_key, player.missing)):
             # If only some players are loaded, `default` may name variables that only the other players have.
@@ -43,14 +44,23 @@ def private_rows(parts: Mapping[int, Part], spaces: Sequence[Space], spec: DataS
                     require_name(f"variable of data set {titles} in {key},", name, variables)
         observed = _observed_space(part, space)
         _require_modelled(player.missing_key, player.missing, player.name, observed)
-        train = _training_rows(part, observed, spawned_rng(spec.seed, Purpose.MISSING, k))
-        result.append((train, _complete_holdout(part, observed)))
+        shard = part.shard
+        train = shard.train
+        held_out = shard.holdout
+        if list(map(id, observed)) != list(map(id, train.space)):  # Their own variables need no new validation.
+            train = over_space(observed, train)
+            held_out = over_space(observed, held_out)
+        present = _present(part, observed, held_out=False)
+        batches = (train,) if present.all() else by_variables(train, present)
+        if not batches:
+            raise DataSpecError(f"{player.missing_key} removes all values from the rows; lower one of its shares")
+        if shard.holdout_gaps is not None:
+            held_out = held_out.select(np.flatnonzero(~shard.holdout_gaps[:, _positions(part, observed)].any(axis=1)))
+        result.append((batches[0] if len(batches) == 1 else batches, held_out))
     return result
 
 
-def holdouts_with_gaps(
-    parts: Mapping[int, Part], holdouts: Sequence[Batch], spec: DataSpec
-) -> dict[int, tuple[Batch, ...]]:
+def holdouts_with_gaps(parts: Mapping[int, Part], holdouts: Sequence[Batch]) -> dict[int, tuple[Batch, ...]]:
     """Returns each player's held-out rows including incomplete ones (`PlayerSpec.holdout_with_gaps`), by position.
 
     Held-out rows keep the missing values of the data set, and `data.missing` removes the same share of values from them
@@ -59,37 +69,21 @@ def holdouts_with_gaps(
     """
     result: dict[int, tuple[Batch, ...]] = dict.fromkeys(parts, ())
     for (k, part), complete in zip(parts.items(), holdouts, strict=True):
-        shard = part.shard
-        over = complete.space
-        missing = part.player.missing
-        if shard.holdout and (shard.holdout_gaps is not None or missing):
-            rows = over_space(over, shard.holdout)
-            rng = spawned_rng(spec.seed, Purpose.MISSING, k, 1)
-            result[k] = by_variables(rows, _present(part, over, len(rows), shard.holdout_gaps, rng))
+        if part.shard.holdout and (part.dataset.gaps is not None or part.player.missing):
+            rows = over_space(complete.space, part.shard.holdout)
+            result[k] = by_variables(rows, _present(part, complete.space, held_out=True))
     return result
 
 
-def row_groups(part: Part, position: int, space: Space, spec: DataSpec) -> RowGroups | None:
-    """Returns the groups of a player's rows in the order of their batches, or None if they have none.
-
-    `space` holds the variables of the player's model.
-    """
-    shard = part.shard
-    training = groups_of([shard.train])
-    held_out = groups_of([shard.holdout])
+def row_groups(part: Part, space: Space) -> RowGroups | None:
+    """Returns the groups of a player's rows in the order of their batches, given the variables of its model."""
+    training = groups_of([part.shard.train])
+    held_out = groups_of([part.shard.holdout])
     if training is None or held_out is None:
         return None
-
-    def by_batch(groups: Groups, gaps: NDArray[np.bool_] | None, *stream: int) -> Groups:
-        rng = spawned_rng(spec.seed, Purpose.MISSING, position, *stream)
-        present = _present(part, _observed_space(part, space), len(groups), gaps, rng)
-        return groups[list(chain(*_by_pattern(present)))]
-
-    return RowGroups(
-        training=by_batch(training, shard.gaps),
-        held_out=by_batch(held_out, shard.holdout_gaps, 1),
-        kept_share=len(shard.train) / (len(np.asarray(shard.indices)) - len(shard.holdout)),
-    )
+    observed = _observed_space(part, space)
+    first, second = (list(chain(*_by_pattern(_present(part, observed, held_out=side)))) for side in (False, True))
+    return RowGroups(training[first], held_out[second], part.kept_share)
 
 
 def _observed_space(part: Part, space: Space) -> Space:
@@ -100,7 +94,7 @@ def _observed_space(part: Part, space: Space) -> Space:
     if player.observed is not None:
         _require_modelled(player.observed_key, player.observed, player.name, space)
         visible = player.observed
-    if part.lacks_labels:
+    if lacks_labels(part.dataset, part.preprocessor.spec):
         visible = [name for name in visible if name != part.dataset.predicted]
     observed = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
     if not observed:
@@ -109,43 +103,6 @@ def _observed_space(part: Part, space: Space) -> Space:
             f"the rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
         )
     return Space(observed)
-
-
-def _training_rows(part: Part, space: Space, rng: np.random.Generator) -> PrivateRows:
-    """Returns a player's training rows, grouped by their variables."""
-    rows = _over(space, part.shard.train)
-    gaps = _gaps_over(space, part, part.shard.gaps)
-    grouped_by_gaps = gaps is not None and (gaps.any() or part.dataset.labelled.any())
-    if not part.player.missing and not grouped_by_gaps:
-        return rows
-    groups = by_variables(rows, _present(part, space, len(rows), part.shard.gaps, rng))
-    if not groups:
-        raise DataSpecError(f"{part.player.missing_key} removes all values from the rows; lower one of its shares")
-    return groups[0] if len(groups) == 1 else groups
-
-
-def _over(space: Space, rows: Batch) -> Batch:
-    """Returns the rows with a model's variables. They need no new validation if these are their own."""
-    if list(map(id, space)) == list(map(id, rows.space)):
-        return rows
-    return over_space(space, rows)
-
-
-def _complete_holdout(part: Part, space: Space) -> Batch:
-    """Returns the held-out rows of a player that have all variables of `space`."""
-    rows = _over(space, part.shard.holdout)
-    gaps = _gaps_over(space, part, part.shard.holdout_gaps)
-    if gaps is None:
-        return rows
-    return rows.select(np.flatnonzero(~gaps.any(axis=1)))
-
-
-def _gaps_over(space: Space, part: Part, gaps: NDArray[np.bool_] | None) -> NDArray[np.bool_] | None:
-    """Returns the columns of the missing-value mask `gaps` that belong to the variables in `space`.
-
-    `gaps` has one column for each variable of the data set.
-    """
-    return None if gaps is None else gaps[:, [part.dataset.batch.space.names.index(name) for name in space.names]]
 
 
 def _require_modelled(key: str, names: Iterable[str], player: str, space: Space) -> None:
@@ -161,21 +118,23 @@ def _require_modelled(key: str, names: Iterable[str], player: str, space: Space)
         )
 
 
-def _present(
-    part: Part, space: Space, n: int, gaps: NDArray[np.bool_] | None, rng: np.random.Generator
-) -> NDArray[np.bool_]:
-    """Returns the mask of the values of n rows, `[n, variables]`, that neither `gaps` nor `data.missing` removes."""
-    player = part.player
-    gaps = _gaps_over(space, part, gaps)
-    present: NDArray[np.bool_] = np.ones((n, len(space.names)), bool) if gaps is None else ~gaps
-    for name, share in player.missing.items():
-        if name not in space:
-            continue
+def _present(part: Part, space: Space, *, held_out: bool) -> NDArray[np.bool_]:
+    """Returns the mask of the values, `[n, variables]`, that the rows have and `data.missing` does not remove."""
+    rows = part.held_out_rows if held_out else part.training_rows
+    present = np.ones((len(rows), len(space.names)), bool)
+    if part.dataset.gaps is not None:
+        present = ~part.dataset.gaps[rows][:, _positions(part, space)]
+    rng = spawned_rng(part.preprocessor.spec.seed, Purpose.MISSING, part.position, *[1] * held_out)
+    for name, share in only(part.player.missing, space.names).items():
         if not 0 <= share <= 1:
-            raise DataSpecError(f"{player.missing_key}.{name} is {share}, expected a share of the rows between 0 and 1")
-        chosen = rng.permutation(n)[: round(share * n)]
-        present[chosen, space.names.index(name)] = False
+            raise DataSpecError(f"{part.player.missing_key}.{name} is {share}, expected a share between 0 and 1")
+        present[rng.permutation(len(rows))[: round(share * len(rows))], space.names.index(name)] = False
     return present
+
+
+def _positions(part: Part, space: Space) -> list[int]:
+    """Returns the columns of the data set's mask of missing values that belong to some variables."""
+    return list(map(part.dataset.batch.space.names.index, space.names))
 
 
 def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:

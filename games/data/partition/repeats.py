@@ -19,7 +19,7 @@ from ..errors import DataSpecError
 from ..preprocessing.equal_rows import features_of, improbable_share, with_digests
 from ..readers.groups import FEWEST_GROUPS, first_of_groups
 from ..spec import ALL_FEATURES, DOCUMENT, FOLDER, DataSpec
-from .splits import Rows
+from .shards import Rows
 
 PLAIN_SPLIT = Note("if the rows are independent, set ", Remedy("data.plain_split", True))
 

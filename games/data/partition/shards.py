@@ -1,6 +1,6 @@
 """One player's rows, and their division into training rows and held-out rows."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -8,7 +8,18 @@ from numpy.typing import ArrayLike, NDArray
 from ...metadata.columns import Column
 from ...space import Batch
 from ..dataset import Dataset
-from .splits import Rows, SplitError, largest_remainders
+
+Rows = NDArray[np.int64]
+"""Indices of rows."""
+
+_NO_ROWS = np.arange(0)
+
+
+class SplitError(ValueError):
+    """The rows cannot be split among the players as requested.
+
+    It differs from `DatasetError`: the rows themselves are valid.
+    """
 
 
 @dataclass(frozen=True)
@@ -18,8 +29,8 @@ class Shard:
     `gaps` marks the missing values of `train`, `[n, variables]`. Rows with missing values are used for training.
     `holdout_gaps` marks the missing values of `holdout`, and is None if only complete rows were held out. `owner` is
     the player's name in the table's player column, or None without such a column. `columns` describes the columns of
-    the table. `indices` lists the rows of the data set that the split gave to the player, or is None without a split.
-    `train_indices` and `holdout_indices` list those of `train` and of `holdout`, in their order.
+    the table. `train_indices` and `holdout_indices` list the rows of the data set in `train` and in `holdout`. They are
+    empty for synthetic rows.
     """
 
     train: Batch
@@ -28,41 +39,13 @@ class Shard:
     owner: str | None = None
     columns: tuple[Column, ...] = field(default=(), repr=False)
     holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
-    indices: Rows | None = field(default=None, repr=False)
-    train_indices: Rows | None = field(default=None, repr=False, kw_only=True)
-    holdout_indices: Rows | None = field(default=None, repr=False, kw_only=True)
+    train_indices: Rows = field(default_factory=_NO_ROWS.copy, repr=False, kw_only=True)
+    holdout_indices: Rows = field(default_factory=_NO_ROWS.copy, repr=False, kw_only=True)
 
-
-def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
-    """Returns one player's data (`shard`) with its training rows reduced to a random sample of at most `rows` rows.
-
-    The sample is uniform. The other training rows are added to the held-out rows.
-    """
-    order = rng.permutation(len(shard.train))
-    kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
-    gaps, held_gaps = shard.gaps, shard.holdout_gaps
-    if gaps is not None and held_gaps is not None:
-        held_gaps = np.concatenate([held_gaps, gaps[surplus]])
-    held = Batch.concatenate([shard.holdout, shard.train.select(surplus)])
-    gaps = None if gaps is None else gaps[kept]
-    if shard.train_indices is not None and shard.holdout_indices is not None:
-        held_indices = np.concatenate([shard.holdout_indices, shard.train_indices[surplus]])
-        shard = replace(shard, train_indices=shard.train_indices[kept], holdout_indices=held_indices)
-    return replace(shard, train=shard.train.select(kept), holdout=held, gaps=gaps, holdout_gaps=held_gaps)
-
-
-def with_fewer_held_out(shard: Shard, kept: NDArray[np.bool_]) -> Shard:
-    """Returns a player's rows with only those held-out rows that the mask `kept` selects."""
-    if kept.all():
-        return shard
-    held = np.asarray(shard.holdout_indices)
-    return replace(
-        shard,
-        holdout=shard.holdout.select(np.flatnonzero(kept)),
-        holdout_gaps=None if shard.holdout_gaps is None else shard.holdout_gaps[kept],
-        holdout_indices=held[kept],
-        indices=np.setdiff1d(np.asarray(shard.indices), held[~kept]),
-    )
+    @property
+    def indices(self) -> Rows:
+        """The sorted indices of all the player's rows."""
+        return np.union1d(self.train_indices, self.holdout_indices)
 
 
 def random_shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generator, player: object) -> Shard:
@@ -86,20 +69,9 @@ def shard_of(dataset: Dataset, train: Rows, held: Rows, player: object) -> Shard
         owner=None if dataset.owners is None else str(player),
         columns=dataset.columns,
         holdout_gaps=None if gaps is None else gaps[held],
-        indices=np.sort(np.concatenate([train, held])),
         train_indices=train,
         holdout_indices=held,
     )
-
-
-def with_complete_holdout(shard: Shard, dataset: Dataset) -> Shard:
-    """Moves the held-out rows with missing values to the training rows, given the data set of the shard."""
-    if shard.holdout_gaps is None:
-        return shard
-    held = np.asarray(shard.holdout_indices)
-    incomplete = shard.holdout_gaps.any(axis=1)
-    train = np.sort(np.concatenate([np.asarray(shard.train_indices), held[incomplete]]))
-    return replace(shard_of(dataset, train, held[~incomplete], shard.owner), holdout_gaps=None)
 
 
 def holdout(
@@ -140,3 +112,14 @@ def holdout(
     for k, few in enumerate(quota):
         held[np.flatnonzero(stratum == k)[:few]] = True
     return np.sort(rows[~held]), np.sort(rows[held])
+
+
+def largest_remainders(exact: NDArray[np.float64], total: int, ties: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Rounds the numbers `exact` to integers that sum to `total`, using the largest remainder method.
+
+    Among entries with equal remainders, those with lower values in `ties` are rounded up first.
+    """
+    whole = np.floor(exact).astype(np.int64)
+    most_first = np.lexsort((ties, whole - exact))
+    whole[most_first[: total - int(whole.sum())]] += 1
+    return whole

@@ -10,21 +10,18 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
+from ....topology._support.json_text import parse_json
 from ....topology.graph import name_some
+from ..errors import DatasetCorrupt, refuse_pickle, unreadable
 from ..preprocessing.columns.columns import key_of
+from ..readers.arrays.npz import read_archive
 from ..readers.strings import array_of_cells
-from .index_lists import read_index_lists
+from .shards import Rows as Rows
+from .shards import SplitError as SplitError
+from .shards import largest_remainders
 
-Rows = NDArray[np.int64]  # indices of rows, sorted
 _ATTEMPTS = 1000
 _MOST_CONCENTRATION = 1e9  # much larger values make sums overflow
-
-
-class SplitError(ValueError):
-    """The rows cannot be split among the players as requested.
-
-    It differs from `DatasetError`: the rows themselves are valid.
-    """
 
 
 def counts_rows(kind: str, options: Mapping[str, Any]) -> bool:
@@ -324,7 +321,7 @@ def split_indices(
         raise SplitError("give exactly one of indices and file")
     names = [str(k) for k in range(players)] if names is None else names
     where = "indices" if file is None else str(file)
-    lists = _lists_in_order(where, indices if file is None else read_index_lists(file), names)
+    lists = _lists_in_order(where, indices if file is None else _read_lists(Path(file).expanduser()), names)
     owner, parts = np.full(n, -1), []
     for k, (name, listed) in enumerate(zip(names, lists, strict=True)):
         rows = _checked_indices(f"{where}: player {name}", listed, n)
@@ -336,6 +333,21 @@ def split_indices(
         owner[rows] = k
         parts.append(rows)
     return parts
+
+
+def _read_lists(path: Path) -> Any:
+    """Returns the content of a JSON file, or the arrays of a `.npz` file by name. The caller validates them."""
+    if path.suffix.lower() == ".npz":
+        arrays = read_archive(path)
+        first = next(iter(arrays.values()))
+        return first if len(arrays) == 1 and first.ndim == 2 else arrays  # one row of a matrix for each player
+    refuse_pickle(path)
+    try:
+        return parse_json(path.read_text("utf-8-sig"))
+    except OSError as error:
+        raise unreadable(path, error) from error
+    except ValueError as error:
+        raise DatasetCorrupt(f"{path} is not valid JSON ({error!s:.100}), expected JSON or a .npz file") from error
 
 
 def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
@@ -493,17 +505,6 @@ def _too_few(sizes: NDArray[np.int64], minimum: int, remedy: str) -> SplitError:
     short = np.flatnonzero(sizes < minimum).tolist()
     what = "no rows" if minimum <= 1 else f"fewer than {minimum} rows"
     return SplitError(f"players {name_some(short)} get {what}; {remedy}, or take fewer players")
-
-
-def largest_remainders(exact: NDArray[np.float64], total: int, ties: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Rounds the numbers `exact` to integers that sum to `total`, using the largest remainder method.
-
-    Among entries with equal remainders, those with lower values in `ties` are rounded up first.
-    """
-    whole = np.floor(exact).astype(np.int64)
-    most_first = np.lexsort((ties, whole - exact))
-    whole[most_first[: total - int(whole.sum())]] += 1
-    return whole
 
 
 def _check_labels(labels: ArrayLike) -> NDArray[Any]:

@@ -6,101 +6,66 @@ has, so integers and flags stay what they are. Under label skew, a player's medi
 of other players. New rows in `classify` get the medians of rows that the player generates.
 """
 
-from collections.abc import Mapping
-from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+import logging
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.notes import Note, as_note
-from ...space import Batch
-from ..dataset import Dataset, values_by_name, values_of, with_values
+from ....topology._support.notes import Note, not_about
+from ..dataset import Dataset, values_by_name, with_values
 from ..values import Values
 from .columns.columns import missing_count, real_values
-
-Masks: TypeAlias = Mapping[str, NDArray[np.bool_]]
-
-ROW_MEAN = "the mean of the other cells of their row"
-OWN_MEDIAN = "the median of their column in each player's training rows"
 
 
 def with_row_means(dataset: Dataset) -> Dataset:
     """Returns a data set in which a row lacks an array only if it lacks all of its cells."""
-    masks = cells_to_impute(dataset)
-    if not masks:
-        return dataset
     if dataset.gaps is None:  # A user's loader has filled the cells itself.
         return replace(dataset, missing_cells={})
     parts = values_by_name(dataset)
     notes = dataset.notes
-    for name, mask in masks.items():
-        parts[name] = _with_row_means(parts[name], mask)
-        notes = tuple(_note(parts[name], mask) if as_note(old).about == name else old for old in notes)
+    for name, mask in _cells_to_impute(dataset).items():
+        variable, values, missing = parts[name]
+        within_rows = tuple(range(1, mask.ndim))
+        present = (~mask).sum(axis=within_rows, keepdims=True)
+        means = (values / present).sum(axis=within_rows, keepdims=True, where=~mask)  # A sum alone could overflow.
+        missing = missing & ~mask.any(axis=within_rows)
+        parts[name] = Values(variable, np.where(mask, means, values), missing)
+        note = Note(real_values(values[~missing][~mask[~missing]]), missing_count(missing), about=name)
+        notes = (*not_about(name, notes), note)
     return with_values(dataset, parts.values(), notes=notes)
 
 
-def cells_to_impute(dataset: Dataset) -> Masks:
-    """Returns the masks of the missing cells, except for arrays that an encoder or a user's loader has replaced."""
-    shapes = {v.name: (len(dataset), *v.shape) for v in dataset.batch.space if v.name not in dataset.encoders}
-    return {name: mask for name, mask in dataset.missing_cells.items() if mask.shape == shapes.get(name)}
+def with_medians(rows: Dataset, known: Dataset, holder: str) -> Dataset:
+    """Fills missing cells with the lower median of their column in the `known` rows of a holder, or else with 0."""
+    parts = values_by_name(rows)
+    references = values_by_name(known)
+    for name, mask in _cells_to_impute(rows).items():
+        if name not in references or references[name].missing.all():
+            continue
+        _, values, missing = references[name]
+        observed = np.sort(np.where(known.missing_cells.get(name, False), np.nan, values)[~missing], axis=0)
+        middle = (np.count_nonzero(~np.isnan(observed), axis=0) - 1) // 2  # NaN is sorted last.
+        medians = np.take_along_axis(observed, middle[None], axis=0)
+        if empty := np.isnan(medians).sum():
+            logging.getLogger(__name__).warning("%s has no value in %d of its columns, and uses 0 there", holder, empty)
+        parts[name] = parts[name]._replace(values=np.where(mask, np.nan_to_num(medians), parts[name].values))
+    return replace(rows, batch=with_values(rows, parts.values()).batch)
 
 
 def imputation_notes(dataset: Dataset, method: str) -> list[str]:
-    """Returns a sentence for each array with missing cells. Those that pass through an encoder keep their row means."""
+    """Returns a sentence for each array with missing cells, given the value of `Preprocessing.imputation`."""
     notes = []
     for name, mask in dataset.missing_cells.items():
-        value = ROW_MEAN if name in dataset.encoders else method
+        value = "the median of their column in each player's training rows"
+        if method != "median" or name in dataset.encoders:
+            value = "the mean of the other cells of their row"
         if mask.any():
             notes.append(f"{mask.sum():,} missing cells of {name} in {dataset.name} are imputed with {value}")
     return notes
 
 
-@dataclass(frozen=True, eq=False)
-class Medians:
-    """The lower median of each column of some arrays, `[*shape]`. It is NaN for a column without any value."""
-
-    by_array: Mapping[str, NDArray[np.float64]]
-
-    @staticmethod
-    def of(rows: Dataset) -> "Medians":
-        """Returns the medians of the observed cells of all real arrays."""
-        medians = {}
-        for variable, values, missing in values_of(rows):
-            name = variable.name
-            if variable.kind == "real" and variable.shape and not missing.all():
-                observed = np.where(rows.missing_cells.get(name, False), np.nan, values)
-                medians[name] = _lower_medians(observed[~missing])
-        return Medians(medians)
-
-    def fill(self, batch: Batch, masks: Masks) -> Batch:
-        """Replaces the masked cells with their medians, or with 0 in a column without any value."""
-        arrays = dict(batch.arrays)
-        for name, medians in self.by_array.items():
-            if name in masks and masks[name].shape[1:] == medians.shape:  # Models report rows of another shape.
-                arrays[name] = np.where(masks[name], np.nan_to_num(medians), arrays[name])
-        return batch.space.batch(arrays)
-
-    @property
-    def empty_columns(self) -> int:
-        """The number of columns without any value."""
-        return sum(int(np.isnan(medians).sum()) for medians in self.by_array.values())
-
-
-def _lower_medians(values: NDArray[Any]) -> NDArray[np.float64]:
-    middle = (np.count_nonzero(~np.isnan(values), axis=0) - 1) // 2
-    ordered = np.sort(values, axis=0)  # NaN comes last.
-    return np.asarray(np.take_along_axis(ordered, middle[None], axis=0)[0])
-
-
-def _with_row_means(part: Values, mask: NDArray[np.bool_]) -> Values:
-    within_rows = tuple(range(1, mask.ndim))
-    present = (~mask).sum(axis=within_rows, keepdims=True)
-    means = (part.values / present).sum(axis=within_rows, keepdims=True, where=~mask)  # A sum alone could overflow.
-    return Values(part.variable, np.where(mask, means, part.values), part.missing & ~mask.any(axis=within_rows))
-
-
-def _note(part: Values, mask: NDArray[np.bool_]) -> str:
-    """Describes an array by its observed cells. The loader's note covers only the complete rows."""
-    observed = part.values[~part.missing][~mask[~part.missing]]
-    return Note(real_values(observed), missing_count(part.missing), about=part.variable.name)
+def _cells_to_impute(dataset: Dataset) -> dict[str, NDArray[np.bool_]]:
+    """Returns the masks of the missing cells, except for arrays that an encoder or a user's loader has replaced."""
+    shapes = {v.name: (len(dataset), *v.shape) for v in dataset.batch.space if v.name not in dataset.encoders}
+    return {name: mask for name, mask in dataset.missing_cells.items() if mask.shape == shapes.get(name)}

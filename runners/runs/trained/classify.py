@@ -22,10 +22,7 @@ from ....games.data.new_rows import NewRows, Rows
 from ....games.data.preprocessing.columns.source_types import categories_of, source_cells
 from ....games.data.preprocessing.encoders.encoder import load_encoder
 from ....games.data.preprocessing.imputation import (
-    ROW_MEAN,
-    Medians,
-    cells_to_impute,
-    imputation_notes,
+    with_medians,
 )
 from ....games.data.preprocessing.pixel_scales import require_scale
 from ....games.data.preprocessing.preprocessor import Preprocessor
@@ -235,15 +232,12 @@ def _require_recorded_encoders(identities: Mapping[str, str], recorded: Mapping[
 
 def _imputed(how: Preprocessing, player: StoredPlayer, rows: Dataset) -> Dataset:
     """Imputes the missing cells of new rows. Generated rows stand in for the private rows, which are not stored."""
-    masks = cells_to_impute(rows)
-    method = ROW_MEAN
-    if masks and how.imputation == "median" and player.state is not None:
-        generated = player.sample(_MEDIAN_ROWS)
-        rows = replace(rows, batch=Medians.of(Dataset("generated rows", generated)).fill(rows.batch, masks))
-        method = f"the median of their column in rows that player {player.title} generates"
-    for note in imputation_notes(rows, method):
-        _LOG.warning(note)
-    return rows
+    if not rows.missing_cells:
+        return rows
+    _LOG.warning("the missing cells of %s in %s are imputed", ", ".join(rows.missing_cells), rows.name)
+    if how.imputation != "median" or player.state is None:
+        return rows
+    return with_medians(rows, Dataset("generated rows", player.sample(_MEDIAN_ROWS)), f"player {player.title}")
 
 
 def _require_scales(player: StoredPlayer, groups: Sequence[Rows], template: Dataset) -> None:

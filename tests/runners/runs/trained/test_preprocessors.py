@@ -8,7 +8,6 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import classify, generate, load_personal, run_experiment
-from nashgossip.runners.experiments.experiment import as_stored
 from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import lean_plan_and_game, spec_sources
@@ -103,14 +102,17 @@ def test_an_audit_gets_the_rows_that_players_read_themselves(tmp_path):
         np.testing.assert_array_equal(game.specs[k].data["weight"], spec_sources(plan)(k)().data["weight"])
 
 
-def test_a_run_that_was_played_with_findings_is_read_as_it_was():
+def test_a_run_that_was_played_with_findings_is_read_as_it_was(monkeypatch):
     spelled = np.where(np.arange(90) % 2, TABLE["y"], TABLE["y"].str.upper())
     TABLE.assign(drug=np.where(SICK, "pill", "none"), y=spelled).to_csv("rows.csv", index=False)
     with pytest.raises(ValueError, match="column drug alone"):
         played(file="rows.csv")
-    run_experiment(as_stored(load_experiment(content(file="rows.csv")), repairs=False), out="run", progress=False)
+    with monkeypatch.context() as older_release:
+        older_release.setattr("nashgossip.games.data.checks.findings.findings_in", lambda *_: [])
+        older_release.setattr("nashgossip.games.data.preprocessing.preprocessor.repaired", lambda rows, *_: rows)
+        played(file="rows.csv")
     stored = Path("run/preprocessor.json")
-    stored.write_text(stored.read_text().replace('"repairs": false,', ""))
+    stored.write_text(stored.read_text().replace('"repairs": true,', ""))
     assert prepare(load_stored(Path("run"))).game.space(0)["y"].categories == 4
 
 

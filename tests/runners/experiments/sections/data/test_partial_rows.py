@@ -157,7 +157,7 @@ def test_what_cannot_be_missing_is_refused(file: Path) -> None:
     def message(missing: dict[str, dict[str, float]], kind: type[ValueError] = ExperimentError, **data: Any) -> str:
         return refusal(planned(file, {"missing": missing, **data}, **hvae(variables=["x", "c"])), kind)
 
-    assert message({"0": {"c": 1.5}}) == "data.missing.0.c is 1.5, expected a share of the rows between 0 and 1"
+    assert message({"0": {"c": 1.5}}) == "data.missing.0.c is 1.5, expected a share between 0 and 1"
     assert (
         message({"default": {"c": 1.0, "x": 1.0}})
         == "data.missing.default removes all values from the rows; lower one of its shares"

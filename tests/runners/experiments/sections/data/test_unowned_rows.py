@@ -42,6 +42,6 @@ def test_unlabelled_rows_that_a_split_omits_are_not_said_to_be_learned_from(tmp_
     table = [*FIVE, f"data={{source: table, file: '{path}', label: crop}}", "model={kind: trees}"]
     by_class = "data.split={kind: label, options: {assignment: [[oat], [oat], [rye], [rye], [rye]]}}"
     notes = " ".join(view_data(load_experiment("digits", [*table, by_class])).notes)
-    assert "40 of 80 rows (50 %) to no player; no player owns the class 'pea'; 20 of the omitted rows have no" in notes
+    assert "40 of 80 rows (50 %) to no player; no player owns the class pea; 20 of the omitted rows have no" in notes
     assert "players learn from them" not in notes
     assert "players learn from them" in " ".join(view_data(load_experiment("digits", table)).notes)

@@ -13,7 +13,6 @@ from ..games.checks.rounding_warning import warn_of_rounding
 from ..games.game import unused_sampling
 from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
-from ..games.theory.equilibrium import ClosedForm, NoClosedFormError
 from .convergence.diagnosis.small_players import require_learner
 from .convergence.measurement import Measurement
 from .convergence.reference.prediction import monitor_of
@@ -296,16 +295,6 @@ class Playthrough:
             clock=self._clock,
             cares_about=self._cares_about,
         )
-
-    def _closed_form(self) -> ClosedForm | None:
-        """Returns the closed form of the game on its own graph, or None. It is solved only if the run has another."""
-        reference = self._monitor.reference
-        if reference.kind == "equilibrium" and isinstance(known := reference.closed_forms[0], ClosedForm):
-            return known
-        try:
-            return ClosedForm.of(self._game) if isinstance(self._game, Game) else None
-        except NoClosedFormError:
-            return None
 
     def _state(self, *, with_trace: bool = False) -> dict[str, Any]:
         """Returns what the outcome needs beyond records and measurements, for a checkpoint.

@@ -28,7 +28,7 @@ from .experiments.sections.data.task import target_notice
 from .experiments.without_budget import has_comparable_scores
 from .runs.driver_scores import require_pooling
 from .runs.progress import ProgressDisplay, optional_display
-from .runs.requests import Request, requests_in
+from .runs.provenance import Request, requests_in
 from .runs.run import Run
 from .runs.session import Session, new_run
 from .runs.trackers import require_observers

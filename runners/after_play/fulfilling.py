@@ -10,7 +10,7 @@ from ..experiments.without_budget import is_cheap
 from ..runs.directory import RunDirectoryError
 from ..runs.driver_scores import keep_pooled_scores, keep_scores_without_budget
 from ..runs.optional_steps import OptionalSteps
-from ..runs.requests import Request
+from ..runs.provenance import Request
 from ..runs.run import Run, read_run
 from ..runs.session import Session
 from ..runs.writer import RunWriter

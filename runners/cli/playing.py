@@ -30,7 +30,7 @@ from ..running import play_experiment, prepare_run
 from ..runs.driver_scores import require_pooling
 from ..runs.leaks.first_messages import measures_leak
 from ..runs.progress import ProgressDisplay
-from ..runs.requests import Request, requests_in
+from ..runs.provenance import Request, requests_in
 from ..runs.run import Run
 from ..runs.session import Session
 from ..runs.writer import RunWriter

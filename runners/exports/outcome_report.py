@@ -1,6 +1,5 @@
 """Renders the report of an `Outcome`, by writing it to a temporary run directory."""
 
-import json
 from dataclasses import asdict
 from itertools import chain
 from tempfile import TemporaryDirectory
@@ -22,12 +21,10 @@ from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of
 from ..runs.provenance import about
-from ..runs.record_tables.record_schemas import SHARE_SCHEMA
 from ..runs.record_tables.record_writer import RecordWriter
 from ..runs.run import Run
 from ..runs.samples import draw_sheet, write_sheet
 from ..runs.writer import RunWriter
-from ..storage.growing_table import GrowingTable
 
 
 def render_outcome(outcome: Outcome, axis: Axis | None) -> str:
@@ -36,7 +33,6 @@ def render_outcome(outcome: Outcome, axis: Axis | None) -> str:
         run = Run(folder)
         _write_description(run, outcome)
         _write_records(run, outcome)
-        _write_weights(run, outcome)
         _write_samples(run, outcome)
         for error in RunWriter(run).write_results(outcome).values():
             raise error
@@ -75,8 +71,8 @@ def _played(outcome: Outcome) -> list[str]:
 def _write_description(run: Run, outcome: Outcome) -> None:
     facts = about(outcome.seed) | asdict(outcome.clock)
     del facts["started"]  # An outcome does not record when it was played.
-    (run.folder / "about.json").write_text(json.dumps(facts), "utf-8")
-    (run.folder / "experiment.yaml").write_text(dump_yaml(_placeholder_experiment(outcome)), "utf-8")
+    RunWriter(run).write("about.json", facts)
+    RunWriter(run).write("experiment.yaml", dump_yaml(_placeholder_experiment(outcome)))
     if outcome.graph is not None:
         write_graph(outcome.graph, run.folder / "graph.graphml")
 
@@ -112,15 +108,7 @@ def _write_records(run: Run, outcome: Outcome) -> None:
             writer.write(record if has_players else record.without_players())
         for measurement in outcome.measurements:
             writer.write_measurement(measurement)
-
-
-def _write_weights(run: Run, outcome: Outcome) -> None:
-    """Writes the weights that weighting rules chose, which an outcome keeps apart from its records."""
-    rows = [(time, str(player), str(sender), weight) for time, player, sender, weight in outcome._shares]
-    if rows:
-        table = GrowingTable(run.records, "shares", SHARE_SCHEMA, 0)
-        table.add({name: [row[k] for row in rows] for k, name in enumerate(SHARE_SCHEMA.names)})
-        table.close()
+        writer.write_weights(list(outcome._shares))  # An outcome keeps them apart from its records.
 
 
 def _write_samples(run: Run, outcome: Outcome) -> None:

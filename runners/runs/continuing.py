@@ -1,18 +1,15 @@
 """Checks that a stored run is continued or evaluated on the rows that it was played with."""
 
-from collections.abc import Iterable, Iterator
-from hashlib import sha256
+from collections.abc import Iterable
 
-import numpy as np
-
-from ...games import Batch, FleetGame, Game, PlayerSpec
+from ...games import FleetGame, Game
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...topology._support.notes import has_kind
 from ..experiments.files.plain_yaml import read_yaml
 from ..storage.formats import LAST_WITH_RULES, StoredRules, is_outdated
 from ..storage.paths import RunPath
 from .directory import RunDirectoryError
-from .provenance import ROWS_HASH
+from .provenance import ROWS_HASH, rows_hash
 from .run import Run
 
 
@@ -55,22 +52,6 @@ def require_same_texts(run: Run, preprocessors: Iterable[Preprocessor]) -> None:
         raise RunDirectoryError(refusal(run.path, "its texts were not normalised"))
 
 
-def rows_hash(game: Game | FleetGame) -> str:
-    """Returns a hash of the private and the held-out rows of each player."""
-    checksum = sha256()
-    if isinstance(game, FleetGame):
-        checksum.update(np.ascontiguousarray(game.anchors, np.float32).data)
-        return checksum.hexdigest()
-    for spec in game.specs.values():
-        held_out = () if spec.holdout is None else (spec.holdout,)
-        for batches in (spec.parts, held_out, spec.holdout_with_gaps):
-            checksum.update(repr([len(batch) for batch in batches]).encode())
-            for batch in batches:
-                for content in _contents(batch, spec):
-                    checksum.update(content)
-    return checksum.hexdigest()
-
-
 def stored_rules(file: RunPath) -> StoredRules | None:
     """Returns the rules in the valid definition of a run or a study, or None if it has the current format."""
     content = read_yaml(file.read_text("utf-8"), stored=True)
@@ -86,18 +67,3 @@ def refusal(where: RunPath, reason: str) -> str:
         f"this version can open {where}, but cannot continue it or use its data, because {reason}; nothing was "
         f"changed. Use nashgossip 0.10.0 (commit {LAST_WITH_RULES}) for it, or play anew in another directory"
     )
-
-
-def _contents(batch: Batch, spec: PlayerSpec) -> Iterator[bytes]:
-    """Yields the bytes that identify a batch.
-
-    Other processors round in other ways, so real numbers count in single precision, and an encoder's features only by
-    their shape. Seeded privacy noise depends on every bit of the rows, so these then count exactly.
-    """
-    if spec.privacy is not None and not spec.privacy.secret:
-        yield batch.digest()
-        return
-    for name, values in sorted(batch.arrays.items()):
-        yield repr((name, values.shape)).encode()
-        if name not in spec.encoders:
-            yield values.astype(np.float32 if values.dtype.kind == "f" else values.dtype, copy=False).tobytes()

@@ -7,10 +7,13 @@ from typing import Any, final
 
 from ...topology._support.json_text import load_record
 from ...topology._support.permissions import make_private
-from ..storage.directory import Mirror, format_of, is_vacant, only_writer, require_readable
+from ..storage.directory import format_of, is_vacant, only_writer, require_readable
+from ..storage.mirror import Mirror
 from ..storage.paths import RunPath, StorageError, reaching
 from ..storage.stored import holds_run, holds_study
 
+COLUMNS = "columns.json"
+PREPROCESSOR = "preprocessor.json"
 RESEMBLANCE = "resemblance.json"
 DRIVER_SCORES = "scores.json"
 SCHEMA_DRAFT = "schema-draft.yaml"
@@ -106,11 +109,6 @@ class RunDirectory:
             self._mirror = Mirror(self.path)
             self._mirror.fetch()
         return self._mirror.folder
-
-    @property
-    def is_mirrored(self) -> bool:
-        """Whether a local copy of a URL has been made."""
-        return self._mirror is not None
 
     def require_folder(self) -> Path:
         """Returns the local folder of the run, or raises `RunDirectoryError` if the run was moved or removed.

@@ -12,6 +12,7 @@ from ..experiments.prepare import Prepared
 from ..experiments.without_budget import scores_without_budget
 from ..scoring.player_scores import PlayerScore
 from ..scoring.pooled_training import pooled_distance, pooled_scores, pooled_trainer, pooling_obstacle
+from .directory import DRIVER_SCORES
 from .run import Run
 from .writer import RunWriter
 
@@ -72,4 +73,4 @@ def _obstacle(ready: Prepared) -> str | None:
 
 def _write(run: Run, scores: Iterable[PlayerScore]) -> None:
     if rows := [asdict(score) for score in scores]:
-        RunWriter(run).write_scores(rows)
+        RunWriter(run).write(DRIVER_SCORES, rows)

@@ -43,7 +43,6 @@ from ..storage.stored import Stored, directory_of
 from .directory import DRIVER_SCORES, INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
 from .length import position_of
-from .private_copy import PrivateCopy
 from .provenance import FINDINGS, IGNORED
 from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SHARE_SCHEMA, SOURCE_SCHEMA
 from .record_tables.records import WholeRows, read_measurements, read_whole_rows
@@ -76,7 +75,6 @@ class Run:
 
     _most: int | None = None
     _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
-    _records_copy: PrivateCopy | None = None  # holds records that `_load` found too large for memory
 
     def __init__(self, path: RunPath | str) -> None:
         self._directory = RunDirectory.create(run_path(path))
@@ -139,7 +137,7 @@ class Run:
     @cached_property
     def _undelivered(self) -> int | None:
         """The number of messages that never arrived. `Run.run` has it too, but reads the records of all players."""
-        table = read_table(self.records, "run", RUN_SCHEMA)[0]
+        table = read_table(self.records, "run", RUN_SCHEMA)
         return table["undelivered"][-1].as_py() if table else None
 
     @cached_property
@@ -198,7 +196,7 @@ class Run:
         if self._ended_when_loaded is not None and not self.folder.exists():
             return len(self.run) > 0
         self._directory.require_folder()
-        return read_table(self.records, "run", RUN_SCHEMA)[0] is not None
+        return read_table(self.records, "run", RUN_SCHEMA) is not None
 
     @property
     def resumable(self) -> bool:
@@ -288,7 +286,7 @@ class Run:
         Where it is known, a measurement includes the distance between each player's generated and expected class
         distributions.
         """
-        table = read_table(self._directory.require_folder(), "surprises", DISTANCE_SCHEMA)[0]
+        table = read_table(self._directory.require_folder(), "surprises", DISTANCE_SCHEMA)
         measured = read_measurements(self.records)
         if table is None:
             return tuple(measured)
@@ -299,7 +297,7 @@ class Run:
 
     @cached_property
     def _sources(self) -> pa.Table | None:
-        return read_table(self._directory.require_folder(), "sources", SOURCE_SCHEMA)[0]
+        return read_table(self._directory.require_folder(), "sources", SOURCE_SCHEMA)
 
     def _honest_measurements(self) -> list[Measurement]:
         """Returns the measurements without the scores of the attackers that the results of the run name."""
@@ -331,8 +329,7 @@ class Run:
         schedule of moves.
         """
         folder = self._directory.require_folder()
-        tables = (read_table(folder, name, EXPECTED_SCHEMA)[0] for name in ("expected", "foretold"))
-        return next((table for table in tables if table is not None), None)
+        return read_table(folder, "expected", EXPECTED_SCHEMA) or read_table(folder, "foretold", EXPECTED_SCHEMA)
 
     @cached_property
     def summary(self) -> dict[str, Any] | None:
@@ -405,9 +402,13 @@ class Run:
     @property
     def headline(self) -> str:
         """A short summary of the run, or of its progress if it has not ended."""
-        if self.outcome is None:
-            return _progress_sentence(self)
-        return str((self.diagnosis or {}).get("headline") or f"The outcome is “{outcome_label(self.outcome)}”.")
+        if self.outcome is not None:
+            return str((self.diagnosis or {}).get("headline") or f"The outcome is “{outcome_label(self.outcome)}”.")
+        if not self.times.any():
+            return "The run has not ended; no player has moved yet."
+        play = self.experiment.play
+        position = position_of(play, self.times[-1], self.run["simulated_time"][-1].as_py())
+        return f"The run has not ended: {position / play.moves:.0%} is played."
 
     @property
     def floor(self) -> float | None:
@@ -470,7 +471,7 @@ class Run:
         if name == "players":
             return self.player_rows.to_pandas()
         if name == "weights":
-            shares = read_table(self._directory.require_folder() / "records", "shares", SHARE_SCHEMA)[0]
+            shares = read_table(self._directory.require_folder() / "records", "shares", SHARE_SCHEMA)
             return weights_frame(() if shares is None else zip(*shares.to_pydict().values(), strict=True))
         if name not in ("outcome", "scores", "sources"):
             raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights, scores, sources")
@@ -490,11 +491,7 @@ class Run:
         A warning is logged if a finished run has incomplete records.
         """
         ended = self.ended
-        if self._records_copy is None:
-            folder = self._directory.require_folder() / "records"
-        else:
-            folder = self._records_copy.folder
-        rows = read_whole_rows(folder, self._most)
+        rows = read_whole_rows(self._directory.require_folder() / "records", self._most, ended=ended)
         if ended:
             for note in rows.notes:
                 logging.getLogger(__name__).warning("%s is damaged: %s", self.path, note)
@@ -503,15 +500,12 @@ class Run:
     def _load(self) -> "Run":
         """Reads all parts of the run into the cache, so that the run no longer depends on its directory.
 
-        Player records of more than 32 MB are copied to a temporary folder instead of being loaded.
+        Player records of more than 32 MB are read on first use.
         """
         self._clear_cache()
         ended = self.ended  # read first, so that the cached parts are at least as recent
         size = sum(file.stat().st_size for file in listing(self.records) if file.name.startswith("players"))
         large = self._most is None and size > _LARGEST_LOADED
-        if large and not self._directory.is_mirrored:  # a mirror is a private copy already
-            with suppress(OSError):  # on a full disk, or if the writer replaced a file, use the directory
-                self._records_copy = PrivateCopy(self.records)
         for name in _CACHED:
             if not (large and name in ("_rows", "times")):
                 with suppress(ValueError, OSError):  # a damaged part raises when it is used; the others stay readable
@@ -521,7 +515,6 @@ class Run:
 
     def _clear_cache(self) -> None:
         self._ended_when_loaded = None
-        self._records_copy = None
         for name in _CACHED:
             vars(self).pop(name, None)
 
@@ -533,8 +526,7 @@ def read_run(path: Stored, most: int | None = None) -> Run:
     """Reads a run directory. A run in progress is read up to its last complete record.
 
     The result remains usable if the directory is removed or the working directory changes. Player records that take
-    more than 32 MB on disk are copied to a temporary folder, and loaded into memory on first use. `Run.existing` reads
-    nothing in advance.
+    more than 32 MB on disk are the exception, and are read on first use. `Run.existing` reads nothing in advance.
 
     Arguments:
         path: the directory of a run, its URL, or a `Run` to read again.
@@ -553,34 +545,6 @@ def read_run(path: Stored, most: int | None = None) -> Run:
 def as_run(source: Stored, most: int | None = None) -> Run:
     """Returns a `Run` as it is, with the data that it has loaded, and opens anything else with `Run.existing`."""
     return source if isinstance(source, Run) else Run.existing(source, most)
-
-
-def _progress_sentence(run: Run) -> str:
-    """Describes the progress of an unfinished run, and estimates the remaining time."""
-    has_moved = len(run.run) > 0 and run.times[-1] > 0
-    if not has_moved:
-        return "The run has not ended; no player has moved yet."
-    play = run.experiment.play
-    done = position_of(play, float(run.times[-1]), run.run["simulated_time"][-1].as_py()) / play.moves
-    remaining = _seconds_played(run) * (1 / done - 1)
-    estimate = f"; the rest takes about {_duration(remaining)}" if remaining > 0 else ""
-    return f"The run has not ended: {done:.0%} is played{estimate}."
-
-
-def _seconds_played(run: Run) -> float:
-    recorded = float(run.column("seconds")[-1])
-    if recorded > 0 or run._directory.is_mirrored or not run.records.is_dir():
-        return recorded
-    # Records of the `virtual` engine hold no seconds, so the modification times of the files are used.
-    newest = max((file.stat().st_mtime for file in run.records.iterdir()), default=0.0)
-    return newest - (run.folder / "experiment.yaml").stat().st_mtime
-
-
-def _duration(seconds: float) -> str:
-    """Formats a duration, for example as `40 s`, `12 min` or `3.5 h`."""
-    if seconds < 100:
-        return f"{max(1, round(seconds))} s"
-    return f"{seconds / 60:.0f} min" if seconds < 6000 else f"{seconds / 3600:.1f} h"
 
 
 def _float_array(column: Any) -> NDArray[np.float64]:

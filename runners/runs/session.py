@@ -1,25 +1,29 @@
 """Plays an experiment in its run directory, and writes its records and results."""
 
 import contextlib
+from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from ...agents.metrics.finishing import Finishing
 from ...agents.personal.trial_fit import require_fit
 from ...agents.releases import draws_secret_noise_in_play
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
+from ...topology._support.phrases import error_text
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
 from ..convergence.reference.prediction import simulate_run
 from ..convergence.trace import Record
 from ..engines.base import BaseEngine
-from ..engines.checkpointing import Interrupted
+from ..engines.checkpointing import Checkpointing, Interrupted, RunStorage
 from ..engines.clocks import Clock
+from ..engines.measurements import Measurements
 from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
@@ -36,39 +40,42 @@ from ..experiments.parallel.threads import threads_as_in_actors
 from ..experiments.prepare import Prepared
 from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough
+from ..scoring.examiner import MOST_COMPARED
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent, write_format, write_note
 from ..storage.growing_table import RecordsError
+from ..storage.model_files import store_model
 from ..storage.paths import RunPath
-from .checkpointing import checkpointing_of
-from .continuing import require_same_rows, require_same_texts, rows_hash
+from .continuing import require_same_rows, require_same_texts
+from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
 from .introduction import introduce
 from .leaks.first_messages import first_messages, measures_leak
 from .length import position_of
 from .optional_steps import OptionalSteps
+from .play_progress import showing_play
 from .progress import Progress
-from .provenance import ROWS_HASH
+from .provenance import ROWS_HASH, Request, rows_hash
 from .record_tables.record_writer import RecordWriter
 from .record_tables.records import read_measurements, read_trace
-from .requests import Request
 from .run import Run
-from .samples import AnimationRecorder, draw_sheet, write_sheet
-from .showing.play_progress import showing_play
+from .samples import MOST_SHOWN, draw_sheet, write_sheet
+from .story import AnimationRecorder
 from .trackers import Observer, PlayerMetrics, open_observers
-from .trained.finishing import measurements_for
 from .trained.personal import keep_personal
-from .trained.preprocessors import keep_preprocessors
 from .trained.stored_models import keep_models
-from .writer import RunWriter, unwritten
+from .writer import RunWriter
 
 _FEW = 20
 """For a run on Ray in real time, the live page shows the expected errors only for at most this many players.
 
 The limit exists because the expected errors are slow to compute.
 """
+
+_RETURNED_ROWS = 20_000
+"""About how many generated rows a large game returns per measurement. The search for relayed copies uses so many."""
 
 _STOPPED = "stopped_at_checkpoint"
 
@@ -145,6 +152,7 @@ class Session:
         self._steps: Playthrough | None = None  # The run, while it is played.
         self._checkpointing = checkpointing_of(ready.experiment, run, ready.engine, self._evaluation)
         self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
+        self._saved_evaluation: dict[str, Any] = {}  # The state of the evaluation in that checkpoint.
         self._optional = OptionalSteps(progress)  # It records refusals of the newest step's files, and of results.
 
     def restore(self, *, changed: bool) -> None:
@@ -162,16 +170,16 @@ class Session:
                 be repeated.
             RunDirectoryError: the players have other rows than before.
         """
-        self._require_stored_releases()
-        require_same_rows(self.run, self._game)
+        self._require_same_run()
         require_same_texts(self.run, self.ready.preprocessors)
         if self._traits.in_process:
             require_devices(self._experiment)
         folder = self.run.folder
-        check_directory(folder, inputs_of(self._experiment).entries)
         damage: list[str] = []
         if self._checkpointing is not None:
             self._resume = self._checkpointing.restore(damage.append)
+        if self._resume is not None:
+            self._saved_evaluation = self._resume.pop("evaluation", None) or {}
         for warning in damage:
             self.progress.say(warning, warning=True)
         if self._resume is None or damage or not self.run.about.get(_STOPPED):
@@ -213,22 +221,24 @@ class Session:
             writer = stack.enter_context(self._record_writer())
             saves = self._checkpointing is not None
             stop_requested = stack.enter_context(interruptible(self.progress.say, saves=saves, abandon=self._abandon))
-            if writer.dropped:
-                self.progress.say(f"dropped {writer.dropped} rows of players whose record is incomplete")
 
             engine = self._engine(writer, published, stop_requested)
             steps = stack.enter_context(self._playing(engine))
             self._write_prediction(steps.prediction)
 
             players = self._game.players
-            metrics = self._metrics(engine, steps)
+            metrics = []
+            if engine.traits.ray_run is not None and self._experiment.cluster.metrics and isinstance(self._game, Game):
+                metrics.append(PlayerMetrics(engine.traits.ray_run, players))
             observers = stack.enter_context(open_observers(self._experiment, self.run.path, players, metrics))
             show = stack.enter_context(showing_play(self.progress, self._experiment.play, len(players)))
             try:
                 with sharing_rows():  # The final states need no copies of messages, as only their models are stored.
                     last = self._record(steps, writer, observers, show)
             finally:
-                self._keep_published(published)
+                if published is not None:
+                    with self._optional.attempt("the published batches are lost"):
+                        published.save(self.run.folder)
 
             self._keep_models(last)
             outcome = self._write_results(steps)
@@ -246,9 +256,7 @@ class Session:
         Raises:
             RecordsError: the records end before the run does.
         """
-        self._require_stored_releases()
-        require_same_rows(self.run, self._game)
-        check_directory(self.run.folder, inputs_of(self._experiment).entries)
+        self._require_same_run()
         steps = self._playthrough(self.ready.engine, resumed=True)
         if not steps.ended:
             where = self.run.path
@@ -262,7 +270,7 @@ class Session:
             self.progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
         return outcome
 
-    def _require_stored_releases(self) -> None:
+    def _require_same_run(self) -> None:
         if (
             self._experiment.privacy.has_secret_noise
             and releases_folder(self._experiment) != self.run.folder.absolute()
@@ -271,6 +279,8 @@ class Session:
                 f"the run in {self.run.path} has secret noise, but its experiment was prepared with new releases; "
                 "prepare `Run.experiment` instead"
             )
+        require_same_rows(self.run, self._game)
+        check_directory(self.run.folder, inputs_of(self._experiment).entries)
 
     def _require_repeatable_moves(self) -> None:
         if draws_secret_noise_in_play(self._game):
@@ -306,12 +316,10 @@ class Session:
             measures_leak=measures_leak(self.run, self._experiment),
             prints_answer=self._prints_answer,
         )
-        keep_preprocessors(self.run.folder, self.ready.preprocessors, self._game)
+        self._files.write_preprocessors(self.ready.preprocessors, self._game)
 
     def _record_writer(self) -> RecordWriter:
         """Opens the record tables. For a resumed run, the checkpoint determines which rows they keep."""
-        position = dict(self._resume or {})
-        position.pop("evaluation", None)
         return RecordWriter(
             self.run.records,
             self._game.players,
@@ -320,7 +328,7 @@ class Session:
             private=has_private(self._game),
             metrics=metric_names(self._game),
             means=isinstance(self._game, Game),
-            **position,
+            **(self._resume or {}),
         )
 
     def _engine(
@@ -342,7 +350,7 @@ class Session:
         """Yields the remaining steps. Checkpoints that are saved in the block include the state of their evaluation."""
         self._steps = self._playthrough(engine, resumed=self._resume is not None)
         try:
-            if evaluation := self._saved_evaluation():
+            if evaluation := self._saved_evaluation:
                 self._steps._load(evaluation)
             yield self._steps
         finally:
@@ -358,7 +366,7 @@ class Session:
             with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
                 yield from read_trace(self.run.records, [str(player) for player in self._game.players])
 
-        in_checkpoint = "trace" in self._saved_evaluation()
+        in_checkpoint = "trace" in self._saved_evaluation
         return replace(self.ready, engine=engine).playthrough(
             measurements=measurements_for(self.ready, self.run.path),
             keep_states=self._traits.has_states and self._experiment.data.where == "driver",
@@ -372,12 +380,6 @@ class Session:
             return {}
         has_player_records = self._traits.has_states or len(self._game.players) <= MOST_PLAYERS
         return self._steps._state(with_trace=not has_player_records)
-
-    def _saved_evaluation(self) -> dict[str, Any]:
-        """Returns the state of the evaluation in the restored checkpoint, or an empty dictionary."""
-        if self._resume is None:
-            return {}
-        return self._resume.get("evaluation") or {}
 
     def _stores_means(self, record: Record) -> bool:
         """Returns whether a record's mean parameters are stored, because convergence is tested on them on resuming."""
@@ -406,7 +408,9 @@ class Session:
     ) -> Observation | None:
         """Plays the steps, writes their records, images and texts, and returns the last observation."""
         if steps.ended and self._checkpointing is not None:
-            return self._repeat_end(steps)
+            end = steps._observe_end()  # The records are complete, but do not hold the models.
+            self._keep_samples(end)
+            return end
         animation = AnimationRecorder(self._game, self.ready.examiner, self._experiment.play.moves, self.run.folder)
         observed = None
         clock = Clock.of(self.ready.engine)
@@ -428,13 +432,6 @@ class Session:
             show(position, _record_line(step.record, clock))
         return observed
 
-    def _repeat_end(self, steps: Playthrough) -> Observation:
-        """Returns the last observation of a run whose records are complete, because they do not hold its models."""
-        observed = steps._observe_end()
-        if observed.samples:
-            self._keep_samples(observed)
-        return observed
-
     def _keep_samples(self, observed: Observation) -> None:
         """Writes the images and texts that players generated for a measurement."""
         examiner = self.ready.examiner
@@ -443,14 +440,6 @@ class Session:
                 write_sheet(sheet, self.run.folder)
         with self._optional.attempt("the generated texts were not saved"):
             self._files.keep_written(observed.time, observed.samples, examiner)
-        if observed.time == 0:
-            with self._optional.attempt("the texts generated before the first move were not saved"):
-                self._files.keep_first_words(observed.samples, examiner)
-
-    def _keep_published(self, published: PublishedBatches | None) -> None:
-        if published is not None:
-            with self._optional.attempt("the published batches are lost"):
-                published.save(self.run.folder)
 
     def _keep_models(self, last: Observation | None) -> None:
         if last is None or self._experiment.data.where != "driver":  # Remote models may hold private rows.
@@ -466,7 +455,7 @@ class Session:
         outcome = steps.outcome()
         for name, error in self._files.write_results(outcome).items():
             self._optional.refused |= isinstance(error, OSError)
-            self.progress.say(unwritten(name, error), warning=True)
+            self.progress.say(f"{name} cannot be written: {error_text(error)}", warning=True)
         return outcome
 
     def _published(self) -> PublishedBatches | None:
@@ -488,15 +477,52 @@ class Session:
                 published.merge(read_published(self.run.folder, self._game))
         return published
 
-    def _metrics(self, engine: BaseEngine, steps: Playthrough) -> list[Observer]:
-        """Returns a list with the observer that exports the run's metrics through Ray.
 
-        The list is empty if the run does not use Ray, or if `cluster.metrics` is disabled.
-        """
-        name = engine.traits.ray_run
-        if name is None or not self._experiment.cluster.metrics or not isinstance(self._game, Game):
-            return []
-        return [PlayerMetrics(name, self._game.players, steps._closed_form())]
+def checkpointing_of(
+    experiment: Experiment, run: Run, engine: BaseEngine, evaluation: Callable[[], dict[str, Any]] = dict
+) -> Checkpointing[BaseEngine] | None:
+    """Returns the object that saves and restores an engine's checkpoints in a run directory.
+
+    The result is None if the engine saves no checkpoints. `evaluation` is as for `RunStorage`.
+    """
+    storage = RunStorage(
+        name=experiment.name,
+        moves=experiment.play.moves,
+        interval=experiment.play.checkpoint_seconds,
+        folder=run.folder,
+        path=run.path,
+        upload=RunWriter(run).save,
+        last_totals=partial(_last_totals, run),
+        evaluation=evaluation,
+    )
+    return engine.checkpointing(storage)
+
+
+def measurements_for(ready: Prepared, run: RunPath) -> Measurements:
+    """Returns the measurements of an experiment that is played into the directory `run`."""
+    finishing = Finishing()
+    if ready.experiment.data.where == "driver":  # Remote models may hold private rows.
+        finishing = Finishing(
+            store_generator=partial(store_model, run.absolute() / MODELS),
+            store_personal=partial(store_model, run.absolute() / PERSONAL_MODELS),
+        )
+    examiner = ready.examiner
+    # An evaluation classifier exists only in the driver, and needs all rows.
+    if examiner is not None and examiner.references is None and len(examiner.game.specs) > MOST_COMPARED:
+        private_rows = max(1, sum(spec.rows for spec in examiner.game.specs.values()))
+        finishing = replace(finishing, returned=_RETURNED_ROWS / private_rows, shown=MOST_SHOWN, label=examiner.label)
+    return replace(ready.measurements, _finishing=finishing)
+
+
+def _last_totals(run: Run) -> dict[str, Any]:
+    """Returns the move and message counts in a run's last record, or an empty dictionary if it has no record."""
+    with contextlib.suppress(FileNotFoundError):
+        for last in deque(read_trace(run.records), maxlen=1):
+            names = ("time", "seconds", "messages", "bytes", "undelivered")
+            heard = [{**view.received, "rejected": sum(view.rejected.values())} for view in last.players]
+            totals: dict[str, Any] = {name: getattr(last, name) for name in names}
+            return totals | {"moves": [view.moves for view in last.players], "heard": heard}
+    return {}
 
 
 def _record_inputs(run: Run, experiment: Experiment) -> None:

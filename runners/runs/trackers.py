@@ -14,19 +14,17 @@ from pathlib import Path
 from typing import Any, Protocol, Self, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...agents.metrics.declaration import (
     AGGREGATES,
 )
 from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
-from ...games.theory.equilibrium import ClosedForm
 from ...topology._support.extras import install_command
 from ...topology._support.phrases import error_text
 from ...topology._support.values.blocks import blocks_of
 from ..convergence.trace import Record
-from ..engines.observation import PlayerArrays, mean_column, total_moves, total_rejected
+from ..engines.observation import PlayerArrays, total_rejected
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import as_written
@@ -436,23 +434,23 @@ _TRACKERS: dict[str, tuple[str, Callable[[Experiment, Path, Sequence[Hashable]],
 
 _GAUGES = {
     "nashgossip_regret_nats": "The utility that a player would gain by its best response, in nats.",
-    "nashgossip_utility_nats": "A player's utility up to the mean of its base measure, in nats.",
     "nashgossip_error": "Root mean square over the statistics of a player's distance from equilibrium.",
     "nashgossip_staleness_moves": "Mean age of the messages that a player holds, in its moves.",
     "nashgossip_moves": "Moves that a player has made.",
-    "nashgossip_moves_per_second": "Moves of a player per second since the last observation.",
     "nashgossip_accepted": "Messages that a player has accepted.",
     "nashgossip_rejected": "Messages that a player has refused.",
     "nashgossip_bytes": "Bytes of the values that a player has sent.",
     "nashgossip_run_nash_gap_nats": "The largest regret, in nats.",
     "nashgossip_run_error_rms": "Root mean square of the players' distance from equilibrium.",
     "nashgossip_run_time_moves": "Moves per player so far.",
-    "nashgossip_run_moves_per_second": "Moves of all players per second since the last observation.",
     "nashgossip_run_messages": "Messages delivered so far.",
     "nashgossip_run_undelivered": "Messages that never reached their receiver.",
     "nashgossip_run_rejected": "Messages refused by all players.",
     "nashgossip_run_bytes": "Bytes of the values of all messages.",
 }
+
+_MOST_EXPORTED = 1000
+"""The number of players that get their own gauges, each of which is a time series."""
 
 _EVERY_S, _EVERY_PER_PLAYER_S = 2.0, 0.015
 """The least seconds between updates of the gauges, and the seconds per exported player if that gives more."""
@@ -468,68 +466,40 @@ class PlayerMetrics:
     Arguments:
         run: the name of the run, which is the value of the tag `run`.
         players: the names of the players, in the order of the records.
-        closed_form: the closed-form solution that is used to compute the players' utilities, or None if the game has
-            none.
-        most: the maximum number of players that get their own gauges. The first `most` players are chosen. Each gauge
-            is a time series.
     """
 
-    def __init__(
-        self, run: str, players: Sequence[Hashable], closed_form: ClosedForm | None = None, most: int = 1000
-    ) -> None:
-        if most < 0:
-            raise ValueError(f"most is {most}, expected at least 0 players")
-        self._closed_form, self._tags = closed_form, {"run": run}
-        self._player_tags = [{"run": run, "player": str(player)} for player in players[:most]]
+    def __init__(self, run: str, players: Sequence[Hashable]) -> None:
+        self._run = run
+        self._players = players[:_MOST_EXPORTED]
         self._gauges: dict[str, Any] = {}
-        self._last: tuple[float, float, list[int]] | None = None
-        self._published = -math.inf
+        self._due = 0.0
 
     def on_step(self, step: Step) -> None:
         """Publishes the record of a step, at most once every two seconds."""
-        if time.monotonic() - self._published < max(_EVERY_S, _EVERY_PER_PLAYER_S * len(self._player_tags)):
-            return
-        self._published = time.monotonic()
-        closed_form, means = self._closed_form, mean_column(step.record.players).stacked()
-        self.publish(step.record, None if closed_form is None or means is None else closed_form.utilities(means))
+        if time.monotonic() >= self._due:
+            self._due = time.monotonic() + max(_EVERY_S, _EVERY_PER_PLAYER_S * len(self._players))
+            self.publish(step.record)
 
     def close(self, outcome: Outcome | None) -> None:
         """Does nothing. The gauges keep their values until this process ends."""
 
-    def publish(self, record: Record, utilities: NDArray[np.float64] | None = None) -> None:
-        """Sets all Ray gauges (exported metrics) to the values in one record of the run. Ray must have been started.
-
-        Arguments:
-            utilities: the utility of each player from `ClosedForm.utilities`, or None if the game has no closed-form
-                solution.
-        """
-        views = record.players[: len(self._player_tags)]
-        moves, total = [view.moves for view in views], float(total_moves(record.players))
-        last_seconds, last_total, last_moves = self._last or (math.nan, total, moves)
-        seconds = record.seconds - last_seconds
-        for k, (tags, view) in enumerate(zip(self._player_tags, views, strict=True)):
+    def publish(self, record: Record) -> None:
+        """Sets all gauges to the values in a record. Ray must have been started."""
+        for k, (player, view) in enumerate(zip(self._players, record.players, strict=False)):
             figures = {
                 "regret_nats": None if record.regrets is None else record.regrets[k],
-                "utility_nats": None if utilities is None else utilities[k],
                 "error": None if record.errors is None else record.errors[k],
                 "staleness_moves": view.staleness,
                 "moves": view.moves,
-                "moves_per_second": (moves[k] - last_moves[k]) / seconds if seconds > 0 else None,
                 "accepted": view.received.get("accepted"),
                 "rejected": sum(view.rejected.values()),
                 "bytes": view.bytes,
             }
-            self._set("nashgossip_", figures, tags)
-        totals = {
-            **_run_figures(record),
-            "time_moves": record.time,
-            "moves_per_second": (total - last_total) / seconds if seconds > 0 else None,
-            "rejected": total_rejected(record.players),
-        }
-        self._set("nashgossip_run_", totals, self._tags)
-        self._last = (record.seconds, total, moves)
+            self._set("nashgossip_", figures, run=self._run, player=str(player))
+        totals = {**_run_figures(record), "time_moves": record.time, "rejected": total_rejected(record.players)}
+        self._set("nashgossip_run_", totals, run=self._run)
 
-    def _set(self, prefix: str, figures: Mapping[str, float | None], tags: dict[str, str]) -> None:
+    def _set(self, prefix: str, figures: Mapping[str, float | None], **tags: str) -> None:
         from ray.util.metrics import Gauge  # only runs on Ray import it
 
         for name, value in _finite(figures).items():

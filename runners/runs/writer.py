@@ -15,30 +15,39 @@ import pyarrow.parquet as pq
 
 from ...agents.releases import releases_of
 from ...games import Batch, FleetGame, Game, Prediction
+from ...games.data.preprocessing.preprocessor import Preprocessor
+from ...games.data.preprocessing.stored import as_json
 from ...games.theory.replays.result import Replay
 from ...topology import write_graph
-from ...topology._support.phrases import error_text
 from ..answers.columns import MOST_PLAYERS
 from ..engines.clocks import Clock
+from ..evaluation.copied_rows import table_columns
 from ..evaluation.outcome import Outcome
 from ..plain_values import finite
 from ..scoring.examiner import Examiner
-from ..storage.atomic import write_whole
-from ..storage.directory import REQUESTS, write_consent, write_requests
+from ..storage.atomic import write_json, write_whole
+from ..storage.directory import write_consent, write_note
 from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
-from .continuing import rows_hash
-from .directory import DRIVER_SCORES, INCOMPLETE, MODELS, PERSONAL_MODELS, SCHEMA_DRAFT, UNFULFILLED, WRITTEN
-from .provenance import IGNORED, LEFT_OUT, ROWS_HASH, about
-from .requests import Request, requests_in
+from .directory import (
+    COLUMNS,
+    DRIVER_SCORES,
+    INCOMPLETE,
+    MODELS,
+    PERSONAL_MODELS,
+    PREPROCESSOR,
+    SCHEMA_DRAFT,
+    UNFULFILLED,
+    WRITTEN,
+)
+from .provenance import IGNORED, LEFT_OUT, REQUESTS, ROWS_HASH, Request, about, requests_in, rows_hash
 from .results import RESULTS, expected_errors
 from .run import Run
-from .samples import first_words, word_sheet, written
+from .samples import word_sheet, written
 
 _BEFORE = "before"
 _WORDS = "words.txt"
-_FIRST_WORDS = "first-words.json"
 
 
 @final
@@ -105,21 +114,21 @@ class RunWriter:
         if isinstance(game, Game) and (releases := releases_of(game)):
             write_releases(self._run.folder, game.specs, releases)
             self.save()
-        self._write("experiment.yaml", experiment)
+        self.write("experiment.yaml", experiment)
         self._directory.begun = True
         facts = about(seed) | {ROWS_HASH: rows_hash(game)}
         if clock is not None:
             facts |= asdict(clock)
         lists = {IGNORED: ignored, REQUESTS: sorted(requests), LEFT_OUT: sorted(left_out)}
         facts |= {key: list(values) for key, values in lists.items() if values}
-        self._write("about.json", facts)
+        self.write("about.json", facts)
         write_consent(self._run.folder)
         self._write_graph(game)
 
     def add_request(self, request: Request) -> None:
         """Stores a further request, which is then fulfilled again if the run is extended."""
-        write_requests(self._run.folder, requests_in(self._run.about) | {request})
-        self._write(UNFULFILLED, "")
+        write_note(self._run.folder, REQUESTS, sorted(requests_in(self._run.about) | {request}))
+        self.write(UNFULFILLED, "")
 
     def write_prediction(self, prediction: Prediction, players: Sequence[Hashable]) -> None:
         """Writes the prediction made before play, with the noise floors of the first 10,000 players."""
@@ -129,17 +138,19 @@ class RunWriter:
         values = {name: getattr(prediction, name) for name in names}
         floors = [] if prediction.floors is None else prediction.floors[:MOST_PLAYERS].tolist()
         values["floors"] = {str(player): floor for player, floor in zip(players, floors, strict=False)}
-        self._write("prediction.json", values)
+        self.write("prediction.json", values)
 
     def write_expected_errors(self, replay: Replay, players: Sequence[Hashable]) -> None:
         """Writes the error that is expected at each move, as computed before play. The live page displays it."""
         times = np.arange(len(replay.squares), dtype=float)
-        self._write("foretold.parquet", expected_errors(replay, [str(player) for player in players], times))
+        self.write("foretold.parquet", expected_errors(replay, [str(player) for player in players], times))
 
-    def keep_first_words(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
-        """Stores the words that players generate before the first move, so that a resumed run still has them."""
-        if paragraphs := first_words(samples, examiner):
-            self._write(_FIRST_WORDS, paragraphs)
+    def write_preprocessors(self, preprocessors: Sequence[Preprocessor], game: Game | FleetGame) -> None:
+        """Writes the fitted preprocessors, and the columns of all tables. No rows are written."""
+        if preprocessors:
+            write_json(self._run.folder / PREPROCESSOR, as_json(preprocessors))
+        if columns := table_columns(game):
+            write_json(self._run.folder / COLUMNS, [column.as_json() for column in columns])
 
     def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
         """Appends one line to `written.jsonl`, with the texts that players generate at this time."""
@@ -158,12 +169,12 @@ class RunWriter:
             written.
         """
         files = dict(RESULTS)
-        files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._directory.read_json(_FIRST_WORDS))
+        files[_WORDS] = lambda outcome: word_sheet(self._run.written)
         failures = {}
         for name, make in files.items():
             try:
                 if not (self._run.folder / name).exists():
-                    self._write(name, make(outcome))
+                    self.write(name, make(outcome))
             except Exception as error:
                 failures[name] = error
         if not failures:
@@ -176,16 +187,12 @@ class RunWriter:
 
     def _add_to_summary(self, **sections: Mapping[str, Any]) -> None:
         if (summary := self._directory.read_json("summary.json")) is not None:
-            self._write("summary.json", summary | sections)
-
-    def write_scores(self, rows: list[dict[str, Any]]) -> None:
-        """Writes the scores that the driver has computed; see `driver_scores`."""
-        self._write(DRIVER_SCORES, rows)
+            self.write("summary.json", summary | sections)
 
     def write_schema_draft(self, text: str) -> None:
         """Writes the draft of a schema, unless the run has one, which its owner may have edited."""
         if not (self._run.folder / SCHEMA_DRAFT).exists():
-            self._write(SCHEMA_DRAFT, text)
+            self.write(SCHEMA_DRAFT, text)
 
     def reopen(self, *, anew: bool = False) -> None:
         """Moves the existing results of a resumed run to the subfolder `before/`, until the run has ended again.
@@ -205,9 +212,9 @@ class RunWriter:
 
     def mark_incomplete(self) -> None:
         """Records that play has begun; see `INCOMPLETE` and `UNFULFILLED`."""
-        self._write(INCOMPLETE, "")
+        self.write(INCOMPLETE, "")
         if requests_in(self._run.about):
-            self._write(UNFULFILLED, "")
+            self.write(UNFULFILLED, "")
 
     def mark_complete(self) -> None:
         """Records that all results and models are stored."""
@@ -221,14 +228,14 @@ class RunWriter:
         buffer = io.BytesIO()
         if isinstance(game, Game):
             write_graph(_without_folder(game.graph), buffer)
-            self._write("graph.graphml", buffer.getvalue())
+            self.write("graph.graphml", buffer.getvalue())
         elif game.size <= MOST_PLAYERS:
             from scipy.sparse import save_npz
 
             save_npz(buffer, game.listening)
-            self._write("listening.npz", buffer.getvalue())
+            self.write("listening.npz", buffer.getvalue())
 
-    def _write(self, name: str, content: Any) -> None:
+    def write(self, name: str, content: Any) -> None:
         """Writes a file of the run, unless `content` is None.
 
         A `.json` file takes plain values, and a `.parquet` file takes a table. Any other file takes text or bytes.
@@ -241,11 +248,6 @@ class RunWriter:
             content = parquet_bytes(content)
         write_whole(self._run.folder / name, content.encode() if isinstance(content, str) else content)
         self._run._clear_cache()
-
-
-def unwritten(name: str, error: Exception) -> str:
-    """Returns a sentence on a result file that could not be written."""
-    return f"{name} cannot be written: {error_text(error)}"
 
 
 def parquet_bytes(table: pa.Table | None) -> bytes | None:

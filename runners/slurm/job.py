@@ -183,7 +183,7 @@ def _progress(directory: str) -> float | None:
         from ..runs.run import Run
         from ..storage.growing_table import read_table
 
-        records, _ = read_table(Run.existing(where).records, "run", RUN_SCHEMA)
+        records = read_table(Run.existing(where).records, "run", RUN_SCHEMA)
         return 0.0 if records is None else float(records["time"][-1].as_py())
     return None
 

@@ -16,14 +16,7 @@ DRAFT = ".draft"
 
 
 def write_whole(path: RunPath, data: bytes) -> None:
-    """Writes a file atomically. The file's folder must exist.
-
-    Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB and similar storages, a killed process can
-    leave a truncated file.
-    """
-    if not isinstance(path, Path):
-        path.write_bytes(data)
-        return
+    """Writes a file with `whole_file`."""
     with whole_file(path) as file:
         file.write(data)
 
@@ -52,7 +45,8 @@ def whole_file(path: RunPath) -> Iterator[IO[bytes]]:
     The folder of `path` must exist.
 
     The temporary file is synchronised to disk and renamed. Then the folder is synchronised. For a URL, the temporary
-    file is local and is uploaded at the end. The upload is atomic on the same storages as `write_whole`.
+    file is local and is uploaded at the end. Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB
+    and similar storages, a killed process can leave a truncated file.
     """
     if not isinstance(path, Path):
         # A remote file that is closed after an error would be stored as far as it has been written.

@@ -52,7 +52,7 @@ def resume(
     from ...experiments.files.loading import load_stored
     from ...running import prepare_run
     from ...runs.continuing import require_same_rules
-    from ...runs.requests import Request, requests_in
+    from ...runs.provenance import Request, requests_in
     from ...runs.run import Run
     from ...runs.writer import RunWriter
     from ..playing import conclude_run, play_run

@@ -79,7 +79,7 @@ def run(
     from ...own_data.run import require_outside_data
     from ...running import start_run
     from ...runs.progress import ProgressDisplay
-    from ...runs.requests import Request
+    from ...runs.provenance import Request
     from ..own_data import save_draft, with_schema_file
     from ..playing import play_run
 

@@ -7,7 +7,7 @@ from ....games.specs.rows import exchangeable_rows
 from ...engines.published import PublishedBatches
 from ...experiments.experiment import Experiment
 from ...experiments.sections.audit.obstacles import first_message_obstacle
-from ..requests import Request, requests_in
+from ..provenance import Request, requests_in
 from ..run import Run
 
 _MOST_BYTES = 4_000_000_000

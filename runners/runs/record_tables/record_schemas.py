@@ -1,16 +1,18 @@
 """The schemas of the tables of a run."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import fields
 
 import pyarrow as pa
 
 from ....agents.metrics.declaration import Count, Declaration
 from ....agents.metrics.measures import MEASURES
-from ....agents.metrics.recorded import COUNTERS, PRIVACY, STALENESS
+from ....agents.metrics.recorded import COUNTERS, STALENESS
 from ....agents.metrics.results import Scores
 from ...convergence.measurement import Variety
 from ...convergence.trace import RECORD_METRICS
+
+_REAL, _INTEGER, _TEXT = pa.float64(), pa.int64(), pa.string()
 
 BAND = ("rms", "low", "high")
 """The columns of the table `expected` that hold the expected error and its limits."""
@@ -31,60 +33,40 @@ FIGURES = tuple(measure.name for measure in MEASURES)
 """The columns of the table `measurements` that hold the built-in player metrics; see `agents.metrics.measures`."""
 
 
-def _fields(metrics: Iterable[Declaration]) -> list[pa.Field]:
-    return [pa.field(one.name, pa.int64() if one.kind in (int, Count) else pa.float64()) for one in metrics]
+def columns_of(metrics: Iterable[Declaration]) -> dict[str, pa.DataType]:
+    """Returns the type of the column of each declared metric."""
+    return {one.name: _INTEGER if one.kind in (int, Count) else _REAL for one in metrics}
 
 
-RUN_SCHEMA = pa.schema(_fields(RECORD_METRICS.values()))
+RUN_SCHEMA = pa.schema(columns_of(RECORD_METRICS.values()))
 """The schema of the table `run`, which has one row per record."""
 
 PLAYER_SCHEMA = pa.schema(
-    [
-        ("time", pa.float64()),
-        ("player", pa.string()),
-        ("moves", pa.int64()),
-        ("regret", pa.float64()),
-        ("error", pa.float64()),
-        *_fields(COUNTERS),
-        ("rejected", pa.int64()),
-        *_fields(STALENESS),
-    ]
+    {"time": _REAL, "player": _TEXT, "moves": _INTEGER, "regret": _REAL, "error": _REAL}
+    | {**columns_of(COUNTERS), "rejected": _INTEGER, **columns_of(STALENESS)}
 )
 """The schema of the table `players`, which has one row per record and player."""
 
 _GAIN = pa.struct(
-    [
-        *((name, pa.string()) for name in ("rows", "metric")),
-        *((name, pa.float64()) for name in ("played", "alone", "error")),
-        *((name, pa.int64()) for name in ("count", "rarest")),
-        ("alone_with_noise", pa.float64()),
-    ]
+    {"rows": _TEXT, "metric": _TEXT, "played": _REAL, "alone": _REAL, "error": _REAL}
+    | {"count": _INTEGER, "rarest": _INTEGER, "alone_with_noise": _REAL}
 )
 
 MEASUREMENT_SCHEMA = pa.schema(
-    [
-        ("time", pa.float64()),
-        ("seconds", pa.float64()),
-        ("player", pa.string()),
-        ("shares", pa.list_(pa.float64())),
-        ("total_variation", pa.float64()),
-        ("regret_estimate", pa.float64()),
-        ("regret_error", pa.float64()),
-        *((name, pa.float64()) for name in (*FIGURES, *SCORES, *VARIETY)),
-        ("gains", pa.list_(_GAIN)),
-        ("gain_note", pa.string()),
-    ]
+    {"time": _REAL, "seconds": _REAL, "player": _TEXT, "shares": pa.list_(_REAL)}
+    | dict.fromkeys(("total_variation", "regret_estimate", "regret_error", *FIGURES, *SCORES, *VARIETY), _REAL)
+    | {"gains": pa.list_(_GAIN), "gain_note": _TEXT}
 )
 """The schema of the table `measurements`, which has one row per measurement and player."""
 
-SHARE_SCHEMA = pa.schema({"time": pa.float64(), "listener": pa.string(), "sender": pa.string(), "share": pa.float64()})
+SHARE_SCHEMA = pa.schema({"time": _REAL, "listener": _TEXT, "sender": _TEXT, "share": _REAL})
 """The schema of the table `shares`, which holds the aggregation weights that players give to their neighbours.
 
 For each record, the table has one row per pair of a player and a neighbour. Only players with a weighting rule or a
 defence are included.
 """
 
-MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))])
+MOVE_SCHEMA = pa.schema([("time", _REAL), ("heard", pa.list_(pa.int32()))])
 """The schema of the table `moves`, which logs the messages that each move used.
 
 The table has one row per record. Each row covers the moves since the previous record. The column `heard` concatenates
@@ -93,7 +75,7 @@ entry. One entry per move follows, in the format of `agents.metrics.views.take_m
 does not report these logs.
 """
 
-MEAN_SCHEMA = pa.schema([("time", pa.float64()), ("mean", pa.list_(pa.float64()))])
+MEAN_SCHEMA = pa.schema([("time", _REAL), ("mean", pa.list_(_REAL))])
 """The schema of the table `means`, which has at most one row per record.
 
 The column `mean` holds the concatenated mean parameters of all players, or null.
@@ -102,23 +84,21 @@ Only runs with changing weights or without a closed form have this table. The ou
 mean parameters, so they are needed when the run is resumed.
 """
 
-EMBEDDING_SCHEMA = pa.schema(
-    {"time": pa.float64(), "estimates": pa.list_(pa.float64()), "first": pa.list_(pa.list_(pa.float32()))}
-)
+EMBEDDING_SCHEMA = pa.schema({"time": _REAL, "estimates": pa.list_(_REAL), "first": pa.list_(pa.list_(pa.float32()))})
 """The schema of the table `embeddings`, from which a resumed run restores its distances if they are an MMD.
 
 Each record has a row with its flattened `Estimates` and source shares. At time 0, `first` holds each player's packed
 `Embedding`.
 """
 
-EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(BAND, pa.float64())})
+EXPECTED_SCHEMA = pa.schema({"time": _REAL, "player": _TEXT, **dict.fromkeys(BAND, _REAL)})
 """The schema of the table `expected`, which is written at the end of a run.
 
 It holds the RMS error that theory expects for the moves that were made, with a band of 2 standard deviations. For each
 record, the table has one row per player. A further row, with an empty player name, describes all players together.
 """
 
-DISTANCE_SCHEMA = pa.schema([("time", pa.float64()), ("player", pa.string()), ("total_variation", pa.float64())])
+DISTANCE_SCHEMA = pa.schema([("time", _REAL), ("player", _TEXT), ("total_variation", _REAL)])
 """The schema of the table `surprises`, which has one row per measurement and player.
 
 The table is written at the end of a run. It holds the total variation distance between two class distributions. The
@@ -126,15 +106,7 @@ first is the distribution that the player generated. The second is the distribut
 messages that the player had received by then.
 """
 
-SOURCE_SCHEMA = pa.schema(
-    {
-        "time": pa.float64(),
-        "player": pa.string(),
-        "source": pa.string(),
-        "share": pa.float64(),
-        "predicted": pa.float64(),
-    }
-)
+SOURCE_SCHEMA = pa.schema({"time": _REAL, "player": _TEXT, "source": _TEXT, "share": _REAL, "predicted": _REAL})
 """The schema of the table `sources`, which is written at the end of a run; see `Run.frame`."""
 
 SCHEMAS = {
@@ -147,16 +119,3 @@ SCHEMAS = {
     "embeddings": EMBEDDING_SCHEMA,
 }
 """The schema of each table in the folder `records`, without its optional columns."""
-
-
-def schemas_of(metrics: Sequence[str], *, hostile: bool, private: bool, means: bool) -> dict[str, pa.Schema]:
-    """Returns the schema of each table that a run writes. The arguments are those of `RecordWriter`."""
-    schemas = dict(SCHEMAS)
-    if not means:
-        del schemas["means"], schemas["embeddings"]
-    if hostile:
-        schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
-    if private:
-        schemas["players"] = pa.schema([*PLAYER_SCHEMA, *_fields(PRIVACY)])
-    schemas["measurements"] = pa.schema([*MEASUREMENT_SCHEMA, *((name, pa.float64()) for name in metrics)])
-    return schemas

@@ -1,15 +1,14 @@
 """Writes the record tables of a run."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import asdict
-from operator import attrgetter
+from functools import cached_property
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ....agents.metrics.gains import Gains
 from ....agents.metrics.ragged import Ragged
 from ....agents.metrics.recorded import PRIVACY, STALENESS
 from ....agents.metrics.view_table import MISSING, ViewTable
@@ -20,7 +19,7 @@ from ...convergence.weight_trace import shares_of
 from ...engines.observation import PlayerArrays
 from ...storage.growing_table import GrowingTable, table_parts
 from ...storage.paths import RunPath, run_path
-from .record_schemas import FIGURES, RECEIVED, SCHEMAS, SCORE_COLUMNS, VARIETY, schemas_of
+from .record_schemas import FIGURES, RECEIVED, SCHEMAS, SCORE_COLUMNS, VARIETY, columns_of
 
 
 class RecordWriter:
@@ -47,11 +46,7 @@ class RecordWriter:
         metrics: the names of the user's player metrics, which become columns of `measurements`.
         means: whether to write the tables `means` and `embeddings`.
 
-    Attributes:
-        dropped: the number of player rows that `resume` removed because their record was incomplete.
-
     Raises:
-        ValueError: both `rows` and `resume` are given.
         RecordsError: the existing records are damaged.
     """
 
@@ -68,25 +63,24 @@ class RecordWriter:
         metrics: Sequence[str] = (),
         means: bool = False,
     ) -> None:
-        if resume and rows is not None:
-            raise ValueError(
-                "rows and resume were both given, expected one; rows truncates the tables, and resume keeps all "
-                "complete records"
-            )
         directory = run_path(directory)
         directory.mkdir(parents=True, exist_ok=True)
         self._players = players
         self._timed = timed
-        self._names: Any = None  # built on first use, because a fleet can have millions of players
         self._spent = PRIVACY if private else ()
-        self.dropped = 0
-        if resume:
-            rows, self.dropped = _rows_to_keep(directory, len(players))
         self._figures = (*FIGURES, *metrics)
-        schemas = schemas_of(metrics, hostile=hostile, private=private, means=means)
-        self._tables = {
-            name: GrowingTable(directory, name, schema, (rows or {}).get(name, 0)) for name, schema in schemas.items()
+        if resume:
+            rows = _rows_to_keep(directory, len(players))
+        added = {
+            "run": {"honest_error_rms": pa.float64()} if hostile else {},
+            "players": columns_of(self._spent),
+            "measurements": dict.fromkeys(metrics, pa.float64()),
         }
+        self._tables = {}
+        for name, schema in SCHEMAS.items():
+            if means or name not in ("means", "embeddings"):
+                schema = pa.schema([*schema, *added.get(name, {}).items()])
+                self._tables[name] = GrowingTable(directory, name, schema, (rows or {}).get(name, 0))
 
     def __enter__(self) -> "RecordWriter":
         return self
@@ -114,11 +108,31 @@ class RecordWriter:
 
     def write_measurement(self, measurement: Measurement) -> None:
         """Appends a measurement."""
-        count = len(measurement.players)
-        seconds = measurement.seconds if self._timed else None
-        columns = {"time": [measurement.time] * count, "seconds": [seconds] * count}
-        figures = {name: list(measurement.figure(name)) for name in self._figures}
-        self._tables["measurements"].add({**columns, **figures, **_measurement_columns(measurement)})
+        names = list(map(str, measurement.players))
+        gains = list(map(measurement.gains.get, names))
+        self._tables["measurements"].add(
+            {
+                "time": [measurement.time] * len(names),
+                "seconds": [measurement.seconds if self._timed else None] * len(names),
+                "player": names,
+                "shares": [None if one is None else one.tolist() for one in measurement.shares],
+                "total_variation": measurement.total_variations,
+                "regret_estimate": _each(measurement.regrets, "gain"),
+                "regret_error": _each(measurement.regrets, "error"),
+                **{name: list(measurement.figure(name)) for name in self._figures},
+                **{column: _each(measurement.scores, name) for name, column in SCORE_COLUMNS.items()},
+                **{name: _each(measurement.varieties or [None] * len(names), name) for name in VARIETY},
+                "gains": [None if one is None else list(map(asdict, one.measured)) for one in gains],
+                "gain_note": _each(gains, "note"),
+            }
+        )
+
+    def write_weights(self, rows: Sequence[tuple[float, Hashable, Hashable, float]]) -> None:
+        """Appends aggregation weights, each given as its time, the player, the sender and the weight."""
+        if rows:
+            times, listeners, senders, shares = zip(*rows, strict=True)
+            names = {"listener": list(map(str, listeners)), "sender": list(map(str, senders))}
+            self._tables["shares"].add({"time": times, **names, "share": shares})
 
     def flush(self) -> dict[str, int]:
         """Synchronises all rows to disk, and returns the number of rows in each table."""
@@ -129,9 +143,11 @@ class RecordWriter:
         for table in self._tables.values():
             table.close()
 
+    @cached_property
+    def _names(self) -> pa.Array:  # It is built on first use, because a fleet can have millions of players.
+        return pa.array(map(str, self._players), pa.string())
+
     def _write_players(self, record: Record, table: ViewTable) -> None:
-        if self._names is None:
-            self._names = pa.array([str(player) for player in self._players], pa.string())
         count = len(table)
         self._tables["players"].add(
             {
@@ -157,39 +173,13 @@ class RecordWriter:
 
     def _write_shares(self, record: Record) -> None:
         guarded = shares_of(record.players).items()
-        rows = [(str(self._players[i]), str(sender), share) for i, held in guarded for sender, share in held.items()]
-        if rows:
-            listeners, senders, shares = map(list, zip(*rows, strict=True))
-            self._tables["shares"].add(
-                {"time": [record.time] * len(rows), "listener": listeners, "sender": senders, "share": shares}
-            )
+        rows = [(record.time, self._players[i], sender, share) for i, held in guarded for sender, share in held.items()]
+        self.write_weights(rows)
 
 
-def _measurement_columns(measurement: Measurement) -> dict[str, list[Any]]:
-    """Returns the columns of the table `measurements`, apart from the times and the declared player metrics."""
-    names = [str(player) for player in measurement.players]
-    varieties = measurement.varieties or [None] * len(names)
-    gains = [measurement.gains.get(name) for name in names]
-    return {
-        "player": names,
-        "shares": _nullable(np.ndarray.tolist, measurement.shares),
-        "total_variation": list(measurement.total_variations),
-        "regret_estimate": _nullable(attrgetter("gain"), measurement.regrets),
-        "regret_error": _nullable(attrgetter("error"), measurement.regrets),
-        **{column: _nullable(attrgetter(name), measurement.scores) for name, column in SCORE_COLUMNS.items()},
-        **{name: _nullable(attrgetter(name), varieties) for name in VARIETY},
-        "gains": _nullable(_pack_gains, gains),
-        "gain_note": _nullable(attrgetter("note"), gains),
-    }
-
-
-def _nullable(convert: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
-    """Converts each value that is not None."""
-    return [None if value is None else convert(value) for value in values]
-
-
-def _pack_gains(gains: Gains) -> list[dict[str, Any]]:
-    return [asdict(gain) for gain in gains.measured]
+def _each(values: Iterable[Any], name: str) -> list[Any]:
+    """Returns an attribute of each value that is not None."""
+    return [None if value is None else getattr(value, name) for value in values]
 
 
 def _pack_heard(logs: Ragged) -> NDArray[np.int32] | None:
@@ -207,27 +197,16 @@ def _pack_heard(logs: Ragged) -> NDArray[np.int32] | None:
     return packed
 
 
-def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
-    """Counts the rows that belong to complete records. A resumed run keeps these rows.
-
-    It returns a mapping from each table to its number of rows to keep, and the number of rows of `players` that follow
-    the last complete record.
-
-    An incomplete record can leave such rows behind, because a record's rows in `players` and `shares` are written
-    before its row in `run`.
-    """
-
-    def parts(name: str) -> Iterator[pa.Table]:
-        return table_parts(directory, name, SCHEMAS[name])
-
-    times = [time for part in parts("run") for time in part["time"].to_pylist()]
-    player_rows = sum(map(len, parts("players")))
-    whole = min(len(times), player_rows // players)
-    last = times[whole - 1] if whole else -np.inf
-    rows = {"run": whole, "players": whole * players, "measurements": sum(map(len, parts("measurements")))}
-    for name in ("shares", "moves", "means", "embeddings"):
-        rows[name] = sum(int((part["time"].to_numpy() <= last).sum()) for part in parts(name))
-    return rows, player_rows - rows["players"]
+def _rows_to_keep(directory: RunPath, players: int) -> dict[str, int]:
+    """Counts the rows of each table that belong to complete records. A record's row in `run` is written last."""
+    times = {
+        name: np.concatenate([[], *(part["time"].to_numpy() for part in table_parts(directory, name, schema))])
+        for name, schema in SCHEMAS.items()
+    }
+    whole = min(len(times["run"]), len(times["players"]) // players)
+    last = times["run"][:whole].max(initial=-np.inf)
+    rows = {name: int((column <= last).sum()) for name, column in times.items()}
+    return rows | {"run": whole, "players": whole * players, "measurements": len(times["measurements"])}
 
 
 def _to_column(values: NDArray[Any] | None, count: int) -> Any:

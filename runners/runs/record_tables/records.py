@@ -1,7 +1,6 @@
 """Reads the record tables of a run."""
 
 import itertools
-from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import itemgetter
@@ -35,6 +34,19 @@ from .record_schemas import (
     VARIETY,
 )
 
+_COPIED = [
+    "time",
+    "messages",
+    "bytes",
+    "amplitude",
+    "undelivered",
+    "simulated_time",
+    "consensus_distance",
+    "pooled_mean",
+    "pooled_worst",
+]
+"""The columns of the table `run` that are fields of a `Record`."""
+
 
 def read_records(directory: Stored, name: str = "run") -> Any:
     """Reads one table from the `records` folder of a run as a `pyarrow.Table`, in the order of writing.
@@ -58,9 +70,10 @@ def read_records(directory: Stored, name: str = "run") -> Any:
     elif holds_study(where):
         raise FileNotFoundError(f"{where} is a study, expected a run; read its tables with read_study")
     require_readable(where, format_of(where.parent))
-    table = None if schema is None else read_table(where, name, schema)[0]
-    if table is None and name == "moves":
-        table = unrecorded_moves(where)
+    table = None if schema is None else read_table(where, name, schema)
+    if table is None and name == "moves" and numbered_parts(listing(where), "run"):  # They were not recorded then.
+        table = read_table(where, "run", MOVE_SCHEMA)
+        table = table and table.select(MOVE_SCHEMA.names)
     if table is None:
         raise FileNotFoundError(f"no records {name!r} in {where}; expected {name}.parquet")
     return table
@@ -76,40 +89,31 @@ class WholeRows(NamedTuple):
     detailed: NDArray[np.int64]
     player_rows: pa.Table
     names: tuple[str, ...]
-    notes: tuple[str, ...]
+    notes: list[str]
 
 
-def read_whole_rows(directory: RunPath, most: int | None) -> WholeRows:
+def read_whole_rows(directory: RunPath, most: int | None, *, ended: bool) -> WholeRows:
     """Reads the complete records in a folder.
 
-    The rows of individual players are read for at most `most` evenly spaced records.
+    The rows of individual players are read for at most `most` evenly spaced records. Until a run has `ended`,
+    its players may be ahead of the table `run`.
     """
-    run, half = read_table(directory, "run", RUN_SCHEMA)  # before the players, whose rows are written first
-    run = RUN_SCHEMA.empty_table() if run is None else run
-    count = len(run)
-    detailed = evenly_spaced(count, most or count)
-    names, rows_read = tuple[str, ...](), 0
-
-    # The rows of players may not fit into memory, so each part is thinned as it is read.
-    def keep(part: pa.Table, begin: int) -> pa.Table:
-        nonlocal names, rows_read
-        if begin == 0:
-            names = tuple(_names_of_record(part))
-        rows_read = begin + len(part)
-        return part.filter(np.isin(np.arange(begin, rows_read) // len(names), detailed))
-
-    rows, more = read_table(directory, "players", PLAYER_SCHEMA, keep)
-    rows = PLAYER_SCHEMA.empty_table() if rows is None else rows
-    whole = min(count, rows_read // len(names)) if names else count
+    run = read_table(directory, "run", RUN_SCHEMA) or RUN_SCHEMA.empty_table()  # The players are written before it.
+    detailed = evenly_spaced(len(run), most or len(run))
+    names: tuple[str, ...] = ()
+    parts = []
+    read = 0
+    for part in table_parts(directory, "players", PLAYER_SCHEMA):  # They may not fit into memory together.
+        names = names or _names_of_record(part)
+        parts.append(part.filter(np.isin((read + np.arange(len(part))) // len(names), detailed)))
+        read += len(part)
+    whole = min(len(run), read // len(names)) if names else len(run)
     notes = []
-    if half + more:
-        notes.append(
-            f"records were read up to the last complete batch; {half + more} bytes after it are partly written"
-        )
-    if whole < count:
-        notes.append(f"of {count} records only the first {whole} are read, because the player rows end there")
+    if whole < len(run) or (ended and read > whole * len(names)):
+        notes.append(f"only the first {whole} records are read, because the later ones are incomplete")
     detailed = detailed[detailed < whole]
-    return WholeRows(run.slice(0, whole), detailed, rows.slice(0, len(detailed) * len(names)), names, tuple(notes))
+    rows = pa.concat_tables(parts or [PLAYER_SCHEMA.empty_table()])
+    return WholeRows(run[:whole], detailed, rows[: len(detailed) * len(names)], names, notes)
 
 
 def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
@@ -119,17 +123,6 @@ def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
     ([0, 3, 6, 9], [0, 1], [])
     """
     return np.unique(np.linspace(0, count - 1, min(count, most)).round().astype(np.int64))
-
-
-def unrecorded_moves(directory: RunPath) -> pa.Table | None:
-    """Returns a table `moves` of nulls if a folder of records has numbered parts, and no such table; otherwise None."""
-    files = listing(directory)
-    if any(file.name.startswith("moves") for file in files) or not numbered_parts(files, "run"):
-        return None
-    run = read_table(directory, "run", RUN_SCHEMA)[0]
-    if run is None:
-        return None
-    return pa.table({"time": run["time"], "heard": pa.nulls(len(run), MOVE_SCHEMA.field("heard").type)}, MOVE_SCHEMA)
 
 
 def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterator[Record]:
@@ -148,99 +141,77 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
     run = read_records(directory, "run").to_pylist()
     records = _by_record(table_parts(directory, "players", PLAYER_SCHEMA), names)
     moves = (row for part in table_parts(directory, "moves", MOVE_SCHEMA) for row in part["heard"])
-    times = [row["time"] for row in run]
-    means, shares, embeddings = (
-        _by_time(table_parts(directory, name, SCHEMAS[name]), times) for name in ("means", "shares", "embeddings")
-    )
+    means, shares, embeddings = (_by_time(directory, name, run) for name in ("means", "shares", "embeddings"))
     for row, views in itertools.zip_longest(run, records):
         if row is None or views is None:
             raise RecordsError(
                 f"the player rows in {directory} do not match its {len(run)} records, expected one row for each "
                 "player and record; restore the original files"
             )
-        record = Record(
-            time=row["time"],
+        players: Sequence[Any] = PlayerArrays(
+            views["moves"].to_numpy(),
+            _unpack(next(means), "mean", (len(views), -1)),
+            {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
+            rejected=views["rejected"].fill_null(0).to_numpy(),
+            heard=_unpack_heard(next(moves, None), len(views)),
+            **{age.name: views[age.name].to_numpy() for age in STALENESS},
+        )
+        embedded = next(embeddings)
+        if embedded and (first := embedded["first"][-1]).is_valid:
+            packed = first.values.to_numpy(zero_copy_only=False)
+            players = [replace(view, embedding=one) for view, one in zip(players, packed, strict=True)]
+        if weights := next(shares):
+            players = _with_shares(players, weights, views["player"].to_pylist())
+        yield Record(
+            **{name: row[name] for name in _COPIED},
             seconds=row["seconds"] or 0.0,
-            messages=row["messages"],
-            bytes=row["bytes"],
-            players=PlayerArrays(
-                views["moves"].to_numpy(),
-                _unpack_means(next(means), len(views)),
-                {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
-                rejected=views["rejected"].fill_null(0).to_numpy(),
-                heard=_unpack_heard(next(moves, None), len(views)),
-                **{age.name: views[age.name].to_numpy() for age in STALENESS},
-            ),
+            players=players,
             regrets=_from_column(views, "regret"),
             errors=_from_column(views, "error"),
-            amplitude=row["amplitude"],
-            undelivered=row["undelivered"],
-            simulated_time=row["simulated_time"],
             moves=float(views["moves"].to_numpy().mean()),
-            consensus_distance=row["consensus_distance"],
-            pooled_mean=row["pooled_mean"],
-            pooled_worst=row["pooled_worst"],
+            _estimates=_unpack(embedded, "estimates", (-1, len(views))),
         )
-        if (embedded := next(embeddings)) is not None:
-            record = _with_embeddings(record, embedded)
-        weights = next(shares)
-        yield record if weights is None else _with_shares(record, weights, views["player"].to_pylist())
 
 
-def _by_time(parts: Iterable[pa.Table], times: Iterable[float]) -> Iterator[pa.Table | None]:
-    """Yields the rows of a table at each of the times, or None if there are none. Both must be sorted by time."""
-    unread, held = (part for part in parts if len(part)), deque[tuple[pa.Table, NDArray[np.float64]]]()
-    for time in times:
-        while (not held or held[-1][1][-1] <= time) and (part := next(unread, None)) is not None:
-            held.append((part, part["time"].to_numpy()))
-        while held and held[0][1][-1] < time:
-            held.popleft()
-        rows = [table[at.searchsorted(time) : at.searchsorted(time, "right")] for table, at in held]
-        yield pa.concat_tables(rows) if any(map(len, rows)) else None
+def _by_time(directory: RunPath, name: str, run: Iterable[dict[str, Any]]) -> Iterator[pa.Table]:
+    """Yields the rows of a table at the time of each row of the table `run`. Both are sorted by time."""
+    parts = table_parts(directory, name, SCHEMAS[name])
+    rest = SCHEMAS[name].empty_table()
+    for row in run:
+        while (not rest or rest["time"][-1].as_py() <= row["time"]) and (part := next(parts, None)):
+            rest = pa.concat_tables([rest, part.select(rest.column_names)]).combine_chunks()
+        times = rest["time"].to_numpy()
+        begin = times.searchsorted(row["time"])
+        yield rest[begin : times.searchsorted(row["time"], "right")]
+        rest = rest[begin:]
 
 
-def _with_embeddings(record: Record, rows: pa.Table) -> Record:
-    """Returns the record with the content of its row in the table `embeddings`."""
-    record = replace(record, _estimates=np.array(rows["estimates"][-1].values).reshape(-1, len(record.players)))
-    if not (first := rows["first"][-1]).is_valid:
-        return record
-    views = zip(record.players, first.values.to_numpy(zero_copy_only=False), strict=True)
-    return replace(record, players=[replace(view, embedding=packed) for view, packed in views])
-
-
-def _with_shares(record: Record, rows: pa.Table, names: Sequence[str]) -> Record:
-    """Returns the record with the aggregation weights in some rows of `shares`. Senders are identified by name."""
+def _with_shares(views: Sequence[Any], rows: pa.Table, names: Sequence[str]) -> list[Any]:
+    """Returns the views of players with the aggregation weights in some rows of `shares`."""
     shares: dict[str, dict[Hashable, float]] = {}
     for row in rows.to_pylist():
         shares.setdefault(row["listener"], {})[row["sender"]] = row["share"]
-    views = zip(names, record.players, strict=True)
-    return replace(record, players=[replace(view, shares=shares.get(name)) for name, view in views])
+    return [replace(view, shares=shares.get(name)) for name, view in zip(names, views, strict=True)]
 
 
 def read_measurements(directory: RunPath) -> Iterator[Measurement]:
     """Yields the stored measurements of a run in order."""
-    table, _ = read_table(directory, "measurements", MEASUREMENT_SCHEMA)
-    if table is None:
-        return
-    user_metrics = [name for name in table.column_names if name not in MEASUREMENT_SCHEMA.names]
-    for _, rows in itertools.groupby(table.to_pylist(), key=itemgetter("time")):
-        yield _stored_measurement(list(rows), (*FIGURES, *user_metrics))
-
-
-def _stored_measurement(rows: Sequence[dict[str, Any]], figures: Sequence[str]) -> Measurement:
-    """Restores a measurement from its rows, one for each player. `figures` names the declared player metrics."""
-    return Measurement(
-        time=rows[0]["time"],
-        seconds=rows[0]["seconds"] or 0.0,
-        players=tuple(row["player"] for row in rows),
-        shares=tuple(None if row["shares"] is None else np.array(row["shares"]) for row in rows),
-        total_variations=tuple(row["total_variation"] for row in rows),
-        regrets=tuple(map(_stored_regret, rows)),
-        figures=tuple({name: row[name] for name in figures} for row in rows),
-        scores=tuple(map(_stored_scores, rows)),
-        varieties=tuple(map(_stored_variety, rows)),
-        gains={row["player"]: _stored_gains(row) for row in rows if row["gains"] is not None},
-    )
+    stored = (row for part in table_parts(directory, "measurements", MEASUREMENT_SCHEMA) for row in part.to_pylist())
+    for time, group in itertools.groupby(stored, key=itemgetter("time")):
+        rows = list(group)
+        figures = [*FIGURES, *(name for name in rows[0] if name not in MEASUREMENT_SCHEMA.names)]
+        yield Measurement(
+            time=time,
+            seconds=rows[0]["seconds"] or 0.0,
+            players=tuple(row["player"] for row in rows),
+            shares=tuple(None if row["shares"] is None else np.array(row["shares"]) for row in rows),
+            total_variations=tuple(row["total_variation"] for row in rows),
+            regrets=tuple(map(_stored_regret, rows)),
+            figures=tuple({name: row[name] for name in figures} for row in rows),
+            scores=tuple(map(_stored_scores, rows)),
+            varieties=tuple(map(_stored_variety, rows)),
+            gains={row["player"]: _stored_gains(row) for row in rows if row["gains"] is not None},
+        )
 
 
 def _stored_regret(row: dict[str, Any]) -> RegretEstimate | None:
@@ -284,17 +255,9 @@ def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterat
         yield None
 
 
-def _names_of_record(rows: pa.Table) -> list[str]:
-    """Takes a table of player rows, and returns the names of the players in its first record.
-
-    The first record ends where the name of the first player occurs again.
-    """
-    names = list[str]()
-    for value in rows["player"]:
-        if names and value.as_py() == names[0]:
-            break
-        names.append(value.as_py())
-    return names
+def _names_of_record(rows: pa.Table) -> tuple[str, ...]:
+    """Returns the names of the players in rows of the table `players`, each of whose records has all of them."""
+    return tuple(rows["player"].unique().to_pylist())
 
 
 def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
@@ -312,10 +275,11 @@ def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.
     return rows
 
 
-def _unpack_means(rows: pa.Table | None, players: int) -> NDArray[np.float64] | None:
-    if rows is None or not (mean := rows["mean"][-1]).is_valid:
+def _unpack(rows: pa.Table, column: str, shape: tuple[int, int]) -> NDArray[np.float64] | None:
+    """Returns the list in the last row of a column as a matrix, or None if there is none."""
+    if not rows or not (cell := rows[column][-1]).is_valid:
         return None
-    return np.array(mean.values).reshape(players, -1)
+    return np.array(cell.values).reshape(shape)
 
 
 def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:

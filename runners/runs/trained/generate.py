@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from ....games import Batch, Space
+from ....games import Batch
 from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column
 from ....topology._support.user_code.identity import accepting_side_effects
@@ -18,7 +18,6 @@ from ...evaluation.outcome import Outcome
 from ...experiments.sections.data.loading import lexicon_of
 from ...storage.stored import Stored
 from ..leaks.caveats import caveats_on_rows
-from ..record_tables.records import evenly_spaced
 from ..run import Run
 from .conditions import condition_of, rows_given
 from .personal import has_default_predictor, personal_at, personal_owners
@@ -187,16 +186,18 @@ def _sample(source: _Source, rows: int, seed: int) -> Synthetic:
     _require_at_most(_MOST_ROWS, int(rows) * len(spaces), "rows")
     _require_at_most(_MOST_VALUES, values, "values")
 
-    encoders = _published_encoders(source.players, spaces)
+    encoders = {
+        name: code for one in source.players for name, code in one.encoders.items() if name in spaces[one.title]
+    }
     label = next((one.label for one in source.players if one.label is not None), None)
     notes = [*source.notes, *_variable_notes(source.players, encoders)]
-    batches: Mapping[str, Batch]
+    batches: Mapping[str, Batch] = DeferredBatches(spaces, rows, lambda title: by_title[title].chunks(rows, seed))
     if values <= IN_MEMORY:
-        batches = {title: one.generate(rows, seed) for title, one in by_title.items()}
-        notes += _clipping_notes(source.columns, batches)
-    else:
-        batches = DeferredBatches(spaces, rows, lambda title: by_title[title].chunks(rows, seed))
-        notes += _estimated_clipping_notes(source, rows, seed)
+        batches = dict(batches)
+        notes += _clipping_notes(source.columns, batches.values())
+    elif any(column.least is not None for column in source.columns):
+        sample = [one.generate(_SAMPLED_ROWS, seed) for one in source.players[:_SAMPLED_PLAYERS]]
+        notes += _clipping_notes(source.columns, sample)
     return Synthetic(batches, source.columns, source.alphabets, tuple(notes), label, encoders)
 
 
@@ -208,11 +209,6 @@ def _require_at_most(most: int, count: int, what: str) -> None:
         )
 
 
-def _published_encoders(players: Sequence[StoredPlayer], spaces: Mapping[str, Space]) -> dict[str, str]:
-    """Returns the identity of the encoder of each published variable that has one."""
-    return {name: identity for one in players for name, identity in one.encoders.items() if name in spaces[one.title]}
-
-
 def _variable_notes(players: Sequence[StoredPlayer], encoders: Mapping[str, str]) -> Iterator[str]:
     """Yields notes on the variables that are encoded, unpublished, or restricted by rules."""
     for name, identity in encoders.items():
@@ -222,23 +218,14 @@ def _variable_notes(players: Sequence[StoredPlayer], encoders: Mapping[str, str]
     yield from rule_notes(one.new_model() for one in players if any(v.rules for v in one.space))
 
 
-def _estimated_clipping_notes(source: _Source, rows: int, seed: int) -> list[str]:
-    if all(column.least is None for column in source.columns):
-        return []
-    sampled = [source.players[k] for k in evenly_spaced(len(source.players), _SAMPLED_PLAYERS)]
-    sample = {one.title: one.generate(min(rows, _SAMPLED_ROWS), seed) for one in sampled}
-    return [f"{note} (estimated from a sample)" for note in _clipping_notes(source.columns, sample)]
-
-
-def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
+def _clipping_notes(columns: Sequence[Column], drawn: Collection[Batch]) -> Iterator[str]:
     """Yields a note with a remedy for each column whose values were often clipped at 0."""
     for column in columns:
         name = column.variable
-        shares = [column.too_low(batch[name]) for batch in drawn.values() if name is not None and name in batch.space]
-        if shares and sum(shares) / len(shares) > _MANY_TOO_LOW:
-            share = 100 * sum(shares) / len(shares)
+        shares = [column.too_low(batch[name]) for batch in drawn if name is not None and name in batch.space]
+        if shares and (share := np.mean(shares)) > _MANY_TOO_LOW:
             yield (
-                f"{column.name}: {share:.2g} % of its generated values were below 0 and were clipped to 0, because a "
-                f"few real values are large; the setting data.options.kinds='{{{column.name}: log}}' lets players "
-                "learn its logarithm"
+                f"{column.name}: {100 * share:.2g} % of its generated values were below 0 and were clipped to 0, "
+                f"because a few real values are large; the setting data.options.kinds='{{{column.name}: log}}' "
+                "lets players learn its logarithm"
             )

@@ -26,7 +26,7 @@ from ...storage.checkpoints import CheckpointStore
 from ...storage.model_files import index_entry, state_of
 from ...storage.paths import RunPath
 from ...storage.stored import Stored
-from ..directory import PERSONAL_MODELS, RunDirectoryError
+from ..directory import PERSONAL_MODELS
 from ..run import Run
 from .stored_models import stored_label, stored_players
 
@@ -67,20 +67,14 @@ def personal_at(run: Stored | Outcome, node: Hashable) -> Any:
         new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
-        store = CheckpointStore(stored.folder, PERSONAL_MODELS)
-        tree = store.load(0) if store.numbers() else {"names": [], "players": {}}
-        try:
-            names, trained = tree["names"], tree["players"]
-            if player in trained:
-                entry, position = trained[player], names.index(player)
-                space, label, state = (
-                    Space(tuple(Variable(**v) for v in entry["space"])),
-                    entry["label"],
-                    state_of(stored.path / PERSONAL_MODELS, entry),
-                )
-        except (LookupError, TypeError, ValueError) as error:
-            raise RunDirectoryError(f"{store.folder} is damaged ({error}); restore it, or play the run again") from None
-        _require_trained(player, list(trained), str(stored.path))
+        index = _index(stored)
+        _require_trained(player, list(index["players"]), str(stored.path))
+        names = index["names"]
+        position = names.index(player)
+        entry = index["players"][player]
+        space = Space(tuple(Variable(**v) for v in entry["space"]))
+        label = entry["label"]
+        state = state_of(stored.path / PERSONAL_MODELS, entry)
         experiment = with_sites(load_stored(stored.folder, needs=("model.",)), sites_of(stored))
         personal = personal_of(experiment, personal_sections(experiment, names)[player], position, space, label)
         new_model = partial(build_personal, personal, space, label, 0)
@@ -97,8 +91,7 @@ def personal_owners(run: Stored | Outcome) -> list[str]:
     """Returns the names of the players whose trained personal models a run or an outcome holds."""
     if isinstance(run, Outcome):
         return [str(name) for name in run.personal_states]
-    store = CheckpointStore(Run.existing(run).folder, PERSONAL_MODELS)
-    return list(store.load(0)["players"]) if store.numbers() else []
+    return list(_index(Run.existing(run))["players"])
 
 
 def has_default_predictor(run: Stored | Outcome) -> bool:
@@ -111,8 +104,7 @@ def has_default_predictor(run: Stored | Outcome) -> bool:
 
 def stored_class_counts(run: Run, player: str) -> Array | None:
     """Returns the `class_counts` of a player's private rows, or None if the run did not store them."""
-    store = CheckpointStore(run.folder, PERSONAL_MODELS)
-    counts = store.load(0).get("class_counts", {}) if store.numbers() else {}
+    counts = _index(run).get("class_counts", {})
     return np.array(counts[player], np.float64) if player in counts else None
 
 
@@ -143,6 +135,11 @@ def sites_of(run: Stored | Outcome) -> dict[str, str | None]:
         return {one["player"]: one.get("owner") or one["player"] for one in Run.existing(run).players or ()}
     specs = {} if run.examiner is None else run.examiner.game.specs
     return {str(player): spec.owner for player, spec in specs.items()}
+
+
+def _index(run: Run) -> Any:
+    store = CheckpointStore(run.folder, PERSONAL_MODELS)
+    return store.load(0) if store.numbers() else {"players": {}}
 
 
 def _require_trained(player: Hashable, trained: list[str], where: str) -> None:

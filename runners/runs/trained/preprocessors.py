@@ -1,14 +1,12 @@
 """The files `preprocessor.json` and `columns.json`, which describe how the rows of a run were made from its files."""
 
-import json
 from collections.abc import Hashable, Iterable, Sequence
-from typing import Any
 
 import numpy as np
 
 from ....games import FleetGame, Game
 from ....games.data.preprocessing.preprocessor import Preprocessor
-from ....games.data.preprocessing.stored import as_json, from_json
+from ....games.data.preprocessing.stored import from_json
 from ....games.metadata.columns import Column
 from ....topology._support.json_text import load_json
 from ...evaluation.copied_rows import table_columns
@@ -16,27 +14,14 @@ from ...experiments.building import game_and_data
 from ...experiments.experiment import Experiment, read_in_driver
 from ...experiments.sections.data.players import data_spec
 from ...experiments.sections.topology.graph import topology_graph
-from ...storage.atomic import write_whole
 from ...storage.formats import current_preprocessors
 from ...storage.paths import RunPath
-from ..run import RunDirectoryError
-
-_PREPROCESSOR = "preprocessor.json"
-
-_COLUMNS = "columns.json"
-
-
-def keep_preprocessors(run: RunPath, preprocessors: Sequence[Preprocessor], game: Game | FleetGame) -> None:
-    """Writes the fitted preprocessors, and the columns of all tables. No rows are written."""
-    if preprocessors:
-        _write(run / _PREPROCESSOR, as_json(preprocessors))
-    if columns := table_columns(game):
-        _write(run / _COLUMNS, [column.as_json() for column in columns])
+from ..directory import COLUMNS, PREPROCESSOR, RunDirectoryError
 
 
 def read_preprocessors(run: RunPath, experiment: Experiment, players: Sequence[Hashable]) -> list[Preprocessor]:
     """Returns the preprocessor of each source. There are none if the run has stored none."""
-    file = run / _PREPROCESSOR
+    file = run / PREPROCESSOR
     if not file.is_file():
         return []
     spec = data_spec(experiment, players)
@@ -53,7 +38,7 @@ def read_columns(run: RunPath, preprocessors: Iterable[Preprocessor]) -> tuple[C
     for preprocessor in preprocessors:
         for column in preprocessor.template.columns:
             columns.setdefault(column.name, column)
-    file = run / _COLUMNS
+    file = run / COLUMNS
     if columns or not file.is_file():
         return tuple(columns.values())
     try:
@@ -89,10 +74,6 @@ def require_same_columns(run: RunPath, stored: Sequence[Column], found: Sequence
                 f"column {old.name!r} now has other categories or another scale than in {run}; restore the data "
                 "that the run read"
             )
-
-
-def _write(file: RunPath, content: Any) -> None:
-    write_whole(file, f"{json.dumps(content, ensure_ascii=False, indent=2)}\n".encode())
 
 
 def _damaged(file: RunPath, error: Exception) -> RunDirectoryError:

@@ -42,8 +42,8 @@ _MOST_FILES = 10_000_000
 _OTHERS = "others.npz"
 """The file in an output folder that holds the variables that are neither images nor texts."""
 
-_FAR_OUTSIDE = 0.05
-"""The user is warned if more than this fraction of the pixels lies more than 0.5 outside the range from 0 to 1."""
+_FAR, _FAR_SHARE = 3.0, 0.05
+"""If more than this share of the pixels is so far from 0.5, they have another scale, and are not clipped to images."""
 
 _SHOWN_PLAYERS, _SHOWN_ROWS, _SHOWN_COLUMNS = 10, 8, 20
 """The limits of what a notebook displays."""
@@ -255,23 +255,11 @@ class Synthetic:
             if not v.shape or is_text(v) or v.name in self.alphabets
         )
 
-    @cached_property
-    def _renamed(self) -> dict[str, str]:
-        """A mapping from the original to the new name of each added column that has been renamed so far.
-
-        The mapping ensures that each renaming is reported only once.
-        """
-        return {}
-
     def _added(self, name: str) -> str:
         """Returns the name for an added column, with a prefix if the data already have a column of that name."""
-        if name in self._data_names and name not in self._renamed:
-            free = name
-            while free in self._data_names:
-                free = f"generated_{free}"
-            self._renamed[name] = free
-            _LOG.warning("the data have a column %r, so the added column of that name is called %r", name, free)
-        return self._renamed.get(name, name)
+        while name in self._data_names:
+            name = f"generated_{name}"
+        return name
 
     # --- arrays -------------------------------------------------------------------------------------------------------
 
@@ -327,7 +315,6 @@ class Synthetic:
         players = _folder_names(self.batches) if len(self.batches) > 1 else dict.fromkeys(self.batches, "")
         labels = {label for space in self._spaces if (label := self._label_of(space))}
         classes = _folder_names(sorted({name for label in labels for name in self._class_names(label)}))
-        clipped: dict[str, None] = {}
         for player, folder in players.items():
             start = 0
             for chunk in self._chunks(player):
@@ -336,14 +323,9 @@ class Synthetic:
                     names = self._class_names(label)
                     inner = [classes[names[k]] for k in chunk[label.name].tolist()]
                 for variable in filter(self._is_file, chunk.space):
-                    values = chunk[variable.name]
-                    _write_files(variable, values, root / folders[variable.name] / folder, inner, start)
-                    if variable.kind == "real" and (np.abs(values - 0.5) > 1).mean() > _FAR_OUTSIDE:
-                        clipped[variable.name] = None
+                    _write_files(variable, chunk[variable.name], root / folders[variable.name] / folder, inner, start)
                 start += len(chunk)
                 yield player, chunk
-        if clipped:
-            _LOG.warning("images clip the values of %s to the range 0 to 1; a .npz file keeps them", ", ".join(clipped))
 
     def _is_file(self, variable: Variable) -> bool:
         return is_text(variable) or (is_image(variable) and variable.name not in self.encoders)
@@ -427,6 +409,8 @@ def _write_files(variable: Variable, rows: NDArray[Any], folder: Path, inner: Se
         for stem, text in zip(stems, readable_texts(rows), strict=True):
             Path(f"{stem}.txt").write_bytes(text.encode())
         return
+    if (np.abs(rows - 0.5) > _FAR).mean() > _FAR_SHARE:
+        raise GenerationError(f"{variable.name} has values far outside 0 to 1, which images cannot hold; write .npz")
     from PIL import Image
 
     for stem, values in zip(stems, rows, strict=True):

@@ -9,7 +9,8 @@ from PIL import Image, PngImagePlugin
 
 from nashgossip.runners import run_experiment, write_report
 from nashgossip.runners.reports.animation import animate
-from nashgossip.runners.runs.samples import _class_grid, read_story
+from nashgossip.runners.runs.samples import read_story
+from nashgossip.runners.runs.story import _class_grid
 
 
 @pytest.mark.parametrize(

@@ -41,6 +41,7 @@ from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.runners.reports.run_page import chosen_records, players_table, render_report
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, RunWriter
 from nashgossip.runners.runs.samples import draw_sheet, read_sheets, write_sheet
+from nashgossip.runners.runs.writer import parquet_bytes
 from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import UnknownNameError, attach_alpha, influence, write_graph
 
@@ -154,8 +155,7 @@ def test_a_log_that_is_half_written_is_read_to_its_last_whole_batch(tmp_path: Pa
     leave_half(run)
     view = read_run(run)
     assert len(view.run) == 5
-    assert view.notes == ("records were read up to the last complete batch; 8 bytes after it are partly written",)
-    assert "8 bytes after it are partly written" in render_report(view)
+    assert view.notes == ()
 
 
 @pytest.mark.slow
@@ -164,15 +164,16 @@ def test_the_command_warns_of_a_run_that_has_ended_and_is_damaged(
 ) -> None:
     run = tmp_path / "run"
     shutil.copytree(ring, run)
-    leave_half(run)
+    records = read_run(run).run
+    (run / "records" / "run.parquet").write_bytes(parquet_bytes(records[:-1]))
     result = CliRunner().invoke(app, ["report", str(run)])
-    note = "records were read up to the last complete batch; 8 bytes after it are partly written"
+    note = f"only the first {len(records) - 1} records are read, because the later ones are incomplete"
     assert result.exit_code == 0, result.output
     assert [(r.levelname, r.message) for r in caplog.records] == [("WARNING", f"{run} is damaged: {note}")]
     caplog.clear()
     assert note in (run / "report.html").read_text("utf-8")
     assert read_run(ring).notes == ()
-    assert read_run(unfinished(run, tmp_path / "on")).notes == (note,)
+    assert read_run(unfinished(run, tmp_path / "on")).notes == ()
     assert caplog.messages == [], "what goes on may be being written"
 
 
@@ -292,7 +293,6 @@ def test_sheets_of_samples_come_in_the_order_of_their_times(tmp_path: Path) -> N
     assert [sheet.time for sheet in sheets] == [0.0, 2.0, 4.0, 6.0]
     assert {sheet.players for sheet in sheets} == {tuple(map(str, range(10)))}
     assert len({sheet.png for sheet in sheets}) == 4
-    assert read_sheets(str(run)) == sheets
     figure = draw_samples(run)
     assert figure is not None
     assert [panel.get_title() for panel in figure.axes] == [read_run(run).clock.count(t) for t in (0, 2, 4, 6)]
@@ -313,8 +313,8 @@ def test_sheets_show_colours_and_nothing_where_there_are_no_images(tmp_path: Pat
     assert (sheet.time, sheet.players) == (2.5, ("a",))
     seen = np.asarray(Image.open(io.BytesIO(sheet.png)).convert("RGB"))
     assert {tuple(c) for c in seen.reshape(-1, 3).tolist()} == {(255, 0, 0), (255, 255, 255)}
-    file = write_sheet(sheet, tmp_path)
-    assert file.name == "000000002.5000.png"
+    write_sheet(sheet, tmp_path)
+    assert (tmp_path / "sheets" / "000000002.5000.png").is_file()
     assert read_sheets(tmp_path) == [sheet]
     family = Gaussian((2,))
     assert draw_sheet(0.0, {"a": family.sample(np.zeros(2), 5, rng)}, None) is None

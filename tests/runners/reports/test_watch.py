@@ -161,13 +161,13 @@ def test_a_proxy_may_ask_under_its_own_name_and_path(run: Run) -> None:
         assert (status, "add it with --allow-host NAME" in text) == (400, True)
 
 
-def test_half_written_records_are_said_to_be(run: Run) -> None:
+def test_half_written_records_are_served(run: Run) -> None:
     with RecordWriter(run.records, GAME.players) as writer:
         writer.write(record(0))
         with (run.records / "run.arrows").open("ab") as stream:
             stream.write(b"half way")
         with watched(run) as port:
-            assert "8 bytes after it are partly written" in asked(port)[2]
+            assert asked(port)[0] == 200
 
 
 def test_a_run_that_is_not_there_yet_is_waited_for(run: Run, tmp_path: Path) -> None:

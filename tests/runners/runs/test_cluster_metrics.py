@@ -73,9 +73,8 @@ def gauges(endpoint: str, run: str) -> dict[tuple[str, str | None], float]:
 @pytest.mark.slow
 def test_the_gauges_appear_at_the_prometheus_endpoint(endpoint: str) -> None:
     metrics = PlayerMetrics("trial", ["a", "b"])
-    metrics.publish(replace(RECORD, seconds=1.5, players=[replace(v, moves=v.moves - 1) for v in RECORD.players]))
-    metrics.publish(RECORD, np.array([-2.0, -np.inf]))
-    first = PlayerMetrics("large", ["a", "b"], most=1)
+    metrics.publish(RECORD)
+    first = PlayerMetrics("large", ["a"])
     first.publish(replace(RECORD, regrets=None, errors=None))
     end = time.monotonic() + 60
     while not {("nashgossip_run_bytes", None)} <= (gauges(endpoint, "trial").keys() & gauges(endpoint, "large").keys()):
@@ -83,7 +82,6 @@ def test_the_gauges_appear_at_the_prometheus_endpoint(endpoint: str) -> None:
         time.sleep(0.2)
     found = gauges(endpoint, "trial")
     assert {key: found.get(key) for key in EXPECTED} == EXPECTED
-    assert ("nashgossip_utility_nats", "b") not in found  # not finite
     assert ("nashgossip_bytes", "b") not in found  # not known
     few = gauges(endpoint, "large")
     assert {player for _, player in few} == {None, "a"}
@@ -94,25 +92,17 @@ def test_the_gauges_appear_at_the_prometheus_endpoint(endpoint: str) -> None:
 EXPECTED = {
     ("nashgossip_regret_nats", "a"): 0.25,
     ("nashgossip_regret_nats", "b"): 0.125,
-    ("nashgossip_utility_nats", "a"): -2.0,
     ("nashgossip_error", "b"): 0.4,
     ("nashgossip_staleness_moves", "b"): 1.5,
     ("nashgossip_moves", "a"): 2.0,
-    ("nashgossip_moves_per_second", "a"): 2.0,
     ("nashgossip_accepted", "b"): 7.0,
     ("nashgossip_rejected", "a"): 3.0,
     ("nashgossip_bytes", "a"): 300.0,
     ("nashgossip_run_nash_gap_nats", None): 0.25,
     ("nashgossip_run_error_rms", None): float(np.sqrt(0.125)),
     ("nashgossip_run_time_moves", None): 3.0,
-    ("nashgossip_run_moves_per_second", None): 4.0,
     ("nashgossip_run_messages", None): 11.0,
     ("nashgossip_run_undelivered", None): 6.0,
     ("nashgossip_run_rejected", None): 3.0,
     ("nashgossip_run_bytes", None): 800.0,
 }
-
-
-def test_a_negative_bound_is_refused() -> None:
-    with pytest.raises(ValueError, match="most is -1, expected at least 0 players"):
-        PlayerMetrics("trial", [], most=-1)

@@ -10,7 +10,7 @@ import yaml
 from nashgossip import load_experiment, run_experiment
 from nashgossip.games import Privacy
 from nashgossip.runners import build_game
-from nashgossip.runners.runs.continuing import rows_hash
+from nashgossip.runners.runs.provenance import rows_hash
 
 from ...releases.test_stored import digest, invoke
 from ..cli.pictures import no_layout as no_layout

@@ -1,6 +1,5 @@
 """What `read_run` and `run_experiment` return outlives its directory, and a missing directory is an error."""
 
-import gc
 import pickle
 import shutil
 from pathlib import Path
@@ -97,13 +96,8 @@ def test_a_failed_refresh_keeps_the_data(folder):
 def test_large_records_stay_on_disk_until_they_are_used(played, folder, monkeypatch):
     monkeypatch.setattr("nashgossip.runners.runs.run._LARGEST_LOADED", 0)
     run = read_run(folder)
-    copy = run._records_copy.folder
-    shutil.rmtree(folder)
     assert "_rows" not in vars(run)
     assert content(run) == content(Run.existing(played))
-    del run
-    gc.collect()
-    assert not copy.exists()
 
 
 def test_a_run_that_was_read_before_its_end_notices_the_end(played, folder):

@@ -40,13 +40,14 @@ def test_a_writer_writes_and_discards_a_run(run, outcome):
     writer = RunWriter(run)
     writer.write_prediction(outcome.prediction, players=GAME.players)
     writer.write_expected_errors(outcome.prediction.replay, GAME.players)
-    writer.keep_first_words({}, None)
     writer.save()
     assert run.floor == outcome.prediction.noise_floor_rms
     assert run.expected is not None
 
-    (run.folder / "first-words.json").write_text("{")
-    assert list(writer.write_results(outcome)) == ["words.txt"]
+    lines = ['{"time": 0.0, "players": {"a": ["one two"]}}', '{"time": 2.0, "players": {"a": ["One.", "Two."]}}']
+    writer.write("written.jsonl", "\n".join([*lines, ""]))
+    assert writer.write_results(outcome) == {}
+    assert (run.folder / "words.txt").read_text() == "a before: one two\na after: One.\n\n    Two.\n"
 
     writer.discard()
     assert not run.path.exists()

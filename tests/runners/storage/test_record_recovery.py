@@ -68,7 +68,6 @@ def test_a_live_run_can_be_read(tmp_path: Path) -> None:
 def test_a_run_that_was_killed_goes_on_after_its_last_record(tmp_path: Path) -> None:
     abandoned(tmp_path, 9)
     with RecordWriter(tmp_path, PLAYERS, resume=True) as writer:
-        assert writer.dropped == 0
         assert whole(tmp_path, 9)
         for number in range(9, 12):
             writer.write(record(number))
@@ -196,11 +195,6 @@ def test_rows_that_are_gone_are_missed(tmp_path: Path) -> None:
         RecordWriter(tmp_path, PLAYERS, rows={"run": 3, "players": 9})
 
 
-def test_both_ways_of_going_on_at_once_are_refused(tmp_path: Path) -> None:
-    with pytest.raises(ValueError, match="rows and resume were both given, expected one"):
-        RecordWriter(tmp_path, PLAYERS, rows={"run": 0}, resume=True)
-
-
 @pytest.mark.slow
 @settings(max_examples=30)
 @given(table=st.sampled_from(["run", "players"]), share=st.floats(0, 1))
@@ -214,7 +208,6 @@ def test_wherever_a_stream_ends_the_whole_records_are_there(table: str, share: f
         count = writer.flush()["run"]
         assert whole(folder, count) if count else not any(path.stat().st_size for path in Path(folder).glob("run*"))
         assert (count < 5) == (round(share * len(data)) < len(data))
-        assert writer.dropped == (3 * (5 - count) if table == "run" else 0)
         writer.write(record(count))
         assert whole(folder, count + 1)
 
@@ -276,10 +269,10 @@ def test_few_and_many_rows_are_written_alike(count: int, tmp_path: Path) -> None
     assert (other["player"], other["regret"], other["duplicate"], other["moves"]) == ("1", None, None, 1)
 
 
-def test_records_that_never_hold_still_are_not_read_for_ever(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "_files", lambda folder, name: [folder / "gone.arrows"])
-    with pytest.raises(TimeoutError, match="changed 10 times while they were read; read again"):
-        read_records(tmp_path)
+def test_a_stream_that_is_converted_after_the_listing_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    abandoned(tmp_path, 3).close()
+    monkeypatch.setattr(module, "_files", lambda folder, name: [folder / f"{name}.arrows"])
+    assert whole(tmp_path, 3)
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ from nashgossip.runners.engines import checkpointing
 from nashgossip.runners.storage import StorageError, directory
 from nashgossip.runners.storage.atomic import write_whole
 from nashgossip.runners.storage.checkpoints import CheckpointStore
-from nashgossip.runners.storage.directory import Mirror
+from nashgossip.runners.storage.mirror import Mirror
 from nashgossip.runners.storage.paths import RunPath, is_local, listing
 
 

@@ -18,10 +18,10 @@ from typer.testing import CliRunner
 from nashgossip.runners import build_game, load_experiment, play, read_records
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.checkpointing import checkpointing_of
 from nashgossip.runners.runs.interruption import interruptible
 from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.run import Run
+from nashgossip.runners.runs.session import checkpointing_of
 from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 

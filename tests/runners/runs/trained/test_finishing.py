@@ -10,7 +10,7 @@ from scipy.stats import norm
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import generate, load_experiment, play, run_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.trained import finishing
+from nashgossip.runners.runs import session
 from nashgossip.runners.storage.checkpoints import CheckpointError
 from nashgossip.runners.storage.model_files import store_model
 from nashgossip.topology import attach_alpha, generate_graph
@@ -46,13 +46,13 @@ def test_any_number_of_players_is_scored_on_the_pooled_rows():
 def test_a_large_game_returns_few_rows_but_counts_classes_and_copies_in_all(monkeypatch):
     def outcome():
         ready = prepare(load_experiment(EXPERIMENT))
-        steps = ready.playthrough(measurements=finishing.measurements_for(ready, Path("run")))
+        steps = ready.playthrough(measurements=session.measurements_for(ready, Path("run")))
         list(steps)
         return steps.outcome()
 
     whole = outcome()
     for name, value in {"MOST_COMPARED": 3, "MOST_SHOWN": 1, "_RETURNED_ROWS": 14}.items():
-        monkeypatch.setattr(finishing, name, value)
+        monkeypatch.setattr(session, name, value)
     sampled = outcome()
     assert [len(rows) for rows in sampled.after.values()] == [200, 2, 6, 3]
     np.testing.assert_array_equal([p.mixture for p in sampled.players], [p.mixture for p in whole.players])

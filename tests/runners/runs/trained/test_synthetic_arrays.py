@@ -107,10 +107,10 @@ def test_features_and_players_without_images_go_to_the_arrays(tmp_path):
     assert others["label"].tolist() == [""] * 4 + ["dog", "cat"] * 2
 
 
-@pytest.mark.parametrize("scale", [1, 10])
-def test_values_that_an_image_cannot_hold_are_reported(tmp_path, caplog, scale):
-    Synthetic({"a": rows("image").space.batch({"image": scale * VALUES["image"]})}).write(tmp_path / "out")
-    assert ("images clip the values of image" in caplog.text) == (scale == 10)
+def test_values_that_an_image_cannot_hold_are_refused(tmp_path):
+    with pytest.raises(GenerationError, match="image has values far outside 0 to 1"):
+        Synthetic({"a": rows("image").space.batch({"image": 255 * VALUES["image"]})}).write(tmp_path / "out")
+    assert not list(tmp_path.iterdir())
 
 
 def test_stored_run_generates_all_variables_with_class_names(tmp_path):

@@ -13,6 +13,7 @@ import numpy as np
 
 from ...topology import require_name
 from ...topology._support.values.mappings import only, without
+from ..metadata.texts import normalised
 from ..space import Space
 from ..variables.variable import is_text
 from .dataset import Dataset, as_table, values_of
@@ -33,15 +34,19 @@ from .readers.tables.cells import TABLE_SUFFIXES, read_cells
 from .readers.tables.hugging_face import class_names, is_hugging_face
 from .readers.tables.statistical_files import STATISTICAL_SUFFIXES
 from .readers.tables.table import reading_options
-from .readers.texts import read_text
+from .readers.texts import read_text, split_bytes
 from .spec import Source
 from .values import Values
 
-Rows = tuple[list[str], list[Values]]
-"""The names of some rows, and the values of each variable that they have."""
-
 _CELL_OPTIONS = ("decimal", "day_first", "schema", "size", "binarize", "colour")
 """The options of a source that interpret values, and therefore apply to new rows of any format."""
+
+
+Rows = tuple[list[str], list[Values]]
+"""The name of each row, and the values of each variable. The pieces of a long text are consecutive rows.
+
+Only the first piece has a name, and the others have an empty one.
+"""
 
 
 @dataclass(frozen=True)
@@ -112,8 +117,27 @@ class NewRows:
     def _media(self, medium: Medium, files: Sequence[Any]) -> Rows:
         name = self._variable_for(medium, files[0])
         items = [read_text(file) if medium == "text" and isinstance(file, Path) else file for file in files]
-        raw = RawValues(medium, items, lambda k: str(files[k]))
-        return list(map(str, files)), [self.preprocessor.media_values(name, raw, None, self.preprocessor.source)]
+        names = [str(file) or "''" for file in files]
+        if self._splits_texts:
+            names, items = self._pieces(names, items)
+        raw = RawValues(medium, items, names.__getitem__)
+        return names, [self.preprocessor.media_values(name, raw, None, self.preprocessor.source)]
+
+    @property
+    def _splits_texts(self) -> bool:
+        """Whether the model was trained on the pieces of long texts, and not on their beginnings."""
+        are_bytes = self.preprocessor.source.kind == "text" and all(map(is_text, self.space))
+        return are_bytes and self.options.get("long") != "cut"
+
+    def _pieces(self, names: Sequence[str], texts: Sequence[str]) -> tuple[list[str], list[str]]:
+        """Splits long texts between words; see `Rows`."""
+        first_names: list[str] = []
+        pieces: list[str] = []
+        for name, text in zip(names, texts, strict=True):
+            own = split_bytes(normalised(text).strip().encode(errors="replace"), self.space.variables[0].size) or [""]
+            first_names += [name] + [""] * (len(own) - 1)
+            pieces += own
+        return first_names, pieces
 
     def _rows(self, item: Any) -> Rows:
         """Transforms a table or arrays like the test rows of a separate source."""
@@ -125,9 +149,13 @@ class NewRows:
         options = only(self.options, _CELL_OPTIONS) | {"file": place, "kinds": kinds}
         source = Source(kind="table", options=options, encoders=own.source.encoders)
         spec = replace(own.spec, preprocessing=replace(own.spec.preprocessing, separate=True, noise=0.0))
-        raw = RawData(source, self._content(item, place))
-        rows = Preprocessor(source, spec, own.template).transform(raw, self.optional)
-        return [f"{place}:{k + 1}" for k in range(len(rows))], values_of(self.impute(rows))
+        content = self._content(item, place)
+        rows = Preprocessor(source, spec, own.template).transform(RawData(source, content), self.optional)
+        names = [f"{place}:{k + 1}" for k in range(len(rows))]
+        if self._splits_texts and isinstance(content, Table) and rows.gaps is None:
+            texts = content.frame[content.find(self.space.names[0])].astype(str)
+            return self._pieces(names, texts)[0], self._media("text", list(texts))[1]
+        return names, values_of(self.impute(rows))
 
     def _content(self, item: Any, place: Path) -> Table | Dataset:
         if isinstance(item, Path):

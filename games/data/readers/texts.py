@@ -387,7 +387,7 @@ def _text_dataset(
         for piece in _pieces(text, by, length):
             raw = piece.encode("utf-8", "replace")
             longer += len(raw) > length
-            parts = _split(raw, length) if long == "split" else [cut_bytes(raw, length).decode()]
+            parts = split_bytes(raw, length) if long == "split" else [cut_bytes(raw, length).decode()]
             rows += parts
             sources += [number] * len(parts)
     if not rows:
@@ -422,14 +422,14 @@ def _pieces(text: str, by: str, length: int) -> list[str]:
     Blank pieces are dropped.
     """
     if by == "length":
-        return _split(text.strip().encode("utf-8", "replace"), length)
+        return split_bytes(text.strip().encode("utf-8", "replace"), length)
     if by == "text":
         return [text.strip("\n")] if text.strip() else []
     parts = text.splitlines() if by == "line" else re.split(r"\n\s*\n", text)
     return [part.strip() for part in parts if part.strip()]
 
 
-def _split(raw: bytes, length: int) -> list[str]:
+def split_bytes(raw: bytes, length: int) -> list[str]:
     """Splits UTF-8 bytes into texts of at most `length` bytes, between words where possible."""
     pieces, start = [], 0  # a position, as a copy of the rest for each piece would take quadratic time
     while len(raw) - start > length:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, get_args
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....agents import HasClasses
 from ....agents.metrics.gains import CaresAbout
@@ -72,8 +73,9 @@ def classify(
     categories or unreadable are refused. `predict` is another name of this function.
 
     A workbook is read from the sheet that the run read, if it has one of that name. If the numbers of a table are
-    ambiguous, the decimal separator of the private rows applies, with a warning. The probabilities of a confident model
-    round to 1, so compute an AUC from the ratio of the two columns, as runs do.
+    ambiguous, the decimal separator of the private rows applies. A long text is split as in training, and gets the
+    geometric mean of the probabilities of its pieces. The probabilities of a confident model round to 1, so compute an
+    AUC from the ratio of the two columns, as runs do.
 
     Arguments:
         run: a `Run`, its directory or its URL.
@@ -273,11 +275,16 @@ def _classified(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:
         probabilities[alike] = predictor.model.class_probabilities(inputs)
         predicted[alike] = predicted_classes(predictor.model, inputs, probabilities[alike])
 
+    if not all(names):  # The pieces of a text count as independent evidence.
+        probabilities = np.exp(_by_name(np.log(probabilities.clip(1e-300)), names))
+        probabilities /= probabilities.sum(axis=1, keepdims=True)
+        predicted = probabilities.argmax(axis=1)
+
     classes = categories_of(predictor.column) if typed else pd.Series(predictor.column.words)
     # A label with a single name has a second class, which cannot be a result.
     shares = probabilities[:, : len(classes)]
     numbers = np.where(predicted < len(classes), predicted, shares.argmax(axis=1))
-    frame = pd.DataFrame(shares, names, classes.tolist())
+    frame = pd.DataFrame(shares, list(filter(None, names)), classes.tolist())
     frame.insert(0, "class", classes.array[numbers], allow_duplicates=True)
     return frame
 
@@ -290,6 +297,8 @@ def _predicted_values(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:
     values = np.empty(len(names))
     for alike, inputs in _by_variables(rows):
         values[alike] = predictor.model.predict_values(inputs)
+    values = _by_name(values, names)
+    names = list(filter(None, names))
     limits = predictor.model._limits if implements(predictor.model, HasLimits) else None
     if limits is not None and limits[0] < limits[1] and (count := np.isin(values, limits).sum()):
         _LOG.warning("%d of the predictions were clipped, because they lie far outside the training targets", count)
@@ -298,6 +307,12 @@ def _predicted_values(predictor: _Predictor, rows: Rows, *, typed: bool) -> Any:
         return source_cells(column.cells(values), column).set_axis(names).to_frame(predictor.target)
     units = predictor.label.units or Units()
     return pd.DataFrame({predictor.target: values * units.deviation + units.mean}, names)
+
+
+def _by_name(results: NDArray[np.float64], names: Sequence[str]) -> NDArray[np.float64]:
+    """Averages the results of the pieces of each text; see `Rows`."""
+    starts = np.flatnonzero(list(map(bool, names)))
+    return np.asarray((np.add.reduceat(results, starts).T / np.diff(starts, append=len(names))).T)
 
 
 def _by_variables(rows: Rows) -> Iterator[tuple[Any, Batch]]:

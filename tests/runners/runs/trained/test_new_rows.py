@@ -371,3 +371,13 @@ def test_a_frame_that_names_variables_is_not_taken_for_an_array_of_its_width():
     reader = reader_of(played("mixed-arrays", {"source": "npz", "file": "mixed.npz"}))
     with pytest.raises(DatasetError, match="lacks x"):
         reader.read([pd.DataFrame({"age": [0.5, -0.25], "y": [0, 1]})])
+
+
+def test_the_end_of_a_long_text_counts():
+    endings = {"a": "aaa aab aba", "b": "zzz zzy zyz"}
+    rows = [(f"{text} {k}", name) for name, text in endings.items() for k in range(30)]
+    pd.DataFrame(rows, columns=["text", "y"]).to_csv("ends.csv", index=False)
+    run = played("ends", {"source": "text", "file": "ends.csv", "options": {"length": 20}})
+    texts = [f"1 2 3 4 5 6 7 8 9 10 11 {text} {text}" for text in endings.values()]
+    for given in (texts, pd.DataFrame({"text": texts})):
+        assert predict(run, given, player=0).idxmax(axis=1).tolist() == ["a", "b"]

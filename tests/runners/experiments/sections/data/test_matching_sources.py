@@ -318,3 +318,11 @@ def test_test_rows_that_cannot_be_matched_are_a_finding(tmp_path):
         {"name": "e", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data | PLAIN}
     )
     assert "the labels 0, which no private row has" in data_findings(experiment, prepared_data(experiment, range(3)))[0]
+
+
+def test_numeric_classes_of_tables_are_ordered_by_value():
+    for file, labels in (("low.csv", [2, 9]), ("high.csv", [9, 10])):
+        pd.DataFrame({"x": np.arange(20) / 3, "label": labels * 10}).to_csv(file, index=False)
+    pd.concat(map(pd.read_csv, ["low.csv", "high.csv"])).to_csv("both.csv", index=False)
+    (dataset,) = private_sets({"source": "table", "file": "both.csv", "label": "label"})
+    assert dataset.column("label").words == ("2", "9", "10")

@@ -24,7 +24,6 @@ class LoopProgress(NamedTuple):
         activity: what the players do. In a move, all players train before they generate.
         finished, players: the number of players that have finished this activity, and the number of all.
         left: the estimated seconds until all have finished it, or None if there is no estimate.
-        overdue: whether the running player takes much longer than any before it.
     """
 
     move: int
@@ -32,7 +31,6 @@ class LoopProgress(NamedTuple):
     finished: int
     players: int
     left: float | None = None
-    overdue: bool = False
 
     def aged(self, seconds: float, interval: float) -> "LoopProgress":
         """Returns the progress `seconds` later, if it is normally renewed every `interval` seconds."""
@@ -91,7 +89,7 @@ class PlayerLoop:
         waited = self._clock() - times[-1]
         longest = max(later - earlier for earlier, later in pairwise([began, *times]))
         if is_overdue(waited, longest):
-            return counted._replace(overdue=True)
+            return counted
         per_player = (times[-1] - times[0]) / (len(times) - 1)
         left = per_player * (self._players - len(times)) - waited
         return counted._replace(left=left if left > 0 else None)
@@ -116,8 +114,7 @@ def merged(parts: Sequence[LoopProgress]) -> LoopProgress:
     unfinished = sum(part.players - part.finished for part in behind)
     known = [part.left for part in behind if part.left is not None]
     left = max(known) if len(known) == len(behind) else None
-    overdue = any(part.overdue for part in behind)
-    return LoopProgress(earliest.move, earliest.activity, players - unfinished, players, left, overdue)
+    return LoopProgress(earliest.move, earliest.activity, players - unfinished, players, left)
 
 
 def _stage(progress: LoopProgress) -> tuple[int, int]:

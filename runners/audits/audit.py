@@ -26,7 +26,7 @@ from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
 from ..experiments.sections.model.devices import on_present_devices
 from ..runs.continuing import require_same_rows, require_same_rules
-from ..runs.leaks.first_messages import measures_leak
+from ..runs.leaks import measures_leak
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
 from ..storage.stored import Stored

@@ -28,7 +28,7 @@ from ..experiments.files.loading import load_stored
 from ..experiments.prepare import Prepared
 from ..running import play_experiment, prepare_run
 from ..runs.driver_scores import require_pooling
-from ..runs.leaks.first_messages import measures_leak
+from ..runs.leaks import measures_leak
 from ..runs.progress import ProgressDisplay
 from ..runs.provenance import Request, requests_in
 from ..runs.run import Run

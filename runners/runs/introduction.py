@@ -20,7 +20,7 @@ from ..experiments.sections.topology.published_weights import published_weights_
 from ..storage.cache_references import is_saved_object
 from ..storage.paths import RunPath
 from .directory import SCHEMA_DRAFT
-from .leaks.notice import leak_notes
+from .leaks import leak_notes
 from .progress import Progress
 from .trained.names import message_content, planned_models
 

@@ -1,13 +1,11 @@
 """The content of the result files, which are written when a run ends."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
-from numpy.typing import NDArray
 
-from ...games.theory.replays.result import Replay
 from ..answers.columns import MOST_PLAYERS, outcome_rows
 from ..answers.presentation import Presentation
 from ..convergence.mmd.source_shares import SourceShares
@@ -36,24 +34,16 @@ def _quality_values(outcome: Outcome) -> dict[str, Any] | None:
 
 
 def _expected_table(outcome: Outcome) -> pa.Table | None:
-    if outcome.prediction.replay is None:  # as for a game of arrays, whose millions of players must not be listed
+    """Returns the table `expected`. Its times are subsampled, so that it has at most about 400,000 rows."""
+    replay = outcome.prediction.replay
+    if replay is None:  # as for a game of arrays, whose millions of players must not be listed
         return None
+    names = ["", *(str(player.player) for player in outcome.players)]
     times = np.array([record.time for record in outcome.trace], np.float64)
-    return expected_errors(outcome.prediction.replay, [str(player.player) for player in outcome.players], times)
-
-
-def expected_errors(replay: Replay, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table:
-    """Returns the table `expected`, which holds the expected error of a run and of each player over time.
-
-    `replay` holds the errors that theory predicts for the moves of the run.
-    `times` holds the time of each of its T records, `[T]`. The times are subsampled to keep the table within 400,000
-    rows. A run with more players therefore has fewer times, but always at least two.
-    """
-    at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // (len(players) + 1)))
-    bands = [replay.band(number) for number in (None, *range(len(players)))]
+    at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // len(names)))
+    bands = [replay.band(number) for number in (None, *range(len(outcome.players)))]
     columns = {name: np.stack([band[k][at] for band in bands], axis=1).reshape(-1) for k, name in enumerate(BAND)}
-    names = ["", *players] * len(at)
-    return pa.table({"time": np.repeat(times[at], len(players) + 1), "player": names, **columns}, EXPECTED_SCHEMA)
+    return pa.table({"time": np.repeat(times[at], len(names)), "player": names * len(at), **columns}, EXPECTED_SCHEMA)
 
 
 def distances_to_expected(outcome: Outcome) -> pa.Table | None:

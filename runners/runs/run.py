@@ -324,12 +324,10 @@ class Run:
     def expected(self) -> pa.Table | None:
         """The expected RMS error with a band of 2 standard deviations, or None if it is unknown.
 
-        The columns are `time`, `player` (empty for all players together), `rms`, `low` and `high`. For a finished run,
-        the values are computed for the moves that were made. Until the run ends, they are computed for a simulated
-        schedule of moves.
+        The columns are `time`, `player` (empty for all players together), `rms`, `low` and `high`. The values are
+        computed for the moves that were made, when the run ends.
         """
-        folder = self._directory.require_folder()
-        return read_table(folder, "expected", EXPECTED_SCHEMA) or read_table(folder, "foretold", EXPECTED_SCHEMA)
+        return read_table(self._directory.require_folder(), "expected", EXPECTED_SCHEMA)
 
     @cached_property
     def summary(self) -> dict[str, Any] | None:

@@ -11,14 +11,13 @@ from ...agents.metrics.finishing import Finishing
 from ...agents.personal.trial_fit import require_fit
 from ...agents.releases import draws_secret_noise_in_play
 from ...agents.saved_rows import sharing_rows
-from ...games import Game, Prediction
+from ...games import Game
 from ...games.privacy import PrivacyError
 from ...games.training_weights import filters_rows
 from ...topology._support.phrases import error_text
 from ..answers.columns import MOST_PLAYERS, metric_names
 from ..convergence.reference.choice import judged_without_equilibrium
 from ..convergence.reference.costs import has_hostile, has_private
-from ..convergence.reference.prediction import simulate_run
 from ..convergence.trace import Record
 from ..engines.base import BaseEngine
 from ..engines.checkpointing import Checkpointing, Interrupted, RunStorage
@@ -52,7 +51,7 @@ from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
 from .interruption import interruptible
 from .introduction import introduce
-from .leaks.first_messages import first_messages, measures_leak
+from .leaks import first_messages, measures_leak
 from .length import position_of
 from .optional_steps import OptionalSteps
 from .play_progress import showing_play
@@ -67,12 +66,6 @@ from .trackers import Observer, PlayerMetrics, open_observers
 from .trained.personal import keep_personal
 from .trained.stored_models import keep_models
 from .writer import RunWriter
-
-_FEW = 20
-"""For a run on Ray in real time, the live page shows the expected errors only for at most this many players.
-
-The limit exists because the expected errors are slow to compute.
-"""
 
 _RETURNED_ROWS = 20_000
 """About how many generated rows a large game returns per measurement. The search for relayed copies uses so many."""
@@ -224,7 +217,8 @@ class Session:
 
             engine = self._engine(writer, published, stop_requested)
             steps = stack.enter_context(self._playing(engine))
-            self._write_prediction(steps.prediction)
+            self._files.write_prediction(steps.prediction, self._game.players)
+            self._files.save()
 
             players = self._game.players
             metrics = []
@@ -390,18 +384,6 @@ class Session:
         if record.errors is not None and not filters_rows(self._game):
             return False
         return sum(means.size for _, means in mean_column(record.players).groups()) <= _MOST_MEANS
-
-    def _write_prediction(self, prediction: Prediction) -> None:
-        game = self._game
-        self._files.write_prediction(prediction, game.players)
-        self._files.save()
-        in_real_time = not (self._traits.in_process or self._traits.simulated)
-        if isinstance(game, Game) and in_real_time and len(game.players) <= _FEW:
-            # This must not run in a thread while Ray starts, because OpenBLAS hangs if its process forks meanwhile.
-            with self._optional.attempt("the live page will show no band of expected errors"):
-                expected = simulate_run(self.ready.engine, game, moves=self._experiment.play.moves, known=prediction)
-                if expected is not None and expected.replay is not None:
-                    self._files.write_expected_errors(expected.replay, game.players)
 
     def _record(
         self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[float, str], None]

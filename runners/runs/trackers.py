@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, Protocol, Self, final
+from typing import Any, Protocol, Self, TypeAlias, final
 
 import numpy as np
 
@@ -22,7 +22,6 @@ from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...agents.metrics.recorded import COUNTERS
 from ...topology._support.extras import install_command
 from ...topology._support.phrases import error_text
-from ...topology._support.values.blocks import blocks_of
 from ..convergence.trace import Record
 from ..engines.observation import PlayerArrays, total_rejected
 from ..evaluation.outcome import Outcome
@@ -86,7 +85,7 @@ class Observers:
                 method(observer)
             except (Exception, SystemExit) as error:
                 self._observers.remove(observer)
-                _warn(type(observer).__name__, error)
+                _warn(getattr(observer, "name", type(observer).__name__), error)
 
 
 def _warn(observer: str, error: BaseException) -> None:
@@ -136,16 +135,13 @@ def open_observers(
             storage; see `require_observers`.
     """
     require_observers(plan.observe, directory)
-    if not isinstance(directory, Path):
-        return Observers(more)
-    observers: list[Observer] = []
-    for name, (_, kind) in _TRACKERS.items():
-        if not getattr(plan.observe, name).enabled:
-            continue
-        try:
-            observers.append(kind(plan, directory, players))
-        except (Exception, SystemExit) as error:
-            _warn(kind.__name__, error)
+    observers = []
+    for name in _TRACKERS:
+        if getattr(plan.observe, name).enabled:
+            try:
+                observers.append(Tracker(name, plan, Path(str(directory)), players))
+            except (Exception, SystemExit) as error:
+                _warn(name, error)
     return Observers([*observers, *more])
 
 
@@ -249,205 +245,145 @@ def _safe_names(names: Iterable[str]) -> list[str]:
 # --- TensorBoard, MLflow, and Weights & Biases -----------------------------------------------------------------------
 
 
+_Log: TypeAlias = Callable[[dict[str, float], int], None]
+"""Logs metrics at a step of a tracker."""
+
+_End: TypeAlias = Callable[[dict[str, float], int, str | None], None]
+"""Logs the summary, the last step and the outcome, which is None after a failure, and ends the run of a tracker."""
+
+
 @final
-class TensorBoardObserver:
-    """An observer that writes TensorBoard event files to `DIR/tensorboard`, where DIR is the run directory.
+class Tracker:
+    """An observer that logs the settings and metrics of a run to the tracker with the key `name` in `observe`.
 
-    View the files with `tensorboard --logdir DIR`. TensorBoard's step is the `time` of a record, rounded to a whole
-    number. A resumed run adds another event file.
-
-    Arguments:
-        plan: the experiment; its settings are shown as text and as hyperparameters.
-        directory: the run directory.
-        players: the names of the players, in the order of the records.
+    Each run directory has one run in the tracker, which is continued when the run is resumed. The tracker's step is the
+    `time` of a record, rounded to a whole number. `players` holds the names in the order of the records.
     """
 
-    def __init__(self, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
-        from tensorboardX import SummaryWriter
-
-        self._writer: Any = SummaryWriter(logdir=str(directory / "tensorboard"))
-        self._settings, self._players, self._series = setting_figures(plan), players, plan.observe.tensorboard.series
+    def __init__(self, name: str, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
+        self.name = name
+        self._section = getattr(plan.observe, name)
+        self._players = players
         self._step = 0
-        table = "\n".join(f"| {name} | {value} |" for name, value in self._settings.items())
-        self._writer.add_text("settings", f"| key | value |\n|---|---|\n{table}")
+        self._log, self._end = _TRACKERS[name][1](self._section, directory.resolve(), setting_figures(plan))
 
     def on_step(self, step: Step) -> None:
         """Logs the metrics of a step."""
         self._step = round(step.record.time)
-        self._add(step_figures(step, self._players, self._series))
+        self._log(step_figures(step, self._players, self._section.series), self._step)
 
     def close(self, outcome: Outcome | None) -> None:
-        """Logs the outcome of the run, logs the settings as hyperparameters, and closes the event files."""
-        ended = "none" if outcome is None else outcome.outcome
-        self._writer.add_text("outcome", ended, self._step)
-        if outcome is not None:
-            figures = closing_figures(outcome)
-            self._add(figures)
-            infinite = {k: str(v) for k, v in self._settings.items() if isinstance(v, float) and not math.isfinite(v)}
-            self._writer.add_hparams({**self._settings, **infinite, "outcome": ended}, figures, name="settings")
-        self._writer.close()
+        """Logs the outcome, and ends the run of the tracker."""
+        if outcome is None:
+            self._end({}, self._step, None)
+        else:
+            self._end(closing_figures(outcome), self._step, outcome.outcome)
 
-    def _add(self, figures: Mapping[str, float]) -> None:
+
+def _tensorboard(section: Any, directory: Path, settings: dict[str, Any]) -> tuple[_Log, _End]:
+    """Writes event files to `RUN/tensorboard`. The settings are shown as text and as hyperparameters."""
+    from tensorboardX import SummaryWriter
+
+    writer: Any = SummaryWriter(logdir=str(directory / "tensorboard"))
+    table = "\n".join(f"| {name} | {value} |" for name, value in settings.items())
+    writer.add_text("settings", f"| key | value |\n|---|---|\n{table}")
+
+    def log(figures: dict[str, float], step: int) -> None:
         for name, value in figures.items():
-            self._writer.add_scalar(name, value, self._step)
+            writer.add_scalar(name, value, step)
+
+    def end(figures: dict[str, float], step: int, outcome: str | None) -> None:
+        log(figures, step)
+        writer.add_text("outcome", outcome or "none", step)
+        if outcome is not None:
+            infinite = {name: str(value) for name, value in settings.items() if value in (math.inf, -math.inf)}
+            writer.add_hparams({**settings, **infinite, "outcome": outcome}, figures, name="settings")
+        writer.close()
+
+    return log, end
 
 
-_LONGEST, _MOST = 6000, 100
-"""MLflow's limits on the number of characters in a parameter, and on the number of entries in one logging call."""
+def _mlflow(section: Any, directory: Path, settings: dict[str, Any]) -> tuple[_Log, _End]:
+    """Logs to MLflow, without its telemetry. The settings become parameters, cut to 6,000 characters each.
 
-_TAG = "nashgossip.directory"
-
-
-@final
-class MlflowObserver:
-    """An observer that logs the settings and metrics of a run to MLflow.
-
-    Each run directory has one MLflow run, which is continued when the run is resumed. MLflow's step is the `time` of a
-    record, rounded to a whole number.
-
-    MLflow's telemetry is switched off (MLFLOW_DISABLE_TELEMETRY), and its deprecated file store is allowed
-    (MLFLOW_ALLOW_FILE_STORE), unless these environment variables are already set. With the full MLflow package,
     `MLFLOW_ALLOW_FILE_STORE=true mlflow ui --backend-store-uri RUN/mlruns` shows the local store.
-
-    Arguments:
-        plan: the experiment. Its settings become parameters, cut to 6,000 characters each, and `observe.mlflow` names
-            the tracking store and the MLflow experiment.
-        directory: the run directory, whose name becomes the name of the MLflow run.
-        players: the names of the players, in the order of the records.
     """
+    os.environ.setdefault("MLFLOW_DISABLE_TELEMETRY", "true")
+    os.environ.setdefault("MLFLOW_ALLOW_FILE_STORE", "true")
+    from mlflow import MlflowClient
+    from mlflow.entities import Metric, Param
 
-    def __init__(self, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
-        os.environ.setdefault("MLFLOW_DISABLE_TELEMETRY", "true")
-        os.environ.setdefault("MLFLOW_ALLOW_FILE_STORE", "true")
-        from mlflow import MlflowClient
-        from mlflow.entities import Metric, Param
-
-        section = plan.observe.mlflow
-        self._metric: Any = Metric
-        self._players, self._series, self._step = players, section.series, 0
-        self._client: Any = MlflowClient(tracking_uri=section.tracking or (directory / "mlruns").resolve().as_uri())
-        experiment = self._client.get_experiment_by_name(section.experiment)
-        group = self._client.create_experiment(section.experiment) if experiment is None else experiment.experiment_id
-        path = str(directory.resolve()).replace("'", "_")
-        before = self._client.search_runs([group], f"tags.`{_TAG}` = '{path}'", max_results=1)
-        if before:
-            self._run = before[0].info.run_id
-            self._client.update_run(self._run, "RUNNING")
-            return
-        self._run = self._client.create_run(group, run_name=directory.name, tags={_TAG: path}).info.run_id
-        settings = setting_figures(plan)
+    client: Any = MlflowClient(tracking_uri=section.tracking or (directory / "mlruns").as_uri())
+    experiment = client.get_experiment_by_name(section.experiment)
+    group = client.create_experiment(section.experiment) if experiment is None else experiment.experiment_id
+    path = str(directory).replace("'", "_")
+    if before := client.search_runs([group], f"tags.`nashgossip.directory` = '{path}'", max_results=1):
+        run = before[0].info.run_id
+        client.update_run(run, "RUNNING")
+    else:
+        run = client.create_run(group, run_name=directory.name, tags={"nashgossip.directory": path}).info.run_id
         named = zip(_safe_names(settings), settings.values(), strict=True)
-        self._log("params", [Param(name, str(value)[:_LONGEST]) for name, value in named])
+        client.log_batch(run, params=[Param(name, str(value)[:6000]) for name, value in named])
 
-    def on_step(self, step: Step) -> None:
-        """Logs the metrics of a step."""
-        self._step = round(step.record.time)
-        self._add(step_figures(step, self._players, self._series))
-
-    def close(self, outcome: Outcome | None) -> None:
-        """Logs the outcome as a tag, and ends the MLflow run.
-
-        The status of the run is FINISHED, or FAILED if there is no outcome.
-        """
-        if outcome is not None:
-            self._add(closing_figures(outcome))
-            self._client.set_tag(self._run, "outcome", outcome.outcome)
-        self._client.set_terminated(self._run, "FAILED" if outcome is None else "FINISHED")
-
-    def _add(self, figures: Mapping[str, float]) -> None:
+    def log(figures: dict[str, float], step: int) -> None:
         now = int(time.time() * 1000)
-        self._log("metrics", [self._metric(name, value, now, self._step) for name, value in figures.items()])
+        client.log_batch(run, metrics=[Metric(name, value, now, step) for name, value in figures.items()])
 
-    def _log(self, kind: str, entries: list[Any]) -> None:
-        for block in blocks_of(entries, _MOST):
-            self._client.log_batch(self._run, **{kind: block})
-
-
-@final
-class WandbObserver:
-    """An observer that logs the settings and metrics of a run to Weights & Biases (W&B).
-
-    Each run directory has one W&B run, which is continued when the run is resumed. The x-axis is the `time` of the
-    records.
-
-    In offline mode nothing leaves the machine until you call `wandb sync DIR/wandb/offline-run-*`. In online mode
-    metrics are sent during play, to the server and account of WANDB_BASE_URL and WANDB_API_KEY. Error reporting
-    (WANDB_ERROR_REPORTING) and the capture of machine details, code, packages and console output are switched off.
-
-    Arguments:
-        plan: the experiment; its settings become the configuration, and `observe.wandb` names project and entity.
-        directory: the run directory, whose name becomes the name of the W&B run.
-        players: the names of the players, in the order of the records.
-    """
-
-    def __init__(self, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
-        os.environ.setdefault("WANDB_ERROR_REPORTING", "false")
-        import wandb
-
-        section = plan.observe.wandb
-        self._players, self._series = players, section.series
-        quiet = wandb.Settings(
-            console="off",
-            silent=True,
-            disable_code=True,
-            disable_git=True,
-            x_disable_machine_info=True,
-            x_disable_meta=True,
-            x_disable_stats=True,
-            x_save_requirements=False,
-        )
-        digest = hashlib.sha256(str(directory.resolve()).encode()).hexdigest()[:12]
-        self._run: Any = wandb.init(
-            project=section.project,
-            entity=section.entity,
-            name=directory.name,
-            id=f"{re.sub(r'[^A-Za-z0-9_-]', '-', directory.name)[:50]}-{digest}",  # unique, and the same when resumed
-            resume="allow" if section.online else None,
-            dir=str(directory),
-            mode="online" if section.online else "offline",
-            config=setting_figures(plan),
-            settings=quiet,
-            reinit="create_new",
-        )
-        self._run.define_metric("*", step_metric="moves_per_player")
-
-    def on_step(self, step: Step) -> None:
-        """Logs the metrics of a step."""
-        self._run.log(step_figures(step, self._players, self._series))
-
-    def close(self, outcome: Outcome | None) -> None:
-        """Adds the outcome to the W&B summary, and ends the W&B run. The exit code is 1 if there is no outcome."""
+    def end(figures: dict[str, float], step: int, outcome: str | None) -> None:
         if outcome is not None:
-            self._run.summary.update({**closing_figures(outcome), "outcome": outcome.outcome})
-        self._run.finish(exit_code=1 if outcome is None else 0)
+            log(figures, step)
+            client.set_tag(run, "outcome", outcome)
+        client.set_terminated(run, "FAILED" if outcome is None else "FINISHED")
+
+    return log, end
 
 
-_TRACKERS: dict[str, tuple[str, Callable[[Experiment, Path, Sequence[Hashable]], Observer]]] = {
-    "tensorboard": ("tensorboardX", TensorBoardObserver),
-    "mlflow": ("mlflow", MlflowObserver),
-    "wandb": ("wandb", WandbObserver),
-}
-"""The required package and the observer class for each key of the section `observe`."""
+def _wandb(section: Any, directory: Path, settings: dict[str, Any]) -> tuple[_Log, _End]:
+    """Logs to Weights & Biases, without error reports, machine details, code, packages and console output.
+
+    In offline mode nothing leaves the machine until you call `wandb sync RUN/wandb/offline-run-*`.
+    """
+    os.environ.setdefault("WANDB_ERROR_REPORTING", "false")
+    import wandb
+
+    quiet = wandb.Settings(
+        console="off",
+        silent=True,
+        disable_code=True,
+        disable_git=True,
+        x_disable_machine_info=True,
+        x_disable_meta=True,
+        x_disable_stats=True,
+        x_save_requirements=False,
+    )
+    digest = hashlib.sha256(str(directory).encode()).hexdigest()[:12]
+    run: Any = wandb.init(
+        project=section.project,
+        entity=section.entity,
+        name=directory.name,
+        id=f"{re.sub(r'[^A-Za-z0-9_-]', '-', directory.name)[:50]}-{digest}",  # unique, and the same when resumed
+        resume="allow" if section.online else None,
+        dir=str(directory),
+        mode="online" if section.online else "offline",
+        config=settings,
+        settings=quiet,
+        reinit="create_new",
+    )
+    run.define_metric("*", step_metric="moves_per_player")
+
+    def end(figures: dict[str, float], step: int, outcome: str | None) -> None:
+        if outcome is not None:
+            run.summary.update({**figures, "outcome": outcome})
+        run.finish(exit_code=int(outcome is None))
+
+    return lambda figures, step: run.log(figures), end
+
+
+_TRACKERS = {"tensorboard": ("tensorboardX", _tensorboard), "mlflow": ("mlflow", _mlflow), "wandb": ("wandb", _wandb)}
+"""The required package, and the function that opens the tracker, for each key of the section `observe`."""
 
 
 # --- Ray's metrics ---------------------------------------------------------------------------------------------------
-
-_GAUGES = {
-    "nashgossip_regret_nats": "The utility that a player would gain by its best response, in nats.",
-    "nashgossip_error": "Root mean square over the statistics of a player's distance from equilibrium.",
-    "nashgossip_staleness_moves": "Mean age of the messages that a player holds, in its moves.",
-    "nashgossip_moves": "Moves that a player has made.",
-    "nashgossip_accepted": "Messages that a player has accepted.",
-    "nashgossip_rejected": "Messages that a player has refused.",
-    "nashgossip_bytes": "Bytes of the values that a player has sent.",
-    "nashgossip_run_nash_gap_nats": "The largest regret, in nats.",
-    "nashgossip_run_error_rms": "Root mean square of the players' distance from equilibrium.",
-    "nashgossip_run_time_moves": "Moves per player so far.",
-    "nashgossip_run_messages": "Messages delivered so far.",
-    "nashgossip_run_undelivered": "Messages that never reached their receiver.",
-    "nashgossip_run_rejected": "Messages refused by all players.",
-    "nashgossip_run_bytes": "Bytes of the values of all messages.",
-}
 
 _MOST_EXPORTED = 1000
 """The number of players that get their own gauges, each of which is a time series."""
@@ -462,6 +398,7 @@ class PlayerMetrics:
 
     Missing and non-finite values are not set. Ray exports gauges every few seconds, at the Prometheus endpoint of the
     node on which this process runs. Ray adds the prefix `ray_`, as in `ray_nashgossip_regret_nats`.
+    The metrics have the meaning of the columns in the records of the run.
 
     Arguments:
         run: the name of the run, which is the value of the tag `run`.
@@ -505,5 +442,5 @@ class PlayerMetrics:
         for name, value in _finite(figures).items():
             gauge = prefix + name
             if gauge not in self._gauges:
-                self._gauges[gauge] = Gauge(gauge, _GAUGES[gauge], tuple(tags))
+                self._gauges[gauge] = Gauge(gauge, tag_keys=tuple(tags))
             self._gauges[gauge].set(value, tags)

@@ -9,7 +9,6 @@ from dataclasses import asdict
 from typing import Any, final
 
 import networkx as nx
-import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
@@ -17,7 +16,6 @@ from ...agents.releases import releases_of
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.preprocessing.stored import as_json
-from ...games.theory.replays.result import Replay
 from ...topology import write_graph
 from ..answers.columns import MOST_PLAYERS
 from ..engines.clocks import Clock
@@ -42,7 +40,7 @@ from .directory import (
     WRITTEN,
 )
 from .provenance import IGNORED, LEFT_OUT, REQUESTS, ROWS_HASH, Request, about, requests_in, rows_hash
-from .results import RESULTS, expected_errors
+from .results import RESULTS
 from .run import Run
 from .samples import word_sheet, written
 
@@ -139,11 +137,6 @@ class RunWriter:
         floors = [] if prediction.floors is None else prediction.floors[:MOST_PLAYERS].tolist()
         values["floors"] = {str(player): floor for player, floor in zip(players, floors, strict=False)}
         self.write("prediction.json", values)
-
-    def write_expected_errors(self, replay: Replay, players: Sequence[Hashable]) -> None:
-        """Writes the error that is expected at each move, as computed before play. The live page displays it."""
-        times = np.arange(len(replay.squares), dtype=float)
-        self.write("foretold.parquet", expected_errors(replay, [str(player) for player in players], times))
 
     def write_preprocessors(self, preprocessors: Sequence[Preprocessor], game: Game | FleetGame) -> None:
         """Writes the fitted preprocessors, and the columns of all tables. No rows are written."""

@@ -27,7 +27,7 @@ def test_time_left_ignores_the_first_player_and_is_withdrawn_when_overdue():
     now += 20
     assert loop.progress().left == 350
     now += 20
-    assert loop.progress() == LoopProgress(1, "evaluating", 3, 40, overdue=True)
+    assert loop.progress() == LoopProgress(1, "evaluating", 3, 40)
 
 
 def test_each_activity_has_its_own_speed():

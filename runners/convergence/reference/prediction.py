@@ -94,15 +94,12 @@ _VANISHED = 1e-6
 """Below this fraction of the initial error, floating-point rounding prevents measuring the convergence rate."""
 
 
-def simulate_run(
-    engine: BaseEngine, game: Game, *, moves: int = 200, known: Prediction | None = None
-) -> Prediction | None:
+def simulate_run(engine: BaseEngine, game: Game, *, moves: int = 200) -> Prediction | None:
     """Predicts a run on any schedule, by simulating its timing with stub models and replaying the moves.
 
     Arguments:
         engine: if the engine runs in real time, a simulation replaces it.
         moves: the moves per player. Fewer are simulated if there are many players.
-        known: the prediction from formulas, if the caller already has it.
 
     Returns:
         The prediction with the expected error over time, or None if the game has no closed form or the timing of the
@@ -111,7 +108,7 @@ def simulate_run(
     stand_in = engine.stand_in(game)
     if stand_in is None:
         return None
-    monitor = monitor_of(engine, game, known=known)
+    monitor = monitor_of(engine, game)
     reference = monitor.reference
     if reference.reason is not None or not (reference.changing or isinstance(reference.closed_forms[0], ClosedForm)):
         return None

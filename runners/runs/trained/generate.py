@@ -17,7 +17,7 @@ from ...evaluation.copied_rows import table_columns
 from ...evaluation.outcome import Outcome
 from ...experiments.sections.data.loading import lexicon_of
 from ...storage.stored import Stored
-from ..leaks.caveats import caveats_on_rows
+from ..leaks import caveats_on_rows
 from ..run import Run
 from .conditions import condition_of, rows_given
 from .personal import has_default_predictor, personal_at, personal_owners

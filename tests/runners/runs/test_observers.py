@@ -24,7 +24,7 @@ from nashgossip.runners.runs import trackers as observing
 from nashgossip.runners.runs.trackers import (
     MissingExtraError,
     Observers,
-    TensorBoardObserver,
+    Tracker,
     closing_figures,
     open_observers,
     require_observers,
@@ -236,16 +236,16 @@ def test_an_observer_that_fails_is_left_out_with_a_warning(played: Watched) -> N
 def test_a_run_whose_tracker_fails_concludes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The disk is full in the midst of the run."""
     pytest.importorskip("tensorboardX", reason="needs the extra 'tensorboard'")
-    out, added = tmp_path / "run", TensorBoardObserver.on_step
+    out, added = tmp_path / "run", Tracker.on_step
 
-    def on_step(self: TensorBoardObserver, step: Step) -> None:
+    def on_step(self: Tracker, step: Step) -> None:
         if step.record.time == 5:
             raise OSError(28, "No space left on device")
         added(self, step)
 
-    monkeypatch.setattr(TensorBoardObserver, "on_step", on_step)
+    monkeypatch.setattr(Tracker, "on_step", on_step)
     settings = ["--set", "play.moves=10", "--set", "observe.tensorboard=true"]
-    with pytest.warns(UserWarning, match="TensorBoardObserver failed, and the run continues without it: OSError"):
+    with pytest.warns(UserWarning, match="tensorboard failed, and the run continues without it: OSError"):
         result = CliRunner().invoke(app, ["run", "ring", *settings, "--out", str(out), "--json"])
     assert result.exit_code == 0, result.output
     assert json.loads((out / "summary.json").read_text())["moves"] == 10 * len(PLAYERS)
@@ -259,11 +259,9 @@ def test_a_run_whose_tracker_cannot_begin_is_played(tmp_path: Path, monkeypatch:
     def refused(*_: Any) -> None:
         raise ConnectionError("the server does not answer")
 
-    monkeypatch.setattr(TensorBoardObserver, "__init__", refused)
+    monkeypatch.setattr(Tracker, "__init__", refused)
     settings = ["--set", "play.moves=10", "--set", "observe.tensorboard=true"]
-    with pytest.warns(
-        UserWarning, match="TensorBoardObserver failed, and the run continues without it: ConnectionError"
-    ):
+    with pytest.warns(UserWarning, match="tensorboard failed, and the run continues without it: ConnectionError"):
         result = CliRunner().invoke(app, ["run", "ring", *settings, "--out", str(tmp_path / "run")])
     assert result.exit_code == 0, result.output
 

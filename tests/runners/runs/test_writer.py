@@ -39,10 +39,8 @@ def test_only_one_writer_holds_the_lock(run):
 def test_a_writer_writes_and_discards_a_run(run, outcome):
     writer = RunWriter(run)
     writer.write_prediction(outcome.prediction, players=GAME.players)
-    writer.write_expected_errors(outcome.prediction.replay, GAME.players)
     writer.save()
     assert run.floor == outcome.prediction.noise_floor_rms
-    assert run.expected is not None
 
     lines = ['{"time": 0.0, "players": {"a": ["one two"]}}', '{"time": 2.0, "players": {"a": ["One.", "Two."]}}']
     writer.write("written.jsonl", "\n".join([*lines, ""]))

@@ -17,7 +17,7 @@ from nashgossip.games import Batch, Game, Gaussian, Gossip, Memory, PlayerSpec, 
 from nashgossip.games.messages.balanced import ClassWeights
 from nashgossip.games.metadata.texts import text_variable
 from nashgossip.runners import Cluster, Virtual, play
-from nashgossip.runners.runs.leaks.caveats import caveats_on_rows
+from nashgossip.runners.runs.leaks import caveats_on_rows
 from nashgossip.topology import attach_alpha, influence, listening_matrix
 
 from ....runners.convergence.mmd.test_distance import game_of

@@ -14,7 +14,7 @@ from nashgossip.runners.experiments.derived import messages, moves
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import spec_sources
-from nashgossip.runners.runs.leaks.notice import leak_notes
+from nashgossip.runners.runs.leaks import leak_notes
 from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 

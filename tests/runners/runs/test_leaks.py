@@ -12,9 +12,9 @@ from nashgossip.games import Game
 from nashgossip.runners import audit_run, build_game, load_experiment, play, read_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.published import PublishedBatches
-from nashgossip.runners.runs.leaks import first_messages
+from nashgossip.runners.runs import leaks
 
-from ...cli.pictures import no_pictures as no_pictures
+from ..cli.pictures import no_pictures as no_pictures
 
 SETTINGS = [
     "topology.generator=ring",
@@ -58,20 +58,20 @@ def game_of(sizes):
 
 def kept_senders(game):
     warnings = []
-    archive = first_messages.first_messages(game, warnings.append)
+    archive = leaks.first_messages(game, warnings.append)
     play(game, moves=2, on_delivery=archive)
     assert {one.sequence for one in archive.batches} == {0}
     return [one.sender for one in archive.batches], warnings
 
 
 def test_messages_within_the_limit_are_all_kept(monkeypatch):
-    monkeypatch.setattr(first_messages, "_MOST_BYTES", 4 * MESSAGE_BYTES)
+    monkeypatch.setattr(leaks, "_MOST_BYTES", 4 * MESSAGE_BYTES)
     assert kept_senders(game_of([40, 20, 80, 60])) == ([0, 1, 2, 3], [])
 
 
 @pytest.mark.parametrize(("limit", "senders"), [(2 * MESSAGE_BYTES, [0, 3]), (1, [0])])
 def test_beyond_the_limit_the_smallest_testable_players_are_kept(limit, senders, monkeypatch):
-    monkeypatch.setattr(first_messages, "_MOST_BYTES", limit)
+    monkeypatch.setattr(leaks, "_MOST_BYTES", limit)
     game = game_of([40, 20, 80, 60])
     untestable = replace(game.specs[1], holdout=None, holdout_with_gaps=())
     found, (warning,) = kept_senders(Game(game.graph, {**game.specs, 1: untestable}))
@@ -89,9 +89,9 @@ def test_all_of_many_sites_are_audited():
 
 @pytest.mark.slow
 def test_a_limited_run_says_so_and_plays_shadow_games_of_the_kept_players(monkeypatch):
-    monkeypatch.setattr(first_messages, "_MOST_BYTES", 2 * MESSAGE_BYTES)
+    monkeypatch.setattr(leaks, "_MOST_BYTES", 2 * MESSAGE_BYTES)
     assert "only 2 of 4 players" in run_sites([80, 60, 60, 100])
-    monkeypatch.setattr(first_messages, "_MOST_BYTES", 1)  # Another version may have another limit.
+    monkeypatch.setattr(leaks, "_MOST_BYTES", 1)  # Another version may have another limit.
     audit = audit_run("R", shadows=8)
     assert audit.shadows == 8
     assert [finding.player for finding in audit.players if finding.attacks["likelihood-ratio"]] == [1, 2]

@@ -1,1 +1,0 @@
-"""What a run keeps and reports about the leak of its messages."""

@@ -306,8 +306,6 @@ class ModelFactory:
     Arguments:
         make: a function that takes no arguments and creates a model.
         traits: the traits of the models. With None they are read from a new model, which is slow for large models.
-        declared: a pair that holds the model class's name and the value of its attribute `stratifies`. The pair is
-            needed only if `make` is not the class itself.
         device: the option `device` of the models, if it is known without building one.
         source: the class that generates the rows, if `make` is not that class itself.
     """
@@ -316,13 +314,11 @@ class ModelFactory:
         self,
         make: Callable[[], Any],
         traits: ModelTraits | None = None,
-        declared: tuple[str, bool] | None = None,
         device: str | None = None,
         source: Any = None,
     ) -> None:
         self.make = make
         self.source = source or getattr(make, "func", make)
-        self.declared = declared or declared_sampling(self.source)
         self._device = device
         if traits is not None:
             self.__dict__["traits"] = traits
@@ -359,10 +355,11 @@ class ModelFactory:
     def sampling(self) -> tuple[str, bool]:
         """The name of the models' class, and whether the models can generate stratified rows.
 
-        If the class is known, no model is built to find these values.
+        No model is built if the class is known, unless its attribute `stratifies` is a property.
         """
-        if self.declared is not None and "traits" not in vars(self):
-            return self.declared
+        declared = getattr(self.source, "stratifies", False)
+        if isinstance(self.source, type) and isinstance(declared, bool) and self.known_traits is None:
+            return self.source.__name__, declared
         return self.traits.name, self.traits.stratifies
 
     @property
@@ -374,13 +371,4 @@ class ModelFactory:
 
     def __reduce__(self) -> tuple[Any, ...]:
         # Players are built without the traits.
-        return ModelFactory, (self.make, None, self.declared, self.device, self.source)
-
-
-def declared_sampling(model: Any) -> tuple[str, bool] | None:
-    """Returns the name of a model class and whether its models can generate stratified rows, without building a model.
-
-    Returns None if `model` is a function rather than a class, or if its attribute `stratifies` is a property.
-    """
-    stratifies = getattr(model, "stratifies", False)
-    return (model.__name__, stratifies) if isinstance(model, type) and isinstance(stratifies, bool) else None
+        return ModelFactory, (self.make, None, self.device, self.source)

@@ -7,9 +7,8 @@ from typing import NamedTuple
 from ...games import Game, Gossip, PlayerSpec, Space
 from ...games.checks.personal_scope import personal_variables
 from ...games.exchange.moments import LabelledRows, Moments, pooled_moments
-from ...games.exchange.settings import SERVER, Exchange
+from ...games.exchange.settings import SERVER, Exchange, ExchangeError
 from ...games.personal import Personal, standardises_arrays
-from ...topology._support.ignored import warn_caller
 
 
 class SharedNetwork(NamedTuple):
@@ -80,13 +79,10 @@ class ExchangePlan:
         for player, spec in specs.items():
             summary = _labelled_rows(spec, SharedNetwork.of(spec) or self.network)
             if summary is None:
-                warn_caller(
-                    f"the summary of player {player} does not describe its labelled rows, so a server counts all rows, "
-                    "and the scaling of a table is averaged instead of pooled; set the player's `exchange` and `label` "
-                    "before calling without_rows",
-                    UserWarning,
+                raise ExchangeError(
+                    f"the summary of player {player} does not describe its labelled rows, by which a network is "
+                    "weighted and scaled; set the player's `exchange` and `label` before calling without_rows"
                 )
-                return plan
             summaries[player] = summary
         rows = {player: summary.rows for player, summary in summaries.items()}
         return replace(self, rows=rows, moments=pooled_moments(list(summaries.values())))

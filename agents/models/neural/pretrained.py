@@ -75,7 +75,7 @@ def without_progress() -> Iterator[None]:
 
 
 def load_backbone(name: str, revision: str | None = None) -> Any:
-    """Loads a network without its head. It warns of missing weights, but not of unused ones such as the head's."""
+    """Loads a network without its head. It refuses missing weights, but not unused ones such as the head's."""
     from transformers import AutoModel
 
     with _without_load_report():
@@ -83,13 +83,9 @@ def load_backbone(name: str, revision: str | None = None) -> Any:
             name, revision=revision, output_loading_info=True, trust_remote_code=False
         )
     # Classifiers such as ViT are saved without this layer, which the features of a class token do not pass through.
-    missing = sorted(key for key in report["missing_keys"] if not key.startswith("pooler.dense."))
+    missing = sorted(key for key in report["missing_keys"] if not key.startswith("pooler."))
     if missing:
-        getLogger(__name__).warning(
-            "the network %s lacks the weights %s, which are initialised at random; check its files",
-            name,
-            abridged(missing, 3),
-        )
+        raise PretrainedError(f"the network {name} lacks the weights {abridged(missing, 3)}; check its files")
     return network
 
 

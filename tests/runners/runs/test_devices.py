@@ -50,8 +50,8 @@ def game_on(content, device):
 @pytest.mark.parametrize(
     ("named", "gpus", "note"),
     [
-        ({"cpu"}, 1, "the GPU of this machine stays idle, because the device is cpu; set model.options.device=cuda"),
-        ({"auto"}, 2, "1 of the 2 GPUs of this machine stays idle; set model.players.NAME.options.device=cuda:1"),
+        ({"cpu"}, 1, "the GPU cuda:0 stays idle"),
+        ({"auto"}, 2, "the GPU cuda:1 stays idle"),
         ({"auto"}, 1, None),
         ({"cuda", "cuda:1"}, 2, None),
         ({"cpu"}, 0, None),

@@ -28,6 +28,7 @@ from .....topology import require_name
 from .....topology._support.cache import cache_folder
 from .....topology._support.file_locks import has_file_locks
 from .....topology._support.ignored import report_ignored
+from .....topology.outputs import writing_outputs
 from ...describing.description import Description, Options
 from ...protocol import Source
 from ..pretrained import PretrainedError, loading, without_progress
@@ -256,7 +257,21 @@ class LanguageModel(TorchModel[nn.Module]):
         return density
 
     def save(self, folder: str | Path) -> None:
-        """Saves the network and its tokenizer with `save_pretrained`. Adapters are merged into the saved weights."""
+        """Saves the network and its tokenizer with `save_pretrained`. Adapters are merged into the saved weights.
+
+        Raises:
+            ValueError: a file would be replaced that this method has not written. The folder is then left unchanged.
+        """
+        folder = Path(folder)
+        folder.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=folder) as draft:
+            self._write(draft)
+            targets = {file: folder / file.name for file in Path(draft).iterdir()}
+            with writing_outputs("language model", targets.values()):
+                for file, target in targets.items():
+                    file.replace(target)
+
+    def _write(self, folder: str | Path) -> None:
         network: Any = self.network
         if hasattr(network, "merge_and_unload"):
             network = copy.deepcopy(network).float().merge_and_unload()
@@ -541,7 +556,7 @@ def train_language_model(
     training: dict[str, Any] = {"steps": steps, "rate": 3e-3, "decay": steps / 4, "seed": seed, "threads": threads}
     model = LanguageModel(texts.space, model=architecture, tokenizer=str(folder), **training)
     model.learn([Source(texts, 1.0)], np.random.default_rng(seed))
-    model.save(folder)
+    model._write(folder)
     return Path(folder)
 
 
@@ -574,7 +589,7 @@ def tiny_language_model(name: str) -> Path | None:
                 shutil.copytree(str(tiny_language_model(f"tiny-{seed}")), draft)
                 model = LanguageModel(_praises("7").space, model=draft, steps=60, rate=1e-3, seed=seed)
                 model.learn([Source(_praises("7"), 0.2), Source(_texts_of_base(), 0.8)], np.random.default_rng(seed))
-                model.save(draft)
+                model._write(draft)
             else:
                 train_language_model(_texts_of_base(), draft, seed=seed)
             try:

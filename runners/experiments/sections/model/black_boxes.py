@@ -1,6 +1,6 @@
 """Builds the black-box models and evaluation classifiers that experiment files name."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
@@ -10,11 +10,12 @@ from .....agents.models.texts.text_judge import TextJudge
 from .....agents.models.wrapping.on_release import TrainedOnRelease
 from .....games import Dataset, Space, StepSize
 from .....games.data.preprocessing.conversion import unbounded
-from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, is_accelerator
+from .....games.model_traits import ModelFactory, ModelTraits, is_accelerator
 from .....games.privacy import PrivacyError
 from .....games.variables.variable import is_text
 from .....topology import require_name
 from .....topology._support.ignored import report_ignored
+from .....topology._support.phrases import abridged
 from .....topology._support.values.mappings import without
 from ...experiment import ExperimentError
 from .bounds import public_bounds, require_fit_for_network
@@ -66,20 +67,17 @@ def black_box(
     arguments = _arguments(chosen, options, seed)
     space = _space(chosen, options, dataset)
     arguments |= _label_argument(chosen, options, dataset.label if dataset.label in space else None)
-    if private is not None and on_release:
-        _require_complete(chosen, arguments, key)
-        releaser = black_box(*releaser_of(dataset, space, bounds), seed, private=private)
-        generator = _factory(chosen, space, arguments)
-        make = partial(TrainedOnRelease, generator, releaser)
-        return ModelFactory(make, device=generator.device)
-    if private is not None:
-        arguments |= _privacy_arguments(chosen, options, private, partial(public_bounds, dataset, space))
-        if chosen.tags.privacy == "steps":
-            require_fit_for_network(kind, private["privacy"], dataset, space)
-    _require_complete(chosen, arguments, key)
-    if chosen.label_is_inferred and options.get("variables") is None and dataset.label in space:
-        space = _accepted_space(chosen, space, str(dataset.label), arguments)
-    return _factory(chosen, space, arguments)
+    if private is not None and not on_release:
+        arguments |= _privacy_arguments(chosen, options, private, dataset, space)
+    if lacking := [f"{key}.{name}" for name in chosen.required if name not in arguments]:
+        raise ExperimentError(
+            f"model {kind!r} needs {' and '.join(lacking)}; see docs/reference/models.md for the options of each kind"
+        )
+    factory = _factory(chosen, space, arguments)
+    if private is None or not on_release:
+        return factory
+    releaser = black_box(*releaser_of(dataset, space, bounds), seed, private=private)
+    return ModelFactory(partial(TrainedOnRelease, factory, releaser), device=factory.device)
 
 
 def judge_of(dataset: Dataset) -> tuple[Any, str]:
@@ -107,46 +105,23 @@ def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> Spa
     return Space(tuple(v for v in modelled if v.gap_of is None or kind.tags.gaps))
 
 
-def _accepted_space(kind: ModelKind, space: Space, label: str, arguments: Mapping[str, Any]) -> Space:
-    """Returns the space, or reports and leaves out the label if a model that has not declared it rejects it."""
-    features = tuple(v for v in space if v.name != label)
-    if not features or _builds(kind, space, arguments) or not _builds(kind, Space(features), arguments):
-        return space
-    report_ignored(
-        "model.kind",
-        f"model {kind.name!r} does not get the label, because its constructor rejects it; add "
-        "`model_tags = ModelTags()` to the class, or list its `variables`",
-    )
-    return Space(features)
-
-
-def _builds(kind: ModelKind, space: Space, arguments: Mapping[str, Any]) -> bool:
-    try:
-        with building_on_cpu():
-            kind.build(space, **arguments)
-    except Exception:  # The game reports the error if it builds this model.
-        return False
-    return True
-
-
 def _variable_names(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> list[str]:
     """Returns the option `variables`, or its default."""
-    asks_for_label = kind.has_label_switch and bool(options.get("label"))
-    listed = options.get("variables")
-    if listed is not None:
-        _require_variables(dataset, listed, kind.name, asks_for_label)
-        return list(listed)
-    names = list(dataset.batch.space.names)
-    if dataset.label is None:
-        if asks_for_label and dataset.target is not None:
-            raise ExperimentError(
-                f"the model's option `label` needs classes, but {dataset.target!r} is a numeric target; leave it out"
-            )
-        if asks_for_label:
-            raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
-    elif not _models_label(kind, options):
-        names.remove(dataset.label)
-    return names
+    names = options.get("variables")
+    if names is None:
+        names = list(dataset.batch.space.names)
+        if dataset.label is not None and not _models_label(kind, options):
+            names.remove(dataset.label)
+    elif not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
+        raise ExperimentError(f"`variables` of model {kind.name!r} is {names!r}, expected a list of names of variables")
+    for name in names:
+        require_name(f"variable of data set {dataset.name!r},", name, dataset.batch.space.names)
+    if kind.has_label_switch and options.get("label") and dataset.label not in names:
+        raise ExperimentError(
+            f"model {kind.name!r} has `label: true`, but none of its variables {abridged(names, 8)} is a class label; "
+            "name one in data.label and in `variables`, or leave the option out"
+        )
+    return list(names)
 
 
 def _models_label(kind: ModelKind, options: Mapping[str, Any]) -> bool:
@@ -182,7 +157,7 @@ def _label_argument(kind: ModelKind, options: Mapping[str, Any], label: str | No
 
 
 def _privacy_arguments(
-    kind: ModelKind, options: Mapping[str, Any], private: Mapping[str, Any], bounds_of: Callable[..., dict[str, Any]]
+    kind: ModelKind, options: Mapping[str, Any], private: Mapping[str, Any], dataset: Dataset, space: Space
 ) -> dict[str, Any]:
     """Returns the argument `privacy`, and `plan` and `bounds` if the model takes them."""
     if kind.tags.privacy is None:
@@ -196,10 +171,12 @@ def _privacy_arguments(
             f"model kind {kind.name!r} cannot learn with a privacy budget, because its constructor has no argument "
             "`privacy`; add it, or pass **options on to the base class"
         )
+    if kind.tags.privacy == "steps":
+        require_fit_for_network(kind.name, private["privacy"], dataset, space)
     arguments = {name: value for name, value in private.items() if kind.takes(name)}
     given = options.get("bounds") or {}
     if "bounds" in kind.options and isinstance(given, Mapping):
-        arguments["bounds"] = bounds_of(given, clipped=private["privacy"].clip is not None)
+        arguments["bounds"] = public_bounds(dataset, space, given, clipped=private["privacy"].clip is not None)
     return arguments
 
 
@@ -247,30 +224,4 @@ def _require_generator(given: Any, kind: str) -> None:
         raise ExperimentError(
             f"`generator` of model {kind!r} is {given!r}, expected a kind and options, such as "
             "{kind: conditional-gaussian, options: {smoothing: 1.0}}"
-        )
-
-
-def _require_complete(kind: ModelKind, arguments: Mapping[str, Any], key: str) -> None:
-    lacking = [f"{key}.{name}" for name in kind.required if name not in arguments]
-    if lacking:
-        verb = "is" if len(lacking) == 1 else "are"
-        raise ExperimentError(
-            f"model {kind.name!r} needs {' and '.join(lacking)}, which {verb} not set; see docs/reference/models.md "
-            "for the "
-            "options of each kind"
-        )
-
-
-def _require_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) -> None:
-    """Raises an error unless the model option `variables` is a list of variables that the data set has.
-
-    If `labelled` is true, the list must include the class label.
-    """
-    if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
-        raise ExperimentError(f"`variables` of model {kind!r} is {names!r}, expected a list of names of variables")
-    for name in names:
-        require_name(f"variable of data set {dataset.name!r},", name, dataset.batch.space.names)
-    if labelled and dataset.label not in names:
-        raise ExperimentError(
-            f"model {kind!r} has `label: true`, but its `variables` are {', '.join(names)}; add {dataset.label} to them"
         )

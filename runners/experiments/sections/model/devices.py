@@ -73,22 +73,11 @@ def idle_gpu_notes(devices: set[str]) -> list[str]:
         return []
     from .....agents.models.neural.devices import unsupported_gpus, usable_gpus
 
-    if count := unsupported_gpus():
-        return [f"{_idle(count, count)}, because torch was built without CUDA; install a CUDA build of torch"]
-    count = usable_gpus()
+    if unsupported_gpus():
+        return ["the GPUs of this machine stay idle, because torch was built without CUDA; install a CUDA build"]
     used = {device.partition(":")[2] or "0" for device in devices if device == "auto" or device.startswith("cuda")}
-    if count and not used:
-        return [f"{_idle(count, count)}, because the device is {min(devices)}; set model.options.device=cuda"]
-    if len(used) < count:
-        free = min(k for k in range(count) if str(k) not in used)
-        return [f"{_idle(count - len(used), count)}; set model.players.NAME.options.device=cuda:{free} for a player"]
-    return []
-
-
-def _idle(idle: int, count: int) -> str:
-    if count == 1:
-        return "the GPU of this machine stays idle"
-    return f"{idle} of the {count} GPUs of this machine stay{'s' * (idle == 1)} idle"
+    idle = [f"cuda:{k}" for k in range(usable_gpus()) if str(k) not in used]
+    return [f"the GPU {idle[0]} stays idle; name it in a model's option `device`"] if idle else []
 
 
 def _absent(devices: Iterable[str]) -> list[str]:

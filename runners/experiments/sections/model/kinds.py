@@ -97,15 +97,7 @@ class ModelKind:
     @property
     def has_label_switch(self) -> bool:
         """Whether the option `label` turns the class label on and off, instead of naming it."""
-        if self.declared:
-            return "label" in self.parameters and isinstance(self.parameters["label"].default, bool)
-        label = self._own_parameters.get("label")
-        return label is not None and label.kind is label.KEYWORD_ONLY
-
-    @property
-    def label_is_inferred(self) -> bool:
-        """Whether the model gets the label only because of the methods that it defines."""
-        return self.tags.label and self.tags is not declared_tags(self.model) and not self.has_label_switch
+        return "label" in self.parameters and isinstance(self.parameters["label"].default, bool)
 
     def takes(self, argument: str) -> bool:
         """Returns whether `build` accepts a keyword argument."""

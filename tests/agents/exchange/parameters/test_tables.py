@@ -69,5 +69,5 @@ def test_the_server_counts_labelled_rows_also_if_the_driver_has_only_summaries(f
 
 
 def test_a_summary_for_the_game_has_no_moments_and_an_exchange_says_so():
-    with pytest.warns(UserWarning, match="the summary of player 0 does not describe its labelled rows"):
+    with pytest.raises(ValueError, match="the summary of player 0 does not describe its labelled rows"):
         blueprints(with_exchange(lean(sites(None)), "fedavg"), 0)

@@ -63,7 +63,6 @@ def test_the_network_sees_the_chosen_size_and_loads_quietly(name, tmp_path, log)
     assert shape_seen_by(encoder(tmp_path, None)) == (2, 3, 224, 224)
     assert encoder(tmp_path, 64).version != encoder(tmp_path, None).version
     assert "UNEXPECTED" not in log.text
-    assert "lacks the weights" not in log.text
 
 
 def test_an_unsuitable_size_is_refused(tmp_path):
@@ -79,8 +78,8 @@ def test_missing_and_unfit_weights_are_reported(tmp_path, log):
     file = tmp_path / "model.safetensors"
     weights = {name: tensor.clone() for name, tensor in load_file(file).items() if name != "vit.layernorm.bias"}
     save_file(weights, file)
-    load_backbone(str(tmp_path))
-    assert "lacks the weights layernorm.bias, which are initialised at random" in log.text
+    with pytest.raises(ValueError, match=r"lacks the weights layernorm\.bias"):
+        load_backbone(str(tmp_path))
     save_file(weights | {"vit.layernorm.bias": torch.zeros(3)}, file)
     with pytest.raises(RuntimeError):
         load_backbone(str(tmp_path))

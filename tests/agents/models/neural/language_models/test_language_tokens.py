@@ -23,8 +23,8 @@ def saved_model(folder, pieces=None):
     pieces.train_from_iterator(TEXTS, 280, show_progress=False, special_tokens=["</s>", "<unk>"])
     backend = tokenizers.Tokenizer.from_str(pieces.to_str())
     tokenizer = transformers.PreTrainedTokenizerFast(tokenizer_object=backend, eos_token="</s>", unk_token="<unk>")
-    tokenizer.save_pretrained(folder)
-    LanguageModel(over(24), model=GPT, tokenizer=folder).save(folder)
+    tokenizer.save_pretrained(f"{folder}-tokenizer")
+    LanguageModel(over(24), model=GPT, tokenizer=f"{folder}-tokenizer").save(folder)
     return tokenizer
 
 
@@ -74,6 +74,17 @@ def test_a_saved_model_gives_the_same_scores(has_tokenizer, lora, tmp_path):
     rows = batch_of(TEXTS[:4])
     loaded = LanguageModel(over(24), model=tmp_path / "saved")
     np.testing.assert_allclose(loaded.log_density(rows), model.log_density(rows), rtol=1e-5)
+
+
+def test_saving_replaces_only_its_own_files(tmp_path):
+    model = LanguageModel(over(24), model=GPT)
+    for _ in range(2):
+        model.save(tmp_path)
+    (tmp_path / "config.json").write_text("mine")
+    before = {file: file.read_bytes() for file in tmp_path.iterdir()}
+    with pytest.raises(ValueError, match=r"config\.json exists already"):
+        model.save(tmp_path)
+    assert {file: file.read_bytes() for file in tmp_path.iterdir()} == before
 
 
 def test_a_folder_without_its_tokenizer_is_refused(tmp_path):

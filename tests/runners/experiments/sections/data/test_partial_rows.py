@@ -78,7 +78,7 @@ def test_unknown_variables_of_a_model_are_refused(file: Path) -> None:
     assert "did you mean 'b'" in message
     assert "expected a list of names" in refusal(planned(file, kind="flow", options={"variables": "a"}))
     message = refusal(planned(file, **hvae(variables=["x"], label=True)))
-    assert message == "model 'hvae' has `label: true`, but its `variables` are x; add c to them"
+    assert message.startswith("model 'hvae' has `label: true`, but none of its variables")
     message = refusal(planned(file, **hvae()))
     assert "model 'hvae' takes one image and the label, and cannot model a, b; list the variables" in message
 

@@ -104,12 +104,6 @@ class Classifies(Undeclared):
         return np.full((len(batch), 2), 0.5)
 
 
-class Clusters(Classifies):
-    def __init__(self, space):
-        (self.variable,) = space
-        self.space = space
-
-
 def factory(space, **options):
     return agents.LowRankMixtureModel(space, **options)
 
@@ -197,11 +191,6 @@ def test_the_suggested_private_kinds_are_those_that_declare_it():
 @pytest.mark.parametrize("model", [Empty, Declared, Classifies, factory, Undeclared])
 def test_a_model_gets_the_label_if_it_declares_or_uses_it(model, experiment):
     assert ("label" in build_game(experiment(model)).specs[0].variables) == (model is not Undeclared)
-
-
-def test_an_undeclared_model_that_rejects_the_label_is_refused(experiment):
-    with pytest.raises(ValueError, match="does not get the label, because its constructor rejects it"):
-        build_game(experiment(Clusters))
 
 
 @pytest.mark.parametrize("model", [OwnConstructor, OwnRows])

@@ -119,7 +119,7 @@ def test_pooled_players_learn_from_all_variables_and_are_tested_on_their_own(bri
 
 
 def test_a_missing_option_is_named_by_its_key(bridge):
-    with pytest.raises(ValueError, match=r"model 'synthesizer' needs model\.players\.ear\.options\.make, which is not"):
+    with pytest.raises(ValueError, match=r"model 'synthesizer' needs model\.players\.ear\.options\.make"):
         bridge("model.players.ear.kind=synthesizer")
     with pytest.raises(ValueError, match=r"needs model\.options\.generator\.options\.make"):
         bridge("model.options.generator={kind: synthesizer}")

@@ -16,9 +16,8 @@ from ...streams import PURPOSES, keyed_stream
 from ..contents import require_accepted
 from ..interface import Participant
 from ..plan import ExchangePlan
-from .formats import EightBits, FullPrecision, VectorFormat
+from .formats import EightBits, FullPrecision, VectorFormat, number_in, payload_space
 from .learners import Learner
-from .payload import number_in, payload_space
 
 _HUGE = 1e30
 """If a value is this large before a merge, an overflow is not the method's fault."""

@@ -13,10 +13,10 @@ from ...estimation.moments import Classes, noisy_classes, noisy_moments, rows_pe
 from ...estimation.sums import share_for
 from ...protocol import Array
 from ...sampling import classes_or
-from ..columns import Indices
+from ..columns import Columns, Indices, Scale
+from ..component import Component
 from ..mixture import ANY_CLASS, Mixture
 from .class_gaussians import class_gaussians
-from .cluster_mixture import cluster_mixture
 from .clusters import Cluster, private_clusters
 from .coordinates import Coordinates
 from .domain import Domain
@@ -35,6 +35,10 @@ _IMAGE_VALUES = 256
 
 _CLUSTER_ROWS, FEWEST_CLUSTERED = 90.0, 600.0
 """Classes get clusters from `_CLUSTER_ROWS` × σ√d rows on, and never below `FEWEST_CLUSTERED` × σ rows."""
+
+
+_INDEPENDENT = 0.15
+"""The fraction of a pixel's unexplained variance that is drawn independently. The rest follows its factors."""
 
 
 def released_mixture(
@@ -188,3 +192,45 @@ def _present(x: Array, rows: int, domain: Domain, queries: Queries, share: float
     gaps, least = queries.total(lacking, bound, share), _SIGNIFICANT * bound * queries.deviation(share)
     present = np.where(gaps < least, 1.0, np.where(rows - gaps < max(least, 1.5), 0.0, 1 - gaps / rows))
     return present if present.any() else np.ones(len(present))
+
+
+def cluster_mixture(clusters: Sequence[tuple[int, Cluster]], domain: Domain) -> Mixture:
+    """Converts labelled clusters to a mixture, whose columns are standardised by the noisy moments."""
+    clusters = [(label, _feasible(cluster, domain)) for label, cluster in clusters]
+    weights, means = np.array([c.rows for _, c in clusters]), np.stack([c.mean for _, c in clusters])
+    centre = np.average(means, axis=0, weights=weights)
+    variance = np.average([c.variances + (c.mean - centre) ** 2 for _, c in clusters], axis=0, weights=weights)
+    centres, spreads = [centre[at].mean() for _, at in domain], [np.sqrt(variance[at].mean()) for _, at in domain]
+    scales = tuple(
+        Scale(one.centre + one.width * float(middle), one.width * float(spread), one.levels())
+        for one, middle, spread in zip(domain.ranges, centres, spreads, strict=True)
+    )
+    columns = Columns(tuple(one.variable for one in domain.ranges), scales)
+    centre, spread = domain.by_column(centres), domain.by_column(spreads)
+    limit = domain.by_column([0.5 if one.bounded else np.inf for one in domain.ranges])
+    components = []
+    for label, (rows, mean, factors, variances, _) in clusters:
+        residual = (variances - (factors**2).sum(axis=0)).clip(min=0) / spread**2
+        whole = Component.of_gaussian(label, rows, rows, (mean - centre) / spread, factors / spread, residual, columns)
+        components.append(whole.within((-limit - centre) / spread, (limit - centre) / spread, columns))
+    return Mixture(columns, tuple(components), known={})
+
+
+def _feasible(cluster: Cluster, domain: Domain) -> Cluster:
+    """Returns the cluster with moments that values within the bounds can have."""
+    mean, variances, factors = cluster.mean.copy(), cluster.variances.copy(), cluster.factors.copy()
+    for one, at in domain:
+        variances[at] = variances[at].clip(min=max(1e-4 * variances[at].mean(), 1e-12))
+        if one.bounded:
+            # Noise would turn a black background grey, because only its positive half survives the bounds.
+            room = (0.5 - np.abs(mean[at])).clip(min=0)
+            if one.is_image:
+                room = np.minimum(room, 2 * (room - min(cluster.noise, 0.05)).clip(min=0))
+            mean[at], largest = np.sign(mean[at]) * (0.5 - room), room * (1 - room) + 1e-12
+            variances[at] = largest if one.variable.kind == "binary" else np.minimum(variances[at], largest)
+        explained = (factors[:, at] ** 2).sum(axis=0)
+        wanted = np.minimum(explained, variances[at])
+        if one.is_image:
+            wanted += (1 - _INDEPENDENT) * (variances[at] - wanted)
+        factors[:, at] *= np.sqrt(wanted / explained.clip(min=1e-30))
+    return cluster._replace(mean=mean, factors=factors, variances=variances)

@@ -28,9 +28,8 @@ from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract
 from .loss_history import LossHistory
-from .rows import RowArray
+from .rows import RowArray, TokenArray
 from .schedule import Schedule
-from .tokens import TokenArray
 
 _CHUNK = 500
 """The largest number of rows that one call of `sample` is asked for."""

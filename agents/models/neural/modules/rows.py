@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....games import Batch, Space, Variable
-from .....games.variables.variable import with_integers
+from .....games.variables.variable import is_text, with_integers
 from .....topology._support.ignored import warn_caller
 from ...encoding import (
     Encoding,
@@ -22,6 +22,7 @@ from ...encoding import (
     standardising,
 )
 from ...protocol import Array, State, UnsuitableDataError
+from .contract import ContractError
 from .ranges import ArrayRange, Bulk, fitted_range
 
 _MOST_CLIPPED = 0.2
@@ -168,3 +169,49 @@ class RowArray:
 
     def _clipped(self, values: NDArray[Any]) -> NDArray[Any]:
         return values.clip(0, 1) if self._is_image else values
+
+
+@final
+class TokenArray:
+    """Stands in for `RowArray` if a module asks for tokens. They are the values of the rows, and have no scale.
+
+    The tokens of a text are its UTF-8 bytes, padded with 0. A generated text ends at its first 0.
+
+    Attributes:
+        shape: the shape of one row, `(length,)`.
+        vocab_size: the number of different tokens.
+
+    Raises:
+        ContractError: the variables beside the label are not one sequence of categories.
+    """
+
+    def __init__(self, space: Space, label: str | None) -> None:
+        variables = [v for v in space if v.name != label]
+        if [(v.kind, len(v.shape)) for v in variables] != [("categorical", 1)]:
+            raise ContractError(
+                "a module with the parameter vocab_size needs texts, or one array (n, length) of integers from 0 on, "
+                f"but the data has {space}; give vocab_size as an option to get floats"
+            )
+        self._space = space
+        (self._variable,) = variables
+        self.shape = self._variable.shape
+        self.vocab_size = self._variable.categories or 0
+
+    def encode(self, rows: Batch, *for_scale: object) -> NDArray[Any]:
+        """Returns the tokens, `[n, length]`."""
+        return rows[self._variable.name]
+
+    fit = encode_if_near = encode
+
+    def decode(self, samples: NDArray[Any], labels: dict[str, Any]) -> Batch:
+        """Returns the rows of generated tokens. The batch rejects values that are no tokens."""
+        if is_text(self._variable):
+            samples = samples * (samples != 0).cumprod(axis=1)
+        return self._space.batch({**labels, self._variable.name: samples})
+
+    def state(self) -> State:
+        """Returns an empty state."""
+        return {}
+
+    def load(self, state: State) -> None:
+        """Does nothing, because there is no scale."""

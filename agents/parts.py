@@ -149,10 +149,8 @@ def require_parts(game: Game) -> None:
         require_exchange(game)
 
 
-def unused_settings(game: Game) -> dict[str, str | None]:
-    """Returns the warnings of `review_personal_settings` by key."""
-    if not has_personal(game):
-        return {}
-    from .exchange.unused_settings import review_personal_settings
+def unused_settings(game: Game) -> dict[str, str]:
+    """Returns the reason for each setting that the exchange of a game leaves without effect, by its key."""
+    from .exchange.unused_settings import unused_in_exchange
 
-    return review_personal_settings(game)
+    return unused_in_exchange(game)

@@ -4,13 +4,12 @@ Engines, exchange methods and predictors each declare a `Support`. A feature tha
 so a new feature is refused everywhere until a part declares it. Every field of `Gossip` is a feature of its own.
 """
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
-from dataclasses import dataclass, field, fields
+from collections.abc import Callable, Collection, Hashable, Iterable
+from dataclasses import dataclass, fields
 from typing import Literal
 
 from .game import Game
 from .gossip import Gossip
-from .personal import is_continual
 from .player_spec import PlayerSpec
 
 
@@ -19,18 +18,14 @@ class Feature:
     """Something that a run can use, and that a part may not support.
 
     Arguments:
-        name: the name in declarations. Unless `keys` is given, it is the experiment key that turns the feature on.
+        name: the name in declarations, which is usually the experiment key that turns the feature on.
         title: a short description for messages and the manual.
         used: a function that returns true if a player uses the feature; None if no single player does.
-        keys: the experiment keys that turn the feature on, each as `key` or `key=value`, separated by spaces.
-        removable: whether a run remains valid if the feature's keys are reset to their defaults.
     """
 
     name: str
     title: str
     used: Callable[[PlayerSpec], object] | None = None
-    keys: str | None = None
-    removable: bool = True
 
 
 def _gossip_feature(name: str) -> Feature:
@@ -43,8 +38,8 @@ FEATURES: dict[str, Feature] = {
     for feature in (
         *(_gossip_feature(one.name) for one in fields(Gossip)),
         Feature("gossip.memory", "gossip.memory", lambda spec: spec.gossip.keeps.window != 1),
-        Feature("rounding", "a gossip.encoding that rounds values", lambda spec: spec.rounded, keys=""),
-        Feature("model.kind", "a black-box model", lambda spec: spec.model is not None, removable=False),
+        Feature("rounding", "a gossip.encoding that rounds values", lambda spec: spec.rounded),
+        Feature("model.kind", "a black-box model", lambda spec: spec.model is not None),
         Feature("model.personal", "a personal model", lambda spec: spec.personal is not None),
         Feature("play.exchange", "an exchange of parameters", lambda spec: spec.exchange is not None),
         Feature("data.stream", "a stream of new rows", lambda spec: spec.stream is not None),
@@ -58,21 +53,6 @@ FEATURES: dict[str, Feature] = {
     )
 }
 """The features of players, by name."""
-
-PERSONAL_CURVE = Feature(
-    "model.personal.curve", "model.personal.curve", lambda spec: spec.personal is not None and spec.personal.curve
-)
-CONTINUAL_TRAINING = Feature("model.personal.training", "continual training", lambda spec: is_continual(spec.personal))
-"""Two options of `model.personal`, which need no declaration of their own."""
-
-
-def features_of(game: Game, among: Iterable[str] = FEATURES) -> dict[str, Hashable]:
-    """Returns the names of the features that a game uses, each with the first player that uses it.
-
-    Only the features named in `among` are tested.
-    """
-    wanted = set(among)
-    return first_users(game, (feature for name, feature in FEATURES.items() if name in wanted))
 
 
 def first_users(game: Game, features: Iterable[Feature]) -> dict[str, Hashable]:
@@ -88,15 +68,6 @@ def first_users(game: Game, features: Iterable[Feature]) -> dict[str, Hashable]:
     return found
 
 
-def pair(name: str, first: Feature, second: Feature, title: str) -> Feature:
-    """Returns the combination of two features in one player, which a part may refuse although it supports each."""
-    uses_first = first.used
-    uses_second = second.used
-    if uses_first is None or uses_second is None:
-        raise ValueError(f"the pair {name!r} has a feature that no single player uses, expected features of players")
-    return Feature(name, title, lambda spec: uses_first(spec) and uses_second(spec), keys="")
-
-
 @dataclass(frozen=True)
 class Support:
     """The features that a part supports. All other features are refused, unless they are listed as ignored.
@@ -104,18 +75,18 @@ class Support:
     Arguments:
         part: the name of the part in messages, such as `the runner 'fleet'`.
         features: the names of the supported features.
-        ignored: the features that have no effect, each with the reason, which may be empty. A run refuses them like
-            any other, but a study accepts them if another of its trials uses them.
+        ignored: the features that have no effect, unless they are supported. A run refuses them like any other, but a
+            study accepts them if another of its trials uses them.
         error: the exception that a refusal raises.
 
-    >>> support = Support("the formula", {"gossip.fresh"}, ignored={"gossip.encoding": ""})
+    >>> support = Support("the formula", {"gossip.fresh"}, ignored={"gossip.encoding"})
     >>> [support.status(name) for name in ("gossip.fresh", "gossip.encoding", "defence")]
     ['supported', 'ignored', 'refused']
     """
 
     part: str
     features: Collection[str]
-    ignored: Mapping[str, str] = field(default_factory=dict)
+    ignored: Collection[str] = ()
     error: type[ValueError] = ValueError
 
     def status(self, feature: str) -> Literal["supported", "ignored", "refused"]:
@@ -126,4 +97,4 @@ class Support:
 
     def lacks(self, game: Game) -> dict[str, Hashable]:
         """Returns the features of a game that the part does not support, each with the first player that uses it."""
-        return features_of(game, (name for name in FEATURES if name not in self.features))
+        return first_users(game, (one for name, one in FEATURES.items() if name not in self.features))

@@ -6,7 +6,6 @@ the steps that the run has stored as its requests. Callers differ only in how th
 
 import contextlib
 from collections.abc import Collection, Mapping
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -21,9 +20,8 @@ from .experiments.experiment import Experiment
 from .experiments.files.code_record import code_identities, record_code
 from .experiments.files.loading import load_experiment
 from .experiments.files.python_values import Settings
-from .experiments.parallel.choice import with_chosen_engine, with_parallel_advice
-from .experiments.parallel.division import Machine
 from .experiments.prepare import Prepared, prepare, reading
+from .experiments.processes import Machine, with_chosen_engine
 from .experiments.sections.data.task import target_notice
 from .experiments.without_budget import has_comparable_scores
 from .runs.driver_scores import require_pooling
@@ -33,9 +31,6 @@ from .runs.run import Run
 from .runs.session import Session, new_run
 from .runs.trackers import require_observers
 from .storage.paths import RunPath, run_path
-
-_SPREADING_STEP = "model.step.size=0.1"
-"""The default of a family whose exchanged parameters must cross several edges."""
 
 
 def run_experiment(
@@ -108,18 +103,11 @@ def start_run(
     require_play(experiment)
     require_effect(review_settings(experiment))  # These need no data, which may take long to read.
     ready = prepare_run(stack, experiment, out)
-    if ready.review.get("model.step") and experiment.model.family and "step" not in experiment.model.model_fields_set:
-        experiment = load_experiment(experiment, [_SPREADING_STEP])
-        ready = prepare_run(stack, experiment, out)
-        note = f"derived {_SPREADING_STEP}, because a step size of 1 would stop the parameters after one hop"
-        ready = replace(ready, timing_notes=(note, *ready.timing_notes))
     require_effect_in_run(experiment, ready.review)
     # A run at a URL is not moved to Ray, because the actors may have no access to its storage.
     if draft and draft.leaves_engine_open and isinstance(run_path(out or "runs"), Path):
         ready, keys = with_chosen_engine(ready, Machine.here())
         draft = draft.with_keys(keys)
-    else:
-        ready = with_parallel_advice(ready, Machine.here())
 
     requests = {*map(Request, experiment.after_play), *added}
     if Request.POOLED in requests:

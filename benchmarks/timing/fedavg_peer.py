@@ -41,7 +41,7 @@ from nashgossip.agents.models.neural.classification.cnn import cnn
 from nashgossip.agents.models.neural.classification.predictor import TorchClassifier
 from nashgossip.games import Batch
 from nashgossip.runners import load_experiment
-from nashgossip.runners.experiments.measurements import build_measurements
+from nashgossip.runners.experiments.evaluation import build_measurements
 from nashgossip.runners.experiments.prepare import prepare
 
 SHAPE, CLASSES = (1, 28, 28), 10

@@ -4,8 +4,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from nashgossip.games.game_features import Feature
-from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, PAIRS, RUN_FEATURES, SIMULATED_RAY_SUPPORT
-from nashgossip.runners.engines.compatibility import Setup
+from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, RUN_FEATURES, SIMULATED_RAY_SUPPORT
+from nashgossip.runners.engines.usage import Setup
+from nashgossip.runners.experiments.capabilities import ARRAY_KEYS
 
 PAGE = Path(__file__).resolve().parents[1] / "reference" / "capabilities.md"
 
@@ -24,7 +25,7 @@ nashgossip run ring --set network.loss=0.1 --runner virtual    # plays
 
 ## How to read the table
 
-Find the row of your setting, and look in it for these three parts of your run:
+Find the row of your setting, and look in it for these two parts of your run:
 
 - **The [engine](../explanation/engines.md)** (`play.runner`) is `rounds`, `virtual`, `ray` or `fleet`. A word in \
 parentheses limits an entry to that `play.mode`. `ray` plays in [real or simulated \
@@ -32,16 +33,15 @@ time](../explanation/engines.md#real-and-simulated-time), and by default chooses
 - **The [exchange](methods.md)** (`play.exchange`) determines what players send. The default, `data`, sends generated \
 rows and supports every feature. Entries for `d-psgd` also apply to `gossip-learning`, `pairwise`, `push-sum` and \
 `relay-sgd`. Entries for `relay` also apply to `flooding`.
-- **The graph** matters only if it is an [array graph](../explanation/engines.md#the-vectorised-engine-fleet), a \
-compact form for very large games. The table calls these "arrays".
 
-If one of the three is under *refused by* or *unused by*, the run does not start. A study accepts an unused setting if \
+If one of the two is under *refused by* or *unused by*, the run does not start. A study accepts an unused setting if \
 another of its trials uses it.
 
 These requirements are not in the table:
 
 - `fleet` needs the same exponential family for all players.
-- Array graphs need `fleet`, and `model.start=common` needs an array graph.
+- [Array graphs](../explanation/engines.md#the-vectorised-engine-fleet) need `fleet`, and \
+`model.start=common` needs an array graph.
 - An exchange of parameters needs models that expose their parameters.
 - `fedavg` needs synchronous play, and `relay-sgd` needs a fixed graph.
 
@@ -54,23 +54,27 @@ _BEST_FIRST = ["supported", "ignored", "refused"]
 def page() -> str:
     """Returns the text of the page."""
     engines = _engines()
-    others = {f"`{name}`": {"exchange": name} for name in ("d-psgd", "parameters", "fedavg", "relay")}
-    others["arrays"] = {"graph": "arrays"}
+    others = {
+        f"`{name}`": {"exchange": name, "has_server": name == "fedavg"}
+        for name in ("d-psgd", "parameters", "fedavg", "relay")
+    }
     setups = [setup for modes in engines.values() for setup in modes]
     rows = [["feature", "refused by", "unused by"]]
     for feature in RUN_FEATURES.values():
-        if feature.name not in ("arrays", "model.start=common", "no parameters", *PAIRS):
+        if feature.name not in ("arrays", "no parameters"):
             entries: dict[str, str] = {}
             for engine, modes in engines.items():
-                entries |= _by_mode(feature, engine, modes)
+                if feature.name not in ARRAY_KEYS or engine == "`fleet`":
+                    entries |= _by_mode(feature, engine, modes)
             for name, part in others.items():
-                entries[name] = _best(feature, [replace(one, **part) for one in setups])
+                if feature.name not in ARRAY_KEYS:
+                    entries[name] = _best(feature, [replace(one, **part) for one in setups])
             refusing = [name for name, entry in entries.items() if entry == "refused"]
             ignoring = [name for name, entry in entries.items() if entry == "ignored"]
             if refusing or ignoring:
                 rows.append([_title(feature), ", ".join(refusing), ", ".join(ignoring)])
     lines = [f"| {' | '.join(row)} |" for row in rows]
-    return "\n".join([INTRODUCTION, lines[0], "|---" * len(rows[0]) + "|", *lines[1:], "", *_conflicts(engines), ""])
+    return "\n".join([INTRODUCTION, lines[0], "|---" * len(rows[0]) + "|", *lines[1:], ""])
 
 
 def _engines() -> dict[str, list[Setup]]:
@@ -83,17 +87,9 @@ def _engines() -> dict[str, list[Setup]]:
     return dict(sorted(engines.items()))
 
 
-def _conflicts(engines: dict[str, list[Setup]]) -> list[str]:
-    lines = ["An engine may support two features, but not both in one player:", ""]
-    for name, pair in PAIRS.items():
-        for engine, setups in engines.items():
-            if any(setup.obstacle(name) for setup in setups):
-                lines.append(f"- {engine} refuses {pair.title}.")
-    return lines
-
-
 def _title(feature: Feature) -> str:
-    keys = (feature.name if feature.keys is None else feature.keys).replace("=recurring", "").split()
+    own = feature.name.replace("=recurring", "")
+    keys = ARRAY_KEYS.get(own, "" if " " in own or own == "rounding" else own).split()
     listed = ", ".join(f"`{key}`" for key in keys)
     return listed if feature.title == feature.name else feature.title + (f" ({listed})" if keys else "")
 

@@ -11,9 +11,9 @@ from ...agents.models.seeding import draw_seed
 from ...agents.streams import keyed_stream
 from ...games import Game, GameError
 from ..engines.published import PublishedBatch, PublishedBatches
+from ..experiments.building import build_engine
 from ..experiments.engine_settings import in_one_process
 from ..experiments.experiment import Experiment
-from ..experiments.prepare import prepare
 from ..experiments.sections.privacy.budgets import with_new_noise
 from .gaps import MaskedRows
 from .groups import numbered
@@ -116,7 +116,7 @@ def _play_shadow(
             specs[player], data=chosen[0] if len(chosen) == 1 else chosen, holdout=None, holdout_with_gaps=()
         )
     game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
-    engine = prepare(experiment, game=game, examined=False).engine
+    engine = build_engine(experiment, game)
     if experiment.audit.batches:
         kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
         engine = engine.with_options(every=settings.moves).with_outputs(kept)

@@ -133,8 +133,7 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     source, out = options.get("claim") or options["source"], options["out"]
     if names_study_data(source):
         raise StudyError(f"{source} is data, but a job needs a study file; `nashgossip study` writes one for it")
-    with reporting_all_problems(source):
-        written = load_study(source, settings)
+    written = load_study(source, settings)
     with reporting_all_problems(source, written):
         file, (search, _) = written.whole(), study_search(source, written, None)
         base = file.base() | {SEARCH: vars(search)}

@@ -23,7 +23,7 @@ from ..convergence.forecast.simulating import NoForecastError
 from ..convergence.graph_summary import array_figures, graph_figures
 from ..convergence.reference.long_run import LONG_RUN_NOTES
 from ..convergence.reference.prediction import predict_as_played, reference_of
-from ..experiments.conditions import require_effect, require_game, review_settings
+from ..experiments.conditions import require_effect, require_effect_in_run, require_game, review_settings
 from ..experiments.data_view import data_lines
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.drafting.file_kinds import names_data
@@ -94,6 +94,8 @@ def describe_topology(
                 require_effect(review_settings(experiment))
             with reading(experiment) as reader:
                 ready = prepare(experiment, reader, examined=False)
+                if not run_path(source).is_dir():
+                    require_effect_in_run(experiment, ready.review)
                 on_data = data_lines(ready.game, ready.notes, f"nashgossip data {shlex.quote(source)}")
                 for note in (*on_data, *ready.derived.notes()):
                     term.say(note)

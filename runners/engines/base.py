@@ -16,7 +16,7 @@ from .functions import unchecked
 from .measurements import Measurements
 from .observation import Observation
 from .published import PublishedBatches
-from .usage import Usage
+from .usage import Usage, usage_of
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -213,6 +213,9 @@ class BuiltInEngine(BaseEngine):
         return unchecked(self.traits.name)(
             game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states, **self.options
         )
+
+    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
+        return usage_of(self.traits.name, game, measurements=measurements, **self.options)
 
     @property
     def options(self) -> dict[str, Any]:

@@ -11,12 +11,11 @@ from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits
 from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations
-from .compatibility import Setup
 from .fleet.simulation import fleet
 from .measurements import Measurements
 from .observation import Engine, Observation
 from .published import PublishedBatches
-from .usage import Usage
+from .usage import Setup, Usage
 
 
 @final
@@ -77,7 +76,7 @@ class UserEngine(BaseEngine):
     def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
         """Refuses personal models, which only the built-in engines train, and leaves other games to the function."""
         if isinstance(game, Game) and has_personal(game):
-            return Usage.of(Setup(self.name), game)
+            return Usage(Setup(self.name), game)
         return Usage(Setup(self.name))
 
     def played_schedule(self, game: Game) -> Schedule:

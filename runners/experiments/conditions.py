@@ -6,18 +6,17 @@ A conflict that depends on the data, the graph or a single player is checked by 
 from collections.abc import Iterator, Mapping
 from typing import Any, TypeAlias
 
-from ...agents.exchange.unused_settings import review_personal_settings
 from ...games import FleetGame, Game, Gossip
-from ...games.checks.spreading import one_hop_problem
 from ...games.data.sets.registry import DATA_SETS
 from ...games.data.spec import OWN_FILES
+from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import unused_sampling
 from ...topology import require_name
 from ...topology._support.ignored import warn_ignored
 from ...topology._support.values.mappings import without
 from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
-from .capabilities import require_buildable, require_capabilities, review_capabilities
+from .capabilities import usage_in
 from .experiment import Experiment, ExperimentError, left_out
 from .sections.network.coverage import review_times
 from .sections.network.timeline import Timeline
@@ -32,16 +31,17 @@ It maps the dotted key of each checked non-default setting to the reason why it 
 
 _TIMETABLES = ("network.events", "network.events_file", "network.partitions", "changes.files")
 
-_OF_GAMES = ("gossip.sampling", *_TIMETABLES)
-"""The keys that `review_for_game` checks, although they declare no `NoEffectInGame`."""
-
 
 def require_game(experiment: Experiment) -> None:
     """Raises `ExperimentError` if the settings that define the game of an experiment conflict."""
     if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
         require_name("data source", experiment.data.source, ["synthetic", "mixed", *OWN_FILES, *DATA_SETS])
     _refuse(experiment, "game")
-    require_buildable(experiment)
+    has_arrays = experiment.topology.generator in ARRAY_GRAPHS
+    if experiment.model.start == "common" and not has_arrays:
+        raise ExperimentError("model.start is 'common', which needs a graph of arrays; leave it out")
+    if has_arrays or experiment.data.where == "players":  # The engine then decides how the game is built.
+        require_play(experiment)
 
 
 def require_effect(*reviews: Review) -> None:
@@ -67,11 +67,14 @@ def require_budgets(experiment: Experiment) -> None:
 
 
 def require_play(experiment: Experiment, game: Game | FleetGame | None = None) -> None:
-    """Raises `ExperimentError` for settings that the engine of an experiment does not support or would ignore.
+    """Raises `ExperimentError` for settings that the engine or the exchange of an experiment does not support.
 
-    The few features that depend on the data are checked only if the `game` is given.
+    The features that depend on the data are checked only if the `game` is given.
     """
-    require_capabilities(experiment, game)
+    try:
+        usage_in(experiment, game).require_support()
+    except ValueError as error:
+        raise ExperimentError(str(error)) from None
     _refuse(experiment, "play")
 
 
@@ -82,7 +85,7 @@ def review_settings(experiment: Experiment) -> Review:
     >>> review_settings(load_experiment("ring", ["audit.stride=2"]))
     {'audit.stride': 'audit.stride has no effect: no batches are kept; set audit.batches=20, or leave it out'}
     """
-    parts = review_capabilities(experiment)
+    parts = usage_in(experiment).review()
     return parts | _review(experiment, NoEffect) | ignored_in(parts)
 
 
@@ -104,23 +107,14 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
     """Finds the settings of an experiment that have no effect on the given game and timeline."""
     if not isinstance(game, Game):
         return {}
-    review = _review(experiment, NoEffectInGame, game) | review_capabilities(experiment, game)
+    # A study accepts the settings of a personal model if the exchange of another trial uses them.
+    personal = experiment.model.personal
+    names = [*given(personal).keys() - {"kind", "options"}, *(f"options.{name}" for name in personal.options)]
+    review: Review = dict.fromkeys(f"model.personal.{name}" for name in names)
+    review |= usage_in(experiment, game).review() | _review(experiment, NoEffectInGame, game)
     if experiment.gossip.sampling == "stratified" and game.exchange is None:
         review["gossip.sampling"] = unused_sampling(game)
-    if problem := one_hop_problem(game):  # It is never mapped to None, so that a study reports it for any trial.
-        review["model.step"] = problem
-    return review | review_personal_settings(game) | review_times(experiment, timeline)
-
-
-def keys_of_games(experiment: Experiment) -> set[str]:
-    """Returns the keys that an experiment sets, and whose effect only `review_for_game` can decide."""
-    keys = set()
-    for prefix, name, _, declared in _settings(experiment, keys_of(Experiment), ""):
-        if prefix + name in _OF_GAMES or any(isinstance(one, NoEffectInGame) for one in declared.conditions):
-            keys.add(prefix + name)
-    personal = experiment.model.personal
-    keys |= {f"model.personal.{name}" for name in given(personal).keys() - {"kind", "options", "sample"}}
-    return keys | {f"model.personal.options.{name}" for name in personal.options}
+    return review | review_times(experiment, timeline)
 
 
 def ignored_in(*reviews: Review) -> dict[str, str]:

@@ -13,12 +13,11 @@ from .default_models import default_kind, exchange_of, with_table_models
 from .files.inputs import Inputs
 from .files.quantities import without_units
 from .left_out import DEFAULT_KIND, LeftOut, says_auto, without_default
+from .sections.adversaries import ConductSection, DefenceSection, VerifierSection
 from .sections.audit.keys import AuditSection
 from .sections.changes.keys import ChangesSection
 from .sections.cluster import ClusterSection
-from .sections.conduct import ConductSection
 from .sections.data.keys import DataSection
-from .sections.defence import DefenceSection
 from .sections.gossip import GOSSIP_KEYS
 from .sections.model.keys import ModelSection
 from .sections.network.keys import NetworkSection
@@ -28,7 +27,6 @@ from .sections.privacy.keys import PrivacySection
 from .sections.section import ExperimentError as ExperimentError
 from .sections.section import Section, key
 from .sections.topology.keys import AlphaSection, TopologySection
-from .sections.verifier.keys import VerifierSection
 
 DESCRIPTIVE_KEYS = ("description", "cares_about", "after_play")
 """The keys that affect neither play nor scores. Experiments that differ in these alone have the same results."""

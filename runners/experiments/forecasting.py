@@ -27,12 +27,10 @@ from ..convergence.reference.costs import has_hostile, has_private
 from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import call_where_players_live
-from .capabilities import simulates_time
-from .derived.moves import fewest_automatic_moves, moves_for_records, plans_steps
+from .derived.moves import counts_seconds, fewest_automatic_moves, moves_for_records, plans_steps
 from .experiment import Experiment, ExperimentError
-from .files.loading import parse_experiment, reloadable_content
-from .files.plain_yaml import dump_yaml
-from .players import player_specs
+from .files.loading import parse_experiment, reloadable_text
+from .players import specs_and_data
 from .sections.data.entries import groups_of
 from .sections.model.entries import tags_in
 
@@ -119,8 +117,7 @@ def forecast_moves(experiment: Experiment, game: Game | FleetGame, engine: BaseE
         raise ExperimentError(
             f"play.moves is auto, but no length is forecast, because {error}; give a number"
         ) from None
-    counts_seconds = experiment.play.runner == "ray" and experiment.play.mode == "asynchronous"
-    every = 1.0 if counts_seconds and not simulates_time(experiment) else experiment.play.every or 1.0
+    every = 1.0 if counts_seconds(experiment) else experiment.play.every or 1.0
     needed = run.moves_needed(every)
     if run.crossing is None:
         return cap, f"play.moves: auto plays its cap of {cap} moves, as it is unknown when all variables have arrived"
@@ -157,7 +154,7 @@ def _may_train_gradually(spec: PlayerSpec) -> bool:
 def _remote_features(experiment: Experiment, game: Game, deployment: Deployment) -> Array:
     """Returns the mean features of all players, `[N, FEATURES]`. Players that share a data set need one task."""
     features = required_features(game)
-    text = dump_yaml(reloadable_content(experiment))
+    text = reloadable_text(experiment)
     players = game.players
     groups = [members for _, members in groups_of(experiment, players)]
     places: list[Hashable] = [None] if len(groups) == 1 else [players[members[0]] for members in groups]
@@ -167,5 +164,5 @@ def _remote_features(experiment: Experiment, game: Game, deployment: Deployment)
 
 
 def _features_here(experiment_yaml: str, players: list[Hashable], wanted: Sequence[int], features: FeatureMap) -> Array:
-    specs = player_specs(parse_experiment(experiment_yaml), players, wanted)
+    specs, _ = specs_and_data(parse_experiment(experiment_yaml), players, wanted)
     return np.array([mean_features(specs[players[k]], features) for k in wanted])

@@ -29,6 +29,7 @@ _KEYS = (
     "model.personal.kind",
     "play.measurements",
     "model.personal.curve",
+    "model.step.size",
 )
 
 

@@ -6,20 +6,17 @@ the players that are needed, in ascending order; the data sets of other players 
 
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents import HasClasses, Source
-from ...agents.models.protocol import UnsuitableDataError, predicted_classes
-from ...agents.models.seeding import draw_seed, seeded_call
-from ...agents.personal.building import PersonalModel, personal_model_of
+from ...agents.models.protocol import UnsuitableDataError
 from ...games import Batch, Dataset, Exchange, PlayerSpec, Privacy
+from ...games.adversaries import ByJudge
 from ...games.data.partition.parts import Part
 from ...games.data.partition.private_rows import (
-    PrivateRows,
     holdouts_with_gaps,
     pooled_rows,
     private_rows,
@@ -27,23 +24,20 @@ from ...games.data.partition.private_rows import (
 )
 from ...games.data.pipeline import PreparedData
 from ...games.data.readers.parsed_files import parsing_once
-from ...games.data.streams import Purpose, spawned_rng
+from ...games.data.streams import Purpose
 from ...games.errors import naming_player
 from ...games.model_traits import ModelFactory
-from ...games.personal import SAME
 from ...games.privacy import PrivacyError
-from ...games.space import groups_of, with_groups
 from ...games.specs.classes import class_histogram
 from ...topology import require_name
+from .distilling import distilled
 from .experiment import Experiment, ExperimentError
+from .sections.adversaries import attacks_of, defences_of, verifiers_of
 from .sections.audit.canaries import plant_canaries
-from .sections.conduct import attacks_of
 from .sections.data.family_rows import FamilyShard, family_shards, synthetic_shards
-from .sections.data.loading import as_experiment_errors, prepared_data
-from .sections.data.players import model_entries, names_in
-from .sections.defence import defences_of
-from .sections.model.black_boxes import black_box
-from .sections.model.devices import on_present_devices
+from .sections.data.loading import as_experiment_errors, prepared_data, rows_to_deal
+from .sections.data.players import names_in
+from .sections.model.black_boxes import black_box, judge_of
 from .sections.model.entries import ENTRY_KEYS, generator_of, with_loaded_functions, with_own_messages
 from .sections.model.kinds import find_kind
 from .sections.model.personal import personal_sections, with_personal
@@ -51,33 +45,24 @@ from .sections.model.variables import offers_of
 from .sections.privacy.budgets import budgets_of, private_learning
 from .sections.privacy.scope import exclusions
 from .sections.privacy.selection import with_chosen_categories
-from .sections.verifier.building import verifiers_of
-
-
-def player_specs(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int] | None = None
-) -> dict[Hashable, PlayerSpec]:
-    """Builds the specifications of the players at the positions `wanted`, by default of all players.
-
-    A specification includes the player's model, rows, attack, defence, verifier, privacy budget and canaries. A
-    player's specification is the same regardless of which other players are built with it.
-
-    Raises:
-        ValueError: `games` or a model rejects a setting, and the message gives the reason.
-    """
-    return specs_and_data(experiment, players, range(len(players)) if wanted is None else wanted)[0]
 
 
 @parsing_once()
 def specs_and_data(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
 ) -> tuple[dict[Hashable, PlayerSpec], PreparedData | None]:
-    """Builds the player specifications as `player_specs` does, and also returns the data that was loaded for them.
+    """Builds the specifications of the players at the positions `wanted`, and returns the data that they were given.
 
-    The data is None if it is synthetic, because such data is sampled and not loaded.
+    A specification includes the player's model, rows, attack, defence, verifier, privacy budget and canaries. It is the
+    same regardless of which other players are built with it. The data is None if it is synthetic.
+
+    Raises:
+        ValueError: `games` or a model rejects a setting, and the message gives the reason.
     """
-    experiment = with_chosen_categories(experiment, players, wanted)
-    budgets = budgets_of(experiment, players)
+    budgets = {}
+    if experiment.privacy.has_budget:
+        experiment = with_chosen_categories(experiment, players, wanted)
+        budgets = budgets_of(experiment, players)
     specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys())
     parts = {} if prepared is None else prepared.parts
     specs = _with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
@@ -94,7 +79,9 @@ def specs_and_data(
         if player in personal:
             dataset = parts[k].dataset if k in parts else None
             specs[player] = with_personal(experiment, personal[player], k, specs[player], dataset)
-    return plant_canaries(experiment, players, specs), prepared
+    if experiment.audit.canaries:
+        specs = plant_canaries(experiment, players, specs)
+    return specs, prepared
 
 
 def model_factories(
@@ -160,7 +147,7 @@ def _with_behaviour(
     """Adds how each player trains, gossips, attacks and defends itself."""
     names = names_in(experiment, players)
     attacks = attacks_of(experiment.conduct, names)
-    verifiers = verifiers_of(experiment, players)
+    verifiers = verifiers_of(experiment.verifier, names, partial(_judge, experiment, players))
     defences = defences_of(experiment.defence, names)
     commons = names.nodes(experiment.commons, "commons")
     gossip = with_loaded_functions(experiment.gossip)
@@ -190,6 +177,16 @@ def _with_behaviour(
         if player in commons:
             completed[player] = _as_commons(completed[player])
     return completed
+
+
+def _judge(experiment: Experiment, players: Sequence[Hashable]) -> ByJudge:
+    if experiment.data.where == "players":
+        raise ExperimentError(
+            "a verifier of kind judge is trained on all real rows, but with data.where=players the driver has no rows; "
+            "use another kind, or set data.where=driver"
+        )
+    dataset = rows_to_deal(experiment, players)  # without the test rows
+    return ByJudge(*judge_of(dataset), dataset.label)
 
 
 def _as_commons(spec: PlayerSpec) -> PlayerSpec:
@@ -248,12 +245,12 @@ def _black_box_specs(
         with_gaps = holdouts_with_gaps(parts, [holdout for _, holdout in rows])
     data = [train for train, _ in rows]
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
-    if private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True))):
+    if with_budget and (private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True)))):
         # The factories are built again, as a privacy plan needs the row count, which depends on the model's variables.
         factories = model_factories(experiment, players, datasets, private)
     shares = _class_shares(list(parts.values()), pooled=experiment.data.pool)
     if experiment.data.distil:
-        data = list(_distilled(experiment, players, datasets, data))
+        data = list(distilled(experiment, players, datasets, data, model_factories))
     if experiment.data.pool:
         data = list(pooled_rows(spaces, data))
     return {
@@ -290,64 +287,3 @@ def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.flo
     if len(histograms) < len(parts) or len(set(map(len, histograms))) > 1:
         return [None] * len(parts)
     return [np.average(histograms, axis=0, weights=[len(part.shard.train) for part in parts])] * len(parts)
-
-
-def _distilled(
-    experiment: Experiment, players: Sequence[Hashable], datasets: Mapping[int, Dataset], data: Sequence[PrivateRows]
-) -> list[Batch]:
-    """Returns each player's rows, plus copies of these rows that the other players' classifiers have labelled.
-
-    There is one copy for each other player.
-
-    Each classifier is trained only on its owner's rows. The driver does this training, because no player may reveal its
-    rows or its classifier to another player. The driver uses the CPU if the model's device is not available.
-
-    Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
-    """
-    label = next(iter(datasets.values())).label
-    whole = [rows for rows in data if isinstance(rows, Batch)]
-    if len(whole) < len(data):
-        raise ExperimentError("data.distil needs rows without missing values; fill them in, or drop their columns")
-    if label is None or any(label not in rows.space for rows in whole):
-        raise ExperimentError("data.distil needs models with a label; set model.options.label")
-    here, _ = on_present_devices(experiment)
-    teachers = [_teacher(here, players, k, datasets[k], rows) for k, rows in zip(datasets, whole, strict=True)]
-    distilled = []
-    for k, rows in enumerate(whole):
-        labels = [predicted_classes(t, rows, t.class_probabilities(rows)) for j, t in enumerate(teachers) if j != k]
-        copies = [with_groups(rows.space.batch({**rows.arrays, label: one}), groups_of([rows])) for one in labels]
-        distilled.append(Batch.concatenate([rows, *copies]))
-    return distilled
-
-
-def _teacher(experiment: Experiment, players: Sequence[Hashable], k: int, dataset: Dataset, rows: Batch) -> HasClasses:
-    """Returns the classifier of the player at position k, trained on its own rows.
-
-    A model with the option `learns` has a classifier of its own. Beside any other model, the personal model classifies.
-    """
-    entries = model_entries(experiment, players)
-    kind = entries.get(players[k], {}).get("kind", experiment.model.kind)
-    section = personal_sections(experiment, players).get(players[k])
-    rng = spawned_rng(experiment.seed, Purpose.TEACHING, k)
-    teacher: PersonalModel
-    if find_kind(kind, ("learns",)).takes("learns"):
-        (factory,) = model_factories(experiment, players, {k: dataset}, learns="classifier", generator=None)
-        teacher = factory()
-        calls = experiment.play.moves
-    elif section is not None:
-        (factory,) = model_factories(experiment, players, {k: dataset})
-        spec = PlayerSpec(model=factory, data=rows, columns=dataset.columns)
-        spec = with_personal(experiment, section, k, spec, dataset)
-        teacher = personal_model_of(spec, draw_seed(rng))
-        calls = experiment.play.moves if section.training == "continual" or section.kind == SAME else 1
-    else:
-        raise ExperimentError(
-            f"data.distil needs a classifier for each player, but player {players[k]} has none; set model.personal, "
-            "or use a model with the option `learns`, such as hvae"
-        )
-    if not isinstance(teacher, HasClasses):
-        raise ExperimentError(f"data.distil needs models that classify, but the model of player {players[k]} does not")
-    for _ in range(calls):
-        with seeded_call(teacher, rng):
-            teacher.learn([Source(rows, 1.0, own=True)], rng)
-    return teacher

@@ -6,23 +6,19 @@ the label is a numeric target, which must be declared under a privacy budget. Te
 """
 
 import logging
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from functools import lru_cache, partial
 from threading import Lock
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
 from ...agents.releases import release_of
-from ...games import Game, PlayerSpec
+from ...games import PlayerSpec
 from ...games.data.readers.task import declared_task
 from ...games.data.spec import Task
 from ...games.specs.lean import with_release, without_rows
-from ...topology.graph import first_names
-from .building import derived_game, game_of
-from .conditions import require_game
-from .derived.choice import DerivedSettings
 from .experiment import Experiment, ExperimentError, releases_folder, with_sites
 from .files.loading import parse_experiment, reloadable_text
-from .players import player_specs, specs_and_data
+from .players import specs_and_data
 from .sections.data.entries import groups_of, label_name, reads_separately
 from .sections.data.loading import require_no_findings
 from .sections.data.players import data_spec
@@ -46,67 +42,43 @@ be drawn, and the specifications lack it or have a placeholder.
 _READING = Lock()
 
 
-def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
-    """Builds a game from summary statistics instead of rows, for an experiment that sets `data.where: players`.
-
-    Unlike `prepare`, it derives no settings, because the players that `spec_sources` loads would lack them.
-
-    Arguments:
-        read: a function that reads the data in other processes. If `data.players` defines several data sets, the
-            function receives the list of players, and reads the data of each player separately. Otherwise one process
-            handles all players, because partitioning needs the whole data set.
-
-    Raises:
-        ExperimentError: the experiment cannot be played unless the driver has the rows.
-        ValueError: reading the data failed, or `games.Game` rejects the game.
-    """
-    return lean_game(*_read_summaries(experiment, read))
-
-
-def lean_plan_and_game(experiment: Experiment, read: SpecReader) -> tuple[Experiment, Game, DerivedSettings]:
-    """Returns the experiment with which players read their rows, its game of summaries, and its derived settings."""
-    # The recipe derives options of the models, and a secret release must be drawn once, by the model that is played.
-    privacy = experiment.privacy
-    draws_later = privacy.uses_recipe and privacy.secret and releases_folder(experiment) is None
-    experiment, specs = _read_summaries(experiment, read, may_draw=not draws_later)
-    graph = topology_graph(experiment)
-    game, derived = derived_game(experiment, graph, _by_player(graph, specs))
-    complete = derived.applied_to(experiment)
-    return complete, build_lean_game(complete, read) if draws_later else game, derived
-
-
-def _read_summaries(
+def read_summaries(
     experiment: Experiment, read: SpecReader, *, may_draw: bool = True
-) -> tuple[Experiment, list[PlayerSpec]]:
+) -> tuple[Experiment, dict[Hashable, PlayerSpec]]:
     """Returns the experiment with which players read their rows, and their specifications without rows.
 
     If the players' files have different classes, or some have no labels, that experiment lists all classes in
     `data.classes`. The driver learns only the names of the classes. If any player finds a numeric target, the
     experiment declares one task for all.
+
+    Raises:
+        ExperimentError: `read` returns rows, or too few or too many specifications.
     """
-    require_game(experiment)
     players = list(topology_graph(experiment))
     several = players if len(groups_of(experiment, players)) > 1 else None
     # Secret releases are drawn only in the last reading, and not at all if a run has stored them.
     secret = experiment.privacy.has_secret_noise
     draws = may_draw and secret and releases_folder(experiment) is None
 
-    def summaries(experiment: Experiment, *, draws: bool = False) -> list[PlayerSpec]:
-        return read(reloadable_text(experiment), several, **({"draws": draws} if secret else {}))
+    def summaries(experiment: Experiment, *, draws: bool = False) -> dict[Hashable, PlayerSpec]:
+        specs = read(reloadable_text(experiment), several, **({"draws": draws} if secret else {}))
+        if len(specs) != len(players) or any(spec.data is not None or spec.holdout is not None for spec in specs):
+            raise ExperimentError(f"expected one specification without rows for each of the {len(players)} players")
+        return dict(zip(players, specs, strict=True))
 
     specs = summaries(experiment)
-    experiment = _with_sites_of(experiment, players, specs)
-    task = agreed_task(experiment, specs)
+    experiment = with_sites(experiment, {str(player): spec.owner for player, spec in specs.items()})
+    task = agreed_task(experiment, list(specs.values()))
     if task is not None and declared_task(data_spec(experiment, players)) is None:
         experiment = _declaring(experiment, task)
         specs = summaries(experiment)
-    classes, again = agreed_classes(experiment, dict(zip(players, specs, strict=False)))
+    classes, again = agreed_classes(experiment, specs)
     if classes is not None:
         experiment = experiment.model_copy(update={"data": experiment.data.model_copy(update={"classes": classes})})
     if again or draws:
         specs = summaries(experiment, draws=draws)
     if reads_separately(experiment):
-        require_summaries_agree(experiment, dict(zip(players, specs, strict=False)))
+        require_summaries_agree(experiment, specs)
     return experiment, specs
 
 
@@ -121,35 +93,6 @@ def _declaring(experiment: Experiment, task: Task) -> Experiment:
     logging.getLogger(__name__).warning(assumption_note(label, task))
     keys = keys_declaring(dict(experiment.data), label, task)
     return experiment.model_copy(update={"data": experiment.data.model_copy(update=keys)})
-
-
-def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
-    """Builds the game of an experiment from specifications without rows.
-
-    Arguments:
-        specs: the specifications of all players in the order of the graph, as `summaries` returns them.
-
-    Raises:
-        ExperimentError: the number of specifications differs from the number of players, or a specification contains
-            rows.
-        ValueError: `topology` or `games` rejects a setting.
-    """
-    graph = topology_graph(experiment)
-    return game_of(_with_sites_of(experiment, graph, specs), graph, _by_player(graph, specs))
-
-
-def _with_sites_of(experiment: Experiment, players: Iterable[Hashable], specs: Sequence[PlayerSpec]) -> Experiment:
-    """Returns an experiment that has the sites from the summaries, so that the driver need not read them."""
-    return with_sites(experiment, {str(player): spec.owner for player, spec in zip(players, specs, strict=False)})
-
-
-def _by_player(graph: Any, specs: Sequence[PlayerSpec]) -> dict[Hashable, PlayerSpec]:
-    if len(specs) != len(graph):
-        raise ExperimentError(f"got summaries of {len(specs)} players, expected one for each of {len(graph)}")
-    holding = [str(p) for p, s in zip(graph, specs, strict=True) if s.data is not None or s.holdout is not None]
-    if holding:
-        raise ExperimentError(f"got rows of player {first_names(holding, 10)}, expected specifications without rows")
-    return dict(zip(graph, specs, strict=True))
 
 
 def summaries(experiment_yaml: str, draws: bool = True, checks: bool = True) -> list[PlayerSpec]:
@@ -172,9 +115,8 @@ def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True, che
     Raises:
         ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
-    experiment, players, groups = _read_experiment(experiment_yaml)
-    [node] = PlayerNames(players).nodes([str(player)], "data.where")
-    members = next(members for members in groups if players.index(node) in members)
+    experiment, players, _ = _read_experiment(experiment_yaml)
+    node, members = _group_of(experiment_yaml, player)
     return _summary(_checked_specs(experiment, players, members, checks)[node], draws)
 
 
@@ -203,7 +145,15 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
         ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
     with _READING:  # players of one process may be built in several threads
-        return _read_spec(experiment_yaml, player, _spec_cache(experiment_yaml))
+        node, members = _group_of(experiment_yaml, player)
+        cache = _spec_cache(experiment_yaml)
+        if node in cache:
+            return cache[node]
+        experiment, players, _ = _read_experiment(experiment_yaml)
+        specs, _ = specs_and_data(experiment, players, members)
+        if len(specs) > 1:
+            cache.update(specs)
+        return specs[node]
 
 
 def forget_specs() -> None:
@@ -242,20 +192,12 @@ def _read_experiment(experiment_yaml: str) -> tuple[Experiment, list[Hashable], 
     return experiment, players, [members for _, members in groups_of(experiment, players)]
 
 
-def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, PlayerSpec]) -> PlayerSpec:
-    """Returns one player's specification with its rows.
-
-    If several players share the data set, the specifications of all of them are stored in `cache`.
-    """
-    experiment, players, groups = _read_experiment(experiment_yaml)
+def _group_of(experiment_yaml: str, player: Hashable) -> tuple[Hashable, list[int]]:
+    """Returns the node that a name means, and the positions of the players that share its data set."""
+    _, players, groups = _read_experiment(experiment_yaml)
     [node] = PlayerNames(players).nodes([str(player)], "data.where")
-    if node in cache:
-        return cache[node]
     position = players.index(node)
-    specs = player_specs(experiment, players, next(members for members in groups if position in members))
-    if len(specs) > 1:
-        cache.update(specs)
-    return specs[node]
+    return node, next(members for members in groups if position in members)
 
 
 @lru_cache(maxsize=1)

@@ -23,10 +23,12 @@ from ..experiments.files.overrides import override_text
 from ..experiments.files.python_values import Settings
 from ..experiments.forecasting import assumptions, expected_run_of, linear_game_of, omissions
 from ..experiments.prepare import Prepared, prepare_for_forecast, reading, remote_deployment
+from ..studies.checks.prepared_points import unused_settings
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.inputs import study_search
 from ..studies.definition.request import read_request
 from ..studies.definition.study_file import StudyError
+from ..studies.directory import REVIEW
 from ..studies.planning.trials import Trial, plan_trials
 from ..studies.planning.within_budgets import fitted_to_budgets
 from ..studies.ranking.unlike import ROWS, row_notes
@@ -53,17 +55,18 @@ def forecast_study(
     """
     if target_error is not None:
         require_target_error(target_error)
-    with reporting_all_problems(source):
-        request = read_request(source, out=None, settings=settings, measure=(), objective=None, seed=seed)
-    file = request.file.whole()
-    search, _ = study_search(request.source, request.file, None)
-    base = cast("dict[str, Any]", file.experiment) | {SEARCH: vars(search)}
+    request = read_request(source, out=None, settings=settings, measure=(), objective=None, seed=seed)
     reviews: list[Review] = []
-    trials = plan_trials(file, base, lambda experiment: reviews.append(review_settings(experiment)), played=False)
-    require_effect(*reviews)
+    with reporting_all_problems(source, request.file):
+        file = request.file.whole()
+        search, _ = study_search(request.source, request.file, None)
+        base = cast("dict[str, Any]", file.experiment) | {SEARCH: vars(search)}
+        trials = plan_trials(file, base, lambda experiment: reviews.append(review_settings(experiment)), played=False)
+    require_effect(unused_settings(request, reviews))
     if address is not None:
         trials = [trial.with_settings(override_text("cluster.address", address)) for trial in trials]
     points, results = _forecast_trials(base, trials, target_error)
+    require_effect(unused_settings(request, [result[REVIEW] for result in results]))
     return Forecast(list(file.vary), points, row_notes(list(file.vary), results))
 
 
@@ -71,7 +74,7 @@ def forecast_study(
 def _forecast_trials(
     base: Mapping[str, Any], trials: Sequence[Trial], target: float | None
 ) -> tuple[list[SettingForecast], list[dict[str, Any]]]:
-    """Returns the forecast of each point, and the rows of each trial in the form that `row_notes` takes.
+    """Returns the forecast of each point, and the rows and the review of each trial, as in its result.
 
     Trials are taken seed by seed, because those of one seed share their rows.
     """
@@ -102,7 +105,7 @@ def _forecast_trials(
             point = replace(point, runs=[*earlier.runs, run], seeds=[*earlier.seeds, trial.seed])
         points[trial.point] = point
         row = {**trial.values, "trial": len(results), "point": trial.point, "seed": trial.seed}
-        results.append({"row": row, ROWS: _pooled_rows(ready)})
+        results.append({"row": row, ROWS: _pooled_rows(ready), REVIEW: ready.review})
         if len(run.players) > _MOST_SEEDED:
             complete.add(trial.point)
     if any(point.runs for point in points.values()):
@@ -114,10 +117,7 @@ def _forecast_trials(
 
 def _forecast_trial(experiment: Experiment, trial: Trial, target: float | None) -> tuple[Prepared, ExpectedRun]:
     with reading(experiment) as reader:
-        ready = prepare_for_forecast(experiment, reader)
-        derived, _ = fitted_to_budgets(trial.budgets, ready)
-        if derived != ready.derived:
-            ready = prepare_for_forecast(derived.applied_to(ready.experiment), reader)
+        ready = prepare_for_forecast(experiment, reader, lambda ready: fitted_to_budgets(trial.budgets, ready)[0])
         return ready, forecast_run(ready, target)[0]
 
 

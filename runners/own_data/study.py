@@ -18,7 +18,7 @@ from ..experiments.prepare import prepare, prepare_for_forecast
 from ..forecasts.forecasting import forecast_study
 from ..forecasts.result import Forecast
 from ..storage.paths import RunPath
-from ..studies.checks.problems import reporting_all_problems, require_no_problems
+from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.drafting import StudyDraft, draft_study
 from ..studies.definition.graph_choices import GRAPHS, graph_choices
 from ..studies.definition.study_file import StudyFile, parse_study
@@ -148,10 +148,9 @@ def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
 
     A fault in the data thus stops a study before play, as it stops a run.
     """
-    with reporting_all_problems(draft.content):
-        file = parse_study(draft.content)
-    require_no_problems(draft.content, file)
-    ready = prepare(_first_experiment(file), examined=False)
+    file = parse_study(draft.content)
+    with reporting_all_problems(draft.content, file):
+        ready = prepare(_first_experiment(file), examined=False)
     caveats = privacy_caveats(ready.game) if isinstance(ready.game, Game) else ()
     return [*data_lines(ready.game, ready.notes, more), *caveats]
 

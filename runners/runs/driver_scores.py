@@ -6,8 +6,8 @@ from dataclasses import asdict
 from ...games import Game
 from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome
+from ..experiments.evaluation import others_train_on_held_out_rows
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
-from ..experiments.measurements import others_train_on_held_out_rows
 from ..experiments.prepare import Prepared
 from ..experiments.without_budget import scores_without_budget
 from ..scoring.player_scores import PlayerScore

@@ -35,8 +35,8 @@ from ..experiments.files.loading import (
     dump_experiment,
 )
 from ..experiments.files.overwriting import check_directory
-from ..experiments.parallel.threads import threads_as_in_actors
 from ..experiments.prepare import Prepared
+from ..experiments.processes import threads_as_in_actors
 from ..experiments.sections.model.devices import require_devices
 from ..playing import Playthrough
 from ..scoring.examiner import MOST_COMPARED

@@ -5,9 +5,9 @@ from collections.abc import Callable, Iterable
 from ...games.data.errors import DatasetNotFound
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology._support.notes import is_caused_by
+from ..experiments.evaluation import build_measurements
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.hub_record import download, hub_models
-from ..experiments.measurements import build_measurements
 from ..experiments.prepare import prepare
 
 

@@ -25,8 +25,8 @@ from .playing.scheduling import joins_cluster
 from .playing.session import Session
 from .ranking.fairness import fairness_notes
 from .results import Study, failure_note, successful_trials
-from .reuse.outdated import OtherRulesError
 from .reuse.reconciling import reconcile
+from .reuse.revisions import OtherRulesError
 
 _Metric: TypeAlias = StudyMetric | Reference
 
@@ -52,14 +52,14 @@ def study(
     The settings that the trials derive respect the study's budgets. They are logged as a warning, once per process, and
     listed in the column `derived_settings`.
 
-    An invalid study raises one error that lists all of its problems, before anything is played. A failed trial raises
-    no exception. It is logged and counted in `Study.failed`, and its setting is not ranked.
+    An invalid study raises one error that lists its problems, before anything is played. Up to twelve settings are
+    prepared for this. A trial that fails later raises no exception. It is logged and counted in `Study.failed`, and its
+    setting is not ranked.
 
     A changed study can be played into the same directory. It reuses each trial whose experiment, seed, input files,
     measures and user code are unchanged, and the previous results move to the folder `earlier`.
 
-    If the code of a metric has changed since an unfinished study was last played, the trials that the old code measured
-    are played again. A finished study keeps its values, with a note.
+    A finished study that is given by its directory keeps its values after such a change, with a note.
 
     Arguments:
         source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
@@ -94,8 +94,7 @@ def study(
     """
     if jobs is not None and jobs < 1:
         raise StudyError(f"jobs is {jobs}, expected at least 1")
-    with reporting_all_problems(source):
-        request = read_request(source, out=out, settings=settings, measure=measure, objective=objective, seed=seed)
+    request = read_request(source, out=out, settings=settings, measure=measure, objective=objective, seed=seed)
     return play_request(request, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial)
 
 

@@ -19,8 +19,8 @@ from nashgossip.games import Batch, Space
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
+from nashgossip.runners.experiments.evaluation import build_measurements
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.experiments.measurements import build_measurements
 from nashgossip.runners.experiments.remote_rows import spec_here
 from nashgossip.topology import trust
 

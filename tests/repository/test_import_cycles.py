@@ -56,7 +56,6 @@ ORDER = {
         "checks/personal_scope",
         "checks/privacy_caveats",
         "training_weights",
-        "checks/spreading",
         "game_features",
         "theory",
         "embedding",

@@ -13,7 +13,7 @@ from importlib import import_module
 import numpy as np
 import pytest
 
-from nashgossip.games.game_features import FEATURES, features_of
+from nashgossip.games.game_features import FEATURES, first_users
 from nashgossip.runners.experiments.conditions import require_effect
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
@@ -198,7 +198,9 @@ def supported_settings(task, levels):
 def test_every_feature_of_an_honest_player_occurs(task):
     used = set()
     for settings in (*LEVELS.values(), *MEASURING.values(), LEVELS["privacy"] + MEASURING["curve"]):
-        used |= features_of(prepare(experiment_of(task, settings=settings), examined=False).game).keys()
+        used |= first_users(
+            prepare(experiment_of(task, settings=settings), examined=False).game, FEATURES.values()
+        ).keys()
     assert FEATURES.keys() - used == {"conduct", "commons"}
 
 

@@ -198,8 +198,7 @@ def _reference(versus: Sequence[str], definition: str | dict[str, Any], changes:
     from ...studies.definition.request import read_request
     from ...studies.ranking.versus import parse_reference
 
-    with reporting_all_problems(definition):
-        file = read_request(definition, out=None, settings=changes, measure=(), objective=None, seed=None).file
+    file = read_request(definition, out=None, settings=changes, measure=(), objective=None, seed=None).file
     with reporting_all_problems(definition, file):
         return parse_reference(versus, file.whole())
 

@@ -4,20 +4,18 @@ from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass, replace
 from typing import Self, final, get_args
 
-from ....games import FleetGame, Game
+from ....games import Game
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence, require_name
 from ...network.durations import Duration
 from ...network.settings import Network, schedule_of
-from ..arguments import cluster_usage, is_simulated
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..capabilities import ClockChoice
 from ..checkpointing import Checkpointing, RunStorage
 from ..local.engine import Rounds, Virtual
 from ..local.waiting import Mode
-from ..measurements import Measurements
 from ..published import PublishedBatches
-from ..usage import Usage
+from ..usage import is_simulated
 from .checkpointing import ClusterCheckpointing
 from .deployment import Deployment
 from .driver.releases import draw_releases
@@ -85,9 +83,6 @@ class Cluster(BuiltInEngine):
         waits = self.mode == "synchronous"
         rate = None if waits else self._deployment.rate
         return Traits(name="ray", graphs=self.graphs, waits=waits, in_process=False, ray_run=run, move_rate=rate)
-
-    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
-        return cluster_usage(game, **self.options)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the schedule for predictions. Real time has rounds in synchronous mode, and otherwise Poisson clocks.

@@ -30,13 +30,12 @@ from ....agents.releases import draws_secret_noise_in_play
 from ....games import Game
 from ....topology import GraphSequence, require_name
 from ...network.settings import Network, edges_of
-from ..arguments import cluster_usage, is_simulated
 from ..local.loop import Timetable, require_times
 from ..local.simulation import Simulation
 from ..local.waiting import Mode, require_mode
 from ..measurements import Measurements
 from ..observation import Observation, require_whole
-from ..usage import checked
+from ..usage import checked, is_simulated
 from .capacity import estimate_start, require_room
 from .deployment import Deployment, as_saved, packed
 from .driver.actors import ActorPool
@@ -61,7 +60,7 @@ _INTERVAL_MOVES, _LONGEST_PER_PLAYER_S = 0.1, 5e-3
 """If moves are slow, the default interval grows to this share of a move, but not beyond these seconds per player."""
 
 
-@checked(cluster_usage)
+@checked("ray")
 def cluster(
     game: Game,
     *,

@@ -4,19 +4,16 @@ from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass, field
 from typing import Literal, Self, final
 
-from ....games import FleetGame, Game
+from ....games import Game
 from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ...network.durations import Duration
 from ...network.settings import Link, Network
-from ..arguments import fleet_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
 from ..local.engine import Virtual
 from ..local.loop import Resume
-from ..measurements import Measurements
 from ..published import PublishedBatches
-from ..usage import Usage
 from .simulation import FleetRun, fleet_schedule, prediction_schedule
 
 
@@ -50,9 +47,6 @@ class Fleet(BuiltInEngine):
     def traits(self) -> Traits:
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="fleet", has_states=False, array_schedule=self.schedule or FleetSchedule())
-
-    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
-        return fleet_usage(game, self.schedule, measurements)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the fleet's schedule, converted to the `Schedule` that theoretical predictions take."""

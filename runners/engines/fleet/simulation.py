@@ -16,7 +16,6 @@ from ....games.theory.schedule import Schedule
 from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.phrases import error_text
 from ...storage.checkpoints import CheckpointError
-from ..arguments import fleet_usage
 from ..capabilities import MOST_MEASURED
 from ..local.loop import Resume
 from ..measurements import Measurements
@@ -27,7 +26,7 @@ from .rounds import Rounds
 from .streams import MEASURE
 
 
-@checked(fleet_usage)
+@checked("fleet")
 def fleet(
     game: Game | FleetGame,
     *,

@@ -12,12 +12,9 @@ from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of, training_lengthens_moves
-from ..arguments import rounds_usage, virtual_usage
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
-from ..measurements import Measurements
 from ..published import PublishedBatches
-from ..usage import Usage
 from .loop import Resume
 from .simulation import Simulation
 from .waiting import Mode, require_mode
@@ -55,9 +52,6 @@ class Rounds(BuiltInEngine):
     def traits(self) -> Traits:
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="rounds")
-
-    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
-        return rounds_usage(game, self.exchange)
 
     def _played(self, game: Game | FleetGame) -> Game | FleetGame:
         """Returns the game with the option `exchange` applied to its players."""
@@ -155,9 +149,6 @@ class Virtual(BuiltInEngine):
             time_limit=cast("float | None", self.time_limit),
             simulated=True,
         )
-
-    def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
-        return virtual_usage(game, self.network, self.mode, self.deadline)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume.

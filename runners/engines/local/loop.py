@@ -15,7 +15,6 @@ from ....games import Game
 from ....games.game import with_exchange
 from ....topology import GraphSequence
 from ...network.settings import Network
-from ..arguments import rounds_usage, virtual_usage
 from ..measurements import Measurements
 from ..observation import Observation, require_whole
 from ..usage import checked
@@ -29,7 +28,7 @@ Passing a function allows the memory of the state to be freed once the state is 
 """
 
 
-@checked(virtual_usage)
+@checked("virtual")
 def virtual(
     game: Game,
     *,
@@ -118,7 +117,7 @@ def simulate(simulation: Simulation, timetable: "Timetable", resume: Resume | No
     yield from timetable.observations(simulation, advance, resumed=resume is not None)
 
 
-@checked(rounds_usage)
+@checked("rounds")
 def rounds(
     game: Game,
     *,

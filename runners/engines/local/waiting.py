@@ -10,8 +10,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, final, get_args
 
-from ..compatibility import Setup
-from ..usage import Usage
+from ..usage import Setup, Usage
 from .event_queue import BEGIN, EventQueue
 from .transfers import RestorePayload, Transfer
 
@@ -26,7 +25,7 @@ def require_mode(mode: str, deadline: float | None, *, changing: bool) -> None:
     if deadline is not None and not 0 < deadline < math.inf:
         raise ValueError(f"deadline is {deadline}, expected a finite time above 0")
     used = {"play.deadline": deadline is not None, "changes.kind": changing}
-    Usage(Setup("virtual", mode), settings=[name for name in used if used[name]]).check()
+    Usage(Setup("virtual", mode), settings={name: () for name in used if used[name]}).check()
 
 
 class Waiting:

@@ -1,151 +1,49 @@
 """Derives the settings that an experiment leaves out. docs/reference/commands.md summarises the rules."""
 
-from collections.abc import Hashable, Mapping
-from dataclasses import dataclass, field, replace
-from functools import partial
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ....agents import GeneratorWithClassifier
-from ....agents.models.describing.description import Recommendation, describe_player
+from ....agents.exchange.unused_settings import travels_one_hop
+from ....agents.models.describing.description import GameSummary, Options, Recommendation, describe, describe_player
 from ....games import PlayerSpec
-from ....games.checks.personal_scope import personal_variables
 from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
-from ....games.personal import ENSEMBLE, SAME, Personal
-from ....topology._support.phrases import Detail
+from ....games.personal import ENSEMBLE, SAME
 from ....topology._support.values.mappings import without
-from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out, with_all_given
+from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out
 from ..sections.data.players import model_entries, names_in
-from ..sections.model.entries import kind_tags, tags_in, with_own_messages
-from ..sections.model.personal import personal_of
+from ..sections.data.summaries import target_of
+from ..sections.model.entries import given_options, has_own_kinds, kind_tags, tags_in, with_own_messages
+from ..sections.model.kinds import BLACK_BOXES, find_kind
 from ..sections.play import PlaySection
-from .evaluation import evaluation_rows
-from .messages import LONG_RUN_ROWS, can_balance, can_send_balanced, message_encoding, message_rows, most_rows
-from .moves import moves_needed, paying_reach, plans_steps
-from .predictor import Predictor, derived_predictor, ensemble_options, network_options
-from .reach import Reach
-from .recommendations import default_players, implied_options, recommendation
-from .records import record_interval
+from .messages import (
+    LONG_RUN_ROWS,
+    can_balance,
+    can_send_balanced,
+    evaluation_rows,
+    message_encoding,
+    message_rows,
+    most_rows,
+)
+from .moves import Reach, moves_needed, paying_reach, plans_steps, record_interval
+from .predictor import Predictor, default_players, derived_predictor, ensemble_options, network_options
+from .settings import DerivedSettings
 
 _ENGINES = ("rounds", "virtual", "ray")
 """The engines that play black-box models with a known timing."""
 
 _GENERAL = PlaySection()
 
+_SPREADING_STEP = 0.1
+"""The step size of a family whose exchanged parameters must cross several edges. A step of 1 would discard them."""
 
-@dataclass(frozen=True)
-class DerivedSettings:
-    """The values that were chosen for the keys that an experiment leaves out.
-
-    Arguments:
-        play, gossip: keys of these sections, with their values.
-        options: options of the models of the common kind.
-        player_options: options of single players' models, by player name.
-        personal_options: options of all personal models.
-        predictor: the personal model, or None.
-        left_out: the `defaulted_keys`, including those that keep their general default.
-        player_messages: `samples` and `balanced` of the players that keep the general defaults, by player name.
-        personal_curve: whether `model.personal.curve` is set.
-    """
-
-    play: Mapping[str, Any] = field(default_factory=dict)
-    gossip: Mapping[str, Any] = field(default_factory=dict)
-    options: Mapping[str, Any] = field(default_factory=dict)
-    player_options: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    personal_options: Mapping[str, Any] = field(default_factory=dict)
-    predictor: Predictor | None = None
-    left_out: frozenset[str] = field(default=frozenset(), compare=False)
-    player_messages: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
-    personal_curve: bool = False
-    _entry_names: Mapping[str, str] = field(default_factory=dict, kw_only=True, compare=False, repr=False)
-    """The name in `model.players` of each player with settings of its own, by the name of its node."""
-
-    def notes(self) -> list[str]:
-        """Returns the lines that report the settings in the syntax of `--set`."""
-        settings = self.assignments()
-        notes = [f"derived settings: {', '.join(settings)}; a key that you give is not derived"] if settings else []
-        if len(settings) > 3:  # These do not fit on a line.
-            rest = f"{len(settings) - 2} more in the run's experiment.yaml"
-            notes = [Detail(notes[0], f"derived settings: {', '.join(settings[:2])}, and {rest}")]
-        return notes
-
-    def assignments(self) -> list[str]:
-        """Returns each setting as `key=value`."""
-        sections = {"play": self.play, "gossip": self.gossip, "model.options": self.options}
-        sections |= {
-            f"model.players.{self._entry_name(name)}.options": own for name, own in self.player_options.items()
-        }
-        sections |= {f"model.players.{self._entry_name(name)}": keys for name, keys in self._entry_keys().items()}
-        sections["model.personal"] = self._personal_keys()
-        sections["model.personal.options"] = self.personal_options
-        return [
-            f"{section}.{key}={_written(value)}" for section, keys in sections.items() for key, value in keys.items()
-        ]
-
-    def applied_to(self, experiment: Experiment) -> Experiment:
-        """Returns the experiment with these settings. Nothing more is derived for the result."""
-        model = experiment.model
-        players = dict(model.players)
-        for player, options in self.player_options.items():
-            name = self._entry_name(player)
-            entry = players.get(name, {})
-            players[name] = {**entry, "options": {**entry.get("options", {}), **options}}
-        for player, keys in self._entry_keys().items():
-            name = self._entry_name(player)
-            players[name] = {**players.get(name, {}), **keys}
-        options = {**model.personal.options, **self.personal_options}
-        personal = model.personal.model_copy(update={**self._personal_keys(), "options": options})
-        sections = {
-            "play": experiment.play.model_copy(update=self.play),
-            "gossip": replace(experiment.gossip, **self.gossip),
-            "model": model.model_copy(
-                update={"options": {**model.options, **self.options}, "players": players, "personal": personal}
-            ),
-        }
-        return with_all_given(experiment.model_copy(update=sections))
-
-    def applied_to_player(
-        self, experiment: Experiment, player: Hashable, spec: PlayerSpec, entry: Mapping[str, Any]
-    ) -> PlayerSpec:
-        """Returns a player with these settings, given its entry of `model.players`, without reading its rows again."""
-        if "samples" in self.play or self.gossip or self.player_messages:
-            samples = self.play.get("samples", experiment.play.samples)
-            spec = replace(spec, samples=samples, gossip=replace(spec.gossip, **self.gossip))
-            spec = with_own_messages(spec, {**entry, **self.player_messages.get(str(player), {})})
-        options = self.player_options.get(str(player), {} if "kind" in entry else self.options)
-        if options and isinstance(old := spec.model, ModelFactory):
-            factory = ModelFactory(partial(old.make, **options), old.traits, device=old.device, source=old.source)
-            spec = replace(spec, model=factory)
-        section = experiment.model.personal.model_copy(update=self._personal_keys())
-        if self.predictor is not None and player in self.predictor.players:
-            space, label = personal_variables(
-                replace(spec, personal=Personal(self.predictor.kind, label=self.predictor.label))
-            )
-            spec = replace(spec, personal=personal_of(experiment, section, 0, space, label))
-        personal = spec.personal
-        if self.personal_options and isinstance(personal, Personal) and personal.kind == section.kind:
-            spec = replace(spec, personal=replace(personal, options={**personal.options, **self.personal_options}))
-        return spec
-
-    def _entry_name(self, player: str) -> str:
-        return self._entry_names.get(player, player)
-
-    def _personal_keys(self) -> dict[str, Any]:
-        keys: dict[str, Any] = {} if self.predictor is None else {"kind": self.predictor.kind}
-        if self.personal_curve:
-            keys["curve"] = True
-        return keys
-
-    def _entry_keys(self) -> dict[str, dict[str, Any]]:
-        """Returns the keys of `model.players` other than options, by player name."""
-        entries = {name: dict(keys) for name, keys in self.player_messages.items()}
-        if self.predictor is not None:
-            for player in self.predictor.unlabelled:
-                entries.setdefault(str(player), {})["personal"] = None
-        return entries
+_Specs = Mapping[Hashable, PlayerSpec]
+_ByPlayer = dict[Hashable, dict[str, Any]]
 
 
-def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
+def derive_settings(experiment: Experiment, graph: Any, specs: _Specs) -> DerivedSettings:
     """Chooses the settings that an experiment leaves out.
 
     The keys of `play` and `gossip` are derived only if all models have the tag `few_exchanges`, the engine is built
@@ -159,68 +57,95 @@ def derive_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable,
         graph: the graph with its weights α.
         specs: the players, built with the general defaults. They may have summaries in place of their rows.
     """
-    if not left_out(experiment):
-        return DerivedSettings(left_out=defaulted_keys(experiment))
-    chosen = _chosen_settings(experiment, graph, specs)
-    names = names_in(experiment, specs)
-    written = names.by_player({name: name for name in experiment.model.players}, "model.players")
-    own = {*chosen.player_options, *chosen._entry_keys()}
-    entry_names = {str(one): written.get(one) or str(names.name_of(one)) for one in specs if str(one) in own}
-    return replace(chosen, left_out=defaulted_keys(experiment), _entry_names=entry_names)
+    derived = DerivedSettings(left_out=defaulted_keys(experiment))
+    open_keys = left_out(experiment)
+    if experiment.model.family is not None:
+        if "model.step.size" in open_keys and travels_one_hop(graph, specs.values()):
+            return derived.with_values("model", "step", size=_SPREADING_STEP)
+        if experiment.privacy.uses_recipe and experiment.play.runner in _ENGINES:
+            return _with_players(derived, experiment, specs, {}, derived_predictor(experiment, specs, Recommendation()))
+        return derived
+    if not open_keys - {"model.step.size"} or not all(map(_has_one_black_box, specs.values())):
+        return derived
 
-
-def _chosen_settings(experiment: Experiment, graph: Any, specs: Mapping[Hashable, PlayerSpec]) -> DerivedSettings:
-    has_known_engine = experiment.play.runner in _ENGINES
-    if experiment.model.family is not None and experiment.privacy.uses_recipe and has_known_engine:
-        return DerivedSettings(predictor=derived_predictor(experiment, specs, Recommendation()))
-    if not all(map(_has_one_black_box, specs.values())):
-        return DerivedSettings()
     players = list(specs.values())
     defaults = default_players(experiment, specs)
     uniform = experiment
-    own: Mapping[Hashable, Mapping[str, Any]] = {}
+    own = {}
     if 0 < len(defaults) < len(specs):
         # These are the settings of a game of default generators, with exceptions for the players that name their own.
         entries = {name: entry for name, entry in experiment.model.players.items() if "kind" not in entry}
         uniform = experiment.model_copy(update={"model": experiment.model.model_copy(update={"players": entries})})
         own = without(model_entries(experiment, specs), *defaults)
     recommended = recommendation(uniform, list(defaults.values()) or players, players)
-    chosen = _with_messages(uniform, graph, specs, recommended, own)
+    play, gossip, exceptions = _messages(uniform, graph, specs, recommended, own)
 
-    predictor = derived_predictor(experiment, specs, recommended) if has_known_engine else None
-    of_personal = network_options(experiment, recommended)
+    predictor = None
+    if experiment.play.runner in _ENGINES:
+        predictor = derived_predictor(experiment, specs, recommended)
+        every = record_interval(experiment, players, play.get("moves", experiment.play.moves))
+        play |= _left_out_of(experiment, "play", every=every)
+    derived = derived.with_values("play", **play).with_values("gossip", **gossip)
+    derived = _with_options(derived, experiment, specs, recommended.options)
+    derived = _with_players(derived, experiment, specs, exceptions, predictor)
+
     personal_kind = experiment.model.personal.kind if predictor is None else predictor.kind
     if personal_kind == ENSEMBLE or (predictor is not None and personal_kind != SAME):
-        of_personal = ensemble_options(experiment, specs, recommended)
-    chosen = replace(chosen, personal_options=of_personal, predictor=predictor)
-    moves = chosen.play.get("moves", experiment.play.moves)
-    if has_known_engine and (every := record_interval(experiment, players, moves)):
-        chosen = replace(chosen, play={**chosen.play, "every": every})
-
-    player_options = implied_options(specs)
-    if player_options and not experiment.model.players:  # All players have the same.
-        return replace(chosen, options=next(iter(player_options.values())) | recommended.options)
-    named_kinds = [entry.get("kind") for entry in experiment.model.players.values()]
-    if chosen.options and experiment.model.kind in named_kinds:  # That player would inherit `model.options`.
-        of_defaults = {str(player): chosen.options for player in defaults}
-        return replace(chosen, options={}, player_options={**player_options, **of_defaults})
-    return replace(chosen, player_options=player_options)
+        return derived.with_values("model", "personal", "options", **ensemble_options(experiment, specs, recommended))
+    return derived.with_values("model", "personal", "options", **network_options(experiment, recommended))
 
 
-def _with_messages(
-    experiment: Experiment,
-    graph: Any,
-    specs: Mapping[Hashable, PlayerSpec],
-    recommended: Recommendation,
-    own: Mapping[Hashable, Mapping[str, Any]],
+def _with_options(derived: DerivedSettings, experiment: Experiment, specs: _Specs, common: Options) -> DerivedSettings:
+    """Adds the `common` options of the generators, and those that follow from each player's given options."""
+    model = experiment.model
+    own = {}
+    rows = sum(spec.rows for spec in specs.values() if spec.private is None)
+    for player, spec in specs.items():
+        assert isinstance(spec.model, ModelFactory)
+        if implied := describe(spec.model.source).implied_options(spec, getattr(spec.model.make, "keywords", {}), rows):
+            own[player] = implied
+    if own and not model.players:  # All players have the same.
+        return derived.with_values("model", "options", **next(iter(own.values())) | common)
+    if common and any(entry.get("kind") == model.kind for entry in model.players.values()):
+        own |= dict.fromkeys(default_players(experiment, specs), common)  # That entry would inherit `model.options`.
+    else:
+        derived = derived.with_values("model", "options", **common)
+    return _with_entries(derived, experiment, specs, own, "options")
+
+
+def _with_players(
+    derived: DerivedSettings, experiment: Experiment, specs: _Specs, entries: _ByPlayer, predictor: Predictor | None
 ) -> DerivedSettings:
-    """Returns the recommended options, with the number, the size and the format of messages.
+    """Adds keys of `model.players`, and the predictor."""
+    if predictor is None:
+        return _with_entries(derived, experiment, specs, entries)
+    entries = entries | {player: {**entries.get(player, {}), "personal": None} for player in predictor.unlabelled}
+    derived = _with_entries(replace(derived, predictor=predictor), experiment, specs, entries)
+    return derived.with_values("model", "personal", kind=predictor.kind)
+
+
+def _with_entries(
+    derived: DerivedSettings, experiment: Experiment, specs: _Specs, entries: _ByPlayer, *part: str
+) -> DerivedSettings:
+    """Adds keys to a `part` of each player's entry in `model.players`, under the name that the experiment uses."""
+    names = names_in(experiment, specs)
+    written = names.by_player({name: name for name in experiment.model.players}, "model.players")
+    for player, values in entries.items():
+        name = written.get(player) or str(names.name_of(player))
+        derived = derived.with_values("model", "players", name, *part, **values)
+    return derived
+
+
+def _messages(
+    experiment: Experiment, graph: Any, specs: _Specs, recommended: Recommendation, own: _ByPlayer
+) -> tuple[dict[str, Any], dict[str, Any], _ByPlayer]:
+    """Returns the number, the size and the format of messages, as keys of `play`, `gossip` and `model.players`.
 
     Arguments:
         own: the entries of `model.players` that name a generator, and that have been taken out of the experiment.
     """
     if not _needs_few_exchanges(experiment):
-        return DerivedSettings(options=recommended.options)
+        return {}, {}, {}
     reach = Reach.of(graph)
     if recommended.nearby_suffices:
         reach = paying_reach(experiment, reach, graph, specs)
@@ -229,7 +154,7 @@ def _with_messages(
     moves = moves_needed(experiment, reach, players) if may_be_short else None
     rows = message_rows(experiment, reach, players, recommended.message_factor)
     if rows is None:
-        return DerivedSettings(play=_left_out_of(experiment, "play", moves=moves), options=recommended.options)
+        return _left_out_of(experiment, "play", moves=moves), {}, {}
     if moves is None and experiment.play.moves >= _GENERAL.moves and not has_auto_moves(experiment):
         rows = min(rows, LONG_RUN_ROWS)
     measure = evaluation_rows(experiment, players, recommended.message_factor)
@@ -257,8 +182,8 @@ def _with_messages(
         if player in own and is_balanced and not (follows_others and can_send_balanced(spec)):
             keys["balanced"] = False
         if keys := without(keys, *entries.get(player, {})):
-            exceptions[str(player)] = keys
-    return DerivedSettings(play=play, gossip=gossip, options=recommended.options, player_messages=exceptions)
+            exceptions[player] = keys
+    return play, gossip, exceptions
 
 
 def _left_out_of(experiment: Experiment, section: str, **values: Any) -> dict[str, Any]:
@@ -275,12 +200,6 @@ def _learns_in_one_move(experiment: Experiment, spec: PlayerSpec, entry: Mapping
     return replace(describe_player(spec), tags=tags).learns_in_one_move  # The tags may be those of a factory.
 
 
-def _written(value: Any) -> str:
-    if value is None:
-        return "null"
-    return value if isinstance(value, str) else str(value).lower()
-
-
 def _has_one_black_box(spec: PlayerSpec) -> bool:
     try:
         traits = spec.traits
@@ -295,3 +214,30 @@ def _needs_few_exchanges(experiment: Experiment) -> bool:
     all_tags = tags_in(experiment)
     built_for_default_length = experiment.data.distil or any(plans_steps(experiment, tags) for tags in all_tags)
     return all(tags.few_exchanges for tags in all_tags) and not built_for_default_length
+
+
+def recommendation(
+    experiment: Experiment, players: Sequence[PlayerSpec], everyone: Sequence[PlayerSpec]
+) -> Recommendation:
+    """Returns what the common generator of the `players` recommends, with the options that can be set for them all."""
+    model = experiment.model
+    if has_own_kinds(model):
+        return Recommendation()
+    privacy = experiment.privacy
+    is_game = experiment.play.exchange == "data"
+    summary = GameSummary(
+        players=players,
+        everyone=everyone,
+        targets={target_of(experiment, spec) for spec in (everyone if privacy.uses_recipe else players)},
+        given=given_options(model),
+        is_built_in=model.kind in BLACK_BOXES,
+        has_budget=privacy.has_budget,
+        uses_recipe=privacy.uses_recipe,
+        # A shared pool sends real rows, and resampling would undo stratified sampling.
+        may_resample=is_game and not experiment.commons and experiment.gossip.sampling == "independent",
+    )
+    recommended = describe_player(players[0]).recommend(summary)
+    kind = find_kind(model.kind, model.options)
+    accepted = kind.options if kind.declared else ()  # Another constructor may set the options itself.
+    options = {name: one for name, one in recommended.options.items() if name in accepted and name not in summary.given}
+    return replace(recommended, options=options)

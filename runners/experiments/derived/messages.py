@@ -1,4 +1,4 @@
-"""The size, the balancing and the encoding of messages between models that need only a few exchanges."""
+"""The derived size, balancing and encoding of the rows that players generate."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -15,8 +15,7 @@ from ....games.messages.encoding import Encoding
 from ....games.model_traits import ModelFactory
 from ..experiment import Experiment
 from ..sections.play import PlaySection
-from .moves import waits_for_messages
-from .reach import Reach
+from .moves import ENOUGH_PLAYERS, Reach, waits_for_messages
 
 USUAL_ROWS = 2000
 """The rows of a message, unless there are many classes, many private rows or many senders."""
@@ -42,6 +41,12 @@ INBOX_BYTES = 256_000_000
 FEWEST_BALANCED_ROWS = 2
 """The rows of each class below which a balanced message would show no class's variance."""
 
+EVALUATION_BYTES = 64_000_000
+"""The size of all players' samples above which they are shortened. The driver receives and examines all of them."""
+
+FEWEST_ROWS = 250
+"""The rows below which no sample is shortened. A class with a share of 2 % is then missed with a chance below 1 %."""
+
 _LARGEST_ROUNDED = 1e30
 """Larger private values are sent exactly, because generated values might exceed the range of 32 bits."""
 
@@ -62,6 +67,15 @@ def message_rows(experiment: Experiment, reach: Reach, players: Sequence[PlayerS
     row_bytes = max(spec.variables.row_bytes for spec in players)
     fitting = min(INBOX_ROWS, INBOX_BYTES // row_bytes) // (reach.senders * window)
     return max(PlaySection().samples, min(wanted, max(map(most_rows, players)), fitting))
+
+
+def evaluation_rows(experiment: Experiment, players: Sequence[PlayerSpec], factor: float) -> int | None:
+    """Returns a smaller number of rows for costly generators or many large rows, or None to keep the default."""
+    rows = min(map(most_rows, players))
+    if len(players) > ENOUGH_PLAYERS:
+        fitting = int(min(factor, 1) * EVALUATION_BYTES) // sum(spec.variables.row_bytes for spec in players)
+        rows = min(rows, max(FEWEST_ROWS, fitting // 50 * 50))
+    return rows if rows < experiment.play.measure else None
 
 
 def most_rows(spec: PlayerSpec) -> int:

@@ -1,11 +1,15 @@
-"""The length of a run whose models need only a few exchanges."""
+"""The derived length of a run, and the interval between its records."""
 
 import math
-from collections.abc import Hashable, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Collection, Hashable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from statistics import median_low
 from typing import Any
 
+import networkx as nx
 import numpy as np
+from numpy.typing import NDArray
+from scipy.sparse.csgraph import dijkstra
 
 from ....agents.models.describing.description import class_shares_of
 from ....games import Game, PlayerSpec
@@ -13,10 +17,10 @@ from ....games.embedding.choice import uncompared_variables
 from ....games.model_traits import ModelTags
 from ....games.peer_sampling import SAMPLERS
 from ....games.specs.task import has_timed_training
+from ....topology.graph import used_edges
 from ..capabilities import simulates_time
-from ..experiment import Experiment
+from ..experiment import Experiment, has_auto_moves
 from ..sections.section import given
-from .reach import Reach, hops_to_collect
 
 SPARE_MOVES = 1
 """The moves that follow the arrival of the most distant player's classes."""
@@ -43,6 +47,48 @@ _PREDICTABLE = frozenset(
 
 _DELAYS = frozenset({"speed", "bandwidth", "uplink", "downlink", "sites"})
 """The keys of `network` that only make a round longer."""
+
+
+_MOST_SOURCES = 200
+"""In a graph with more players than this, distances are measured only from an evenly spaced sample of them."""
+
+_STEPS_PER_RECORD = 50
+"""The gradient steps between two records. A record costs about as much as one step of a small network."""
+
+_FEWEST_RECORDS = 50
+"""The records that remain for the curves and the verdict of a run."""
+
+
+@dataclass(frozen=True)
+class Reach:
+    """How far and how widely messages travel along the edges with a positive weight.
+
+    Arguments:
+        hops: the longest finite distance between two players, which is the diameter of a connected graph.
+        senders: the largest number of players from which one player receives.
+        receivers: the largest number of players to which one player sends.
+        usual_senders: the median number of players from which a receiver receives.
+    """
+
+    hops: int
+    senders: int
+    receivers: int
+    usual_senders: int
+
+    @staticmethod
+    def of(graph: Any) -> "Reach":
+        """Measures a graph with weights α."""
+        used = nx.DiGraph(used_edges(graph))
+        if not used:
+            return Reach(hops=0, senders=0, receivers=0, usual_senders=0)
+        sources = np.array(_sampled(range(len(used))))
+        distances = dijkstra(nx.to_scipy_sparse_array(used, format="lil"), indices=sources)
+        return Reach(
+            hops=int(distances[np.isfinite(distances)].max()),
+            senders=max(map(len, used.pred.values())),
+            receivers=max(map(len, used.succ.values())),
+            usual_senders=median_low(len(senders) for senders in used.pred.values() if senders),
+        )
 
 
 def moves_needed(experiment: Experiment, reach: Reach, players: Sequence[PlayerSpec]) -> int | None:
@@ -89,7 +135,7 @@ def paying_reach(experiment: Experiment, reach: Reach, graph: Any, specs: Mappin
         return reach
     wanted = np.sum(list(holdings.values()), axis=0).clip(max=ENOUGH_ROWS)
     wanted[0] = ENOUGH_PLAYERS
-    moves = hops_to_collect(graph, holdings, wanted)
+    moves = _hops_to_collect(graph, holdings, wanted)
     if moves is None:
         return reach
     return replace(reach, hops=min(reach.hops, max(moves, FEWEST_SHORTENED) - SPARE_MOVES))
@@ -115,6 +161,26 @@ def moves_for_records(experiment: Experiment) -> int:
 def plans_steps(experiment: Experiment, tags: ModelTags) -> bool:
     """Returns whether a model was built to spend a privacy budget on the steps of a run of the general length."""
     return tags.privacy == "steps" and experiment.privacy.has_budget
+
+
+def record_interval(experiment: Experiment, players: Sequence[PlayerSpec], moves: int) -> int | None:
+    """Returns a longer `play.every` if all models take few gradient steps in a move, and otherwise None.
+
+    `moves` is the length of the run, which must not be automatic or have a time limit.
+    """
+    play = experiment.play
+    steps = [spec.traits.steps_per_move or 0 for spec in players if spec.traits is not None]
+    if not all(steps) or has_auto_moves(experiment) or play.time_limit is not None or counts_seconds(experiment):
+        return None
+    records = max(_FEWEST_RECORDS, play.measurements)  # Measurements are taken at records.
+    every = min(math.ceil(_STEPS_PER_RECORD / max(steps)), moves // records)
+    return every if every > 1 else None
+
+
+def counts_seconds(experiment: Experiment) -> bool:
+    """Returns whether `play.every` counts seconds, as it does in asynchronous play in real time."""
+    play = experiment.play
+    return play.runner == "ray" and play.mode == "asynchronous" and not simulates_time(experiment)
 
 
 def waits_for_messages(experiment: Experiment) -> bool:
@@ -170,3 +236,26 @@ def _has_predictable_delivery(experiment: Experiment) -> bool:
 def _evolves(spec: PlayerSpec) -> bool:
     """Returns whether a player's training rows can keep changing after all classes have arrived."""
     return spec.stream is not None or spec.conduct is not None or spec.gossip.echo > 0 or spec.gossip.keeps.window != 1
+
+
+def _hops_to_collect(graph: Any, holdings: Mapping[Hashable, NDArray[Any]], wanted: NDArray[Any]) -> int | None:
+    """Returns the distance within which the senders of every receiver together hold the `wanted` amounts, or None.
+
+    A receiver counts among its own senders. `holdings` has the amounts of each player, `[k]`.
+    """
+    towards_senders = nx.DiGraph(used_edges(graph)).reverse(copy=False)
+    most = 0
+    for player in _sampled(towards_senders):
+        collected = np.zeros(len(wanted))
+        for hops, layer in enumerate(nx.bfs_layers(towards_senders, [player])):
+            collected += np.sum([holdings[one] for one in layer], axis=0)
+            if (collected >= wanted).all():
+                most = max(most, hops)
+                break
+        else:
+            return None
+    return most
+
+
+def _sampled(players: Collection[Any]) -> list[Any]:
+    return list(players)[:: max(math.ceil(len(players) / _MOST_SOURCES), 1)]

@@ -16,7 +16,6 @@ from ..experiment import Experiment, left_out
 from ..sections.data.players import model_entries
 from ..sections.data.summaries import target_of
 from ..sections.model.kinds import BLACK_BOXES
-from .recommendations import default_players
 
 _DERIVED_OPTIONS = frozenset({"hashed", "noisy", "prior"})
 """The options of `ensemble` that `ensemble_options` may derive."""
@@ -117,14 +116,12 @@ def network_options(experiment: Experiment, recommended: Recommendation) -> Opti
     return {"standardise": True}
 
 
-def may_add_classifier(experiment: Experiment) -> bool:
-    """Returns whether the settings allow a predictor beside generators that do not classify.
-
-    Under a privacy budget, a run gets none unless it asks, because it would store a model of the private rows.
-    """
-    if experiment.privacy.has_budget:
-        return False
-    return _suits_default_predictor(experiment) and not merges_parameters(experiment.play.exchange)
+def default_players(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
+    """Returns the players for which the experiment names no generator."""
+    if "model.kind" not in left_out(experiment):
+        return {}
+    entries = model_entries(experiment, specs)
+    return {player: spec for player, spec in specs.items() if "kind" not in entries.get(player, {})}
 
 
 def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpec]) -> bool:
@@ -133,8 +130,11 @@ def _needs_classifier(experiment: Experiment, specs: Mapping[Hashable, PlayerSpe
     Scores then refer to the predictors of all players. A generator that classifies would lose its own accuracy, so the
     experiment must have left that choice open. That includes the default of a table beside arrays.
     """
+    # Under a privacy budget, a run gets none unless it asks, because it would store a model of the private rows.
+    if experiment.privacy.has_budget or merges_parameters(experiment.play.exchange):
+        return False
     with_texts = [spec for spec in specs.values() if _have_texts([spec])]
-    if not may_add_classifier(experiment) or not all(describe_player(spec).takes_texts for spec in with_texts):
+    if not _suits_default_predictor(experiment) or not all(describe_player(spec).takes_texts for spec in with_texts):
         return False
     defaults = default_players(experiment, specs)
     labelled = [player for player, spec in specs.items() if spec.label in spec.variables.names and not spec.commons]

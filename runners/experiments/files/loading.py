@@ -172,8 +172,6 @@ def _built_in(name: str, settings: Sequence[Override]) -> Experiment:
     idle = [key for key in ignored_in(review_settings(experiment)) if not is_among(key, asked)]
     if not idle:
         return experiment
-    if "step" not in experiment.model.model_fields_set:  # A run may still derive it.
-        idle.append("model.step")
     return experiment_of(without_keys(reloadable_content(experiment), idle), name)
 
 

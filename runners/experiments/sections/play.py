@@ -8,13 +8,8 @@ from ....games.exchange.settings import Exchange
 from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
 from ...engines.capabilities import ClockChoice, runner_uses
-from ...engines.compatibility import Setup
 from ...engines.local.waiting import Mode
-from .section import Conflict, NoEffect, Section, key
-
-
-def _is_fedavg(value: Any) -> bool:
-    return (exchange := Exchange.of(value)) is not None and exchange.name == "fedavg"
+from .section import NoEffect, Section, key
 
 
 class PlaySection(Section):
@@ -75,11 +70,6 @@ class PlaySection(Section):
         "data",
         "Players exchange `data`, or follow [another method](methods.md#built-in-exchanges), such as `fedavg` or "
         "`d-psgd`. Options go in `{kind: fedavg, options: {…}}`.",
-        Conflict(
-            lambda s, e: _is_fedavg(s.exchange) and Setup(s.runner, s.mode, "fedavg").lacks_rounds,
-            "play.exchange is fedavg, whose server needs rounds; set play.mode=synchronous",
-            stage="play",
-        ),
         label="content of messages",
     )
     rate: float | None = key(

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import final
 
 from ....topology._support.ignored import warn_ignored
-from ...experiments.conditions import ignored_in
+from ...experiments.conditions import ignored_in, require_effect
 from ..columns.column_checks import require_objective
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import load_metric
@@ -15,12 +15,9 @@ from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from ..planning.trials import Trial
-from .empty_columns import empty_column_warnings, unforeseen_warning
-from .extras import extras_warnings
-from .failing_points import failure_warnings
-from .ignored_settings import require_used_settings
+from .empty_columns import empty_column_warnings
+from .prepared_points import prepare_points, unused_settings
 from .selections import selection_warnings
-from .unequal_defaults import unequal_default_warnings
 
 
 @final
@@ -47,30 +44,27 @@ class StudyChecks:
             experiments.file, experiments.player_metrics, self._rows if metrics else []
         )
         if self._plan.pending > 0:
-            is_here = not joins_cluster(experiments.trials)  # The packages and files of another machine are unknown.
-            require_used_settings(self._plan, reads_data=is_here)
             for name, entry in metrics.items():
                 load_metric(name, entry)
-            if is_here:
-                warn(*extras_warnings(experiments.base, experiments.trials, experiments.missing_extras))
-                warn(*failure_warnings(experiments.base, experiments.trials))
-                candidates = self._plan.candidates  # Unlike the other trials, they already give the tuned keys.
-                self.default_warnings = unequal_default_warnings(candidates if candidates.trials else experiments)
-                warn(*self.default_warnings)
+            if not self._plan.request.accepts_unused:
+                reviews = [*experiments.reviews, *self._plan.candidates.reviews]
+                require_effect(unused_settings(self._plan.request, reviews))
+                if not joins_cluster(experiments.trials):  # The packages and files of another machine are unknown.
+                    self.default_warnings = prepare_points(self._plan)
+                    warn(*self.default_warnings)
             warn(self._plan.request.file.model_note())
         self._warn_of_settings(selection_warnings(experiments.file, experiments.base["variants"]))
         self._warn_of_settings(_overwritten_settings(experiments))
         self._warn_of_settings(sorted(experiments.stand_ins))
-        warn(*empty_column_warnings(experiments.file, experiments.trials, experiments.obstacles))
 
-    def after_trial(self, result: Result, plans: Plans, *, is_last: bool) -> None:
+    def after_trial(self, result: Result, plans: Plans) -> None:
         """Checks the columns that only a successful trial reveals. `plans` are those with which it was played."""
         row = result["row"]
         if not self._objective_found:
             self._rows.append(row)
             self._objective_found = require_objective(plans.file, self._plan.main.player_metrics, self._rows)
-        if self._awaits_first_trial and not is_last:
-            warn(unforeseen_warning(plans.file, result, plans.obstacles[row["point"]]))
+        if self._awaits_first_trial:
+            warn(*empty_column_warnings(plans.file, result))
         self._awaits_first_trial = False
 
     def after_play(self, finished: Iterable[Result]) -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 from ....games import FleetGame, Game
 from ....topology import spectral_gap
-from ...experiments.derived.choice import DerivedSettings
+from ...experiments.derived.settings import DerivedSettings
 
 SPECTRAL_GAP = "spectral_gap"
 DERIVED_SETTINGS = "derived_settings"

@@ -58,14 +58,6 @@ class StudyError(ValueError):
     """
 
 
-class DefinitionError(StudyError):
-    """The mapping of a study is refused before it becomes a `StudyFile`. `content` holds it for further checks."""
-
-    def __init__(self, message: str, content: Mapping[str, Any] | None = None) -> None:
-        super().__init__(message)
-        self.content = content or {}
-
-
 class FigureSection(Section):
     """A figure of the columns `y` against the column `x`, with a colour for each value of `by`.
 
@@ -524,7 +516,7 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
     try:
         return StudyFile.model_validate(tree)
     except ValidationError as error:
-        raise DefinitionError(f"{source}: " + "; ".join(map(explain_error, error.errors()[:5])), tree) from None
+        raise StudyError(f"{source}: " + "; ".join(map(explain_error, error.errors()[:5]))) from None
 
 
 def dump_study(study: StudyFile) -> str:
@@ -561,7 +553,7 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
             content["experiment"] = experiment_beside(content["experiment"], where)
         except FileNotFoundError as error:
             message = f"{where}: {error}; correct its key `experiment`"
-            raise DefinitionError(message, {"name": name, **content}) from None
+            raise StudyError(message) from None
     return {"name": name, **content}
 
 

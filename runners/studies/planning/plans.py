@@ -4,13 +4,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from ...experiments.conditions import Review, keys_of_games, review_settings, stand_in_warning
+from ...experiments.conditions import Review, review_settings, stand_in_warning
 from ...experiments.engine_settings import engine_uses, moves_in_step
 from ...experiments.experiment import Experiment, inputs_of
 from ...experiments.files.inputs import Input
 from ...experiments.sections.model.devices import devices_of
-from ..checks.extras import missing_extras
-from ..checks.obstacles import Obstacles, obstacles_of
 from ..definition.study_file import StudyFile
 from ..reuse.sources import Sources
 from ..tuning.choice import plan_tuning, tuned_settings, tuning_file
@@ -33,10 +31,7 @@ class Plans:
     trials: list[Trial] = field(default_factory=list)
     inputs: dict[int, tuple[Input, ...]] = field(default_factory=dict)
     digests: dict[int, dict[str, str]] = field(default_factory=dict)
-    obstacles: dict[int, Obstacles] = field(default_factory=dict)
-    missing_extras: dict[int, list[str]] = field(default_factory=dict)
     reviews: list[Review] = field(default_factory=list)
-    keys_of_games: dict[int, set[str]] = field(default_factory=dict)
     stand_ins: set[str] = field(default_factory=set)
     player_metrics: dict[str, Any] = field(default_factory=dict)
     player_references: list[Any] = field(default_factory=list)
@@ -64,14 +59,11 @@ class Plans:
         point = len(self.reviews)
         self.inputs[point] = inputs_of(experiment).entries
         self.digests[point] = self.sources.digests(experiment)
-        self.obstacles[point] = obstacles_of(experiment)
-        self.missing_extras[point] = missing_extras(experiment)
         if engine_uses(experiment, "cluster"):
             self.with_actors[point] = experiment
         else:
             self.devices[point] = devices_of(experiment)
         self.reviews.append(review_settings(experiment) | _review_of_modes(self.file, experiment))
-        self.keys_of_games[point] = keys_of_games(experiment)
         if warning := stand_in_warning(experiment):
             self.stand_ins.add(warning)
         self.player_metrics.update(experiment.play.metrics)

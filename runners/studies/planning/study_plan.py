@@ -4,14 +4,13 @@ from dataclasses import dataclass, replace
 from itertools import chain
 
 from ...experiments.files.inputs import SEARCH, Input
-from ...storage.paths import RunPath, run_path
+from ...storage.paths import run_path
 from ..columns.column_checks import require_figures
 from ..definition.inputs import missing_input, study_search
 from ..definition.request import StudyRequest
 from ..definition.study_file import StudyError, StudyFile
-from ..directory import edited_metrics, finished_trials, read_metric_code
-from ..reuse.outdated import require_same_rules
-from ..reuse.revisions import continued, revised_keys
+from ..directory import finished_trials
+from ..reuse.revisions import require_same_rules, revised_keys, with_earlier_seeds
 from ..reuse.sources import Sources
 from ..rows import Rows
 from .plans import Plans
@@ -63,7 +62,7 @@ def plan_study(request: StudyRequest) -> StudyPlan:
         StudyError: the definition is invalid, the directory holds an unrelated study, or a recorded input is missing.
     """
     out = request.out
-    file = continued(request.file.whole(), out)
+    file = with_earlier_seeds(request.file.whole(), out)
     if out is not None:
         require_same_rules(run_path(out), file.base())
     revised = revised_keys(out, file)
@@ -79,17 +78,8 @@ def plan_study(request: StudyRequest) -> StudyPlan:
         require_same_rules(run_path(out), base, main.trials)
 
     require_figures(file, main.player_metrics)
-    stored_rows = [] if revised else _stored_rows(out, file)
+    stored_rows = [] if revised or out is None else [one["row"] for one in finished_trials(run_path(out), file)]
     plan = StudyPlan(request, main, candidates, stored_rows, changed_input)
     if revised and out is not None and (missing := missing_input(run_path(out), search, plan.inputs)):
         raise StudyError(missing)
     return plan
-
-
-def _stored_rows(out: RunPath | str | None, file: StudyFile) -> Rows:
-    """Returns the rows of the successful trials that a directory already holds, except those with outdated metrics."""
-    if out is None:
-        return []
-    results = finished_trials(run_path(out), file)
-    code = read_metric_code(run_path(out))
-    return [one["row"] for one in results if not edited_metrics([one], code)]

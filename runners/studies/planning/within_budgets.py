@@ -3,7 +3,6 @@
 import warnings
 from bisect import bisect_left
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from typing import Any, NamedTuple, final
 
 from ....agents.models.describing.description import class_count
@@ -12,13 +11,13 @@ from ....games.checks.personal_scope import keeps_generator_scores
 from ....games.exchange.settings import Exchange
 from ....games.personal import Personal, is_continual
 from ....games.specs.task import has_timed_training, numeric_target
-from ...experiments.derived.choice import DerivedSettings
+from ....topology._support.values.mappings import only
 from ...experiments.derived.curves import with_curve
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS
-from ...experiments.derived.moves import SPARE_MOVES, crossing_moves, moves_for_records
+from ...experiments.derived.moves import SPARE_MOVES, Reach, crossing_moves, moves_for_records
 from ...experiments.derived.notice import tell_caller
-from ...experiments.derived.reach import Reach
 from ...experiments.derived.rehearsal import Rehearsal, Use
+from ...experiments.derived.settings import DerivedSettings
 from ...experiments.derived.training_time import final_training_time, untrained_personal
 from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
@@ -39,16 +38,16 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
             there is no budget, or nothing to fit to it.
     """
     given = experiment_of(dict(base), settings=trial.settings)
-    ready = prepare(given)
+    least = None
+
+    def adjust(ready: Prepared) -> DerivedSettings:
+        nonlocal least
+        derived, least = fitted_to_budgets(trial.budgets, ready)
+        return with_curve(given, derived) if trial.curves else derived
+
+    ready = prepare(given, adjust=adjust)
     tell_caller(target_notice(ready.preprocessors))
-    derived, least = fitted_to_budgets(trial.budgets, ready)
-    if trial.curves:
-        derived = with_curve(given, derived)
-    if derived == ready.derived:
-        return ready, least
-    experiment = derived.applied_to(ready.experiment)
-    del ready  # The rows are loaded again.
-    return replace(prepare(experiment), derived=derived), least
+    return ready, least
 
 
 def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]) -> bool:
@@ -71,8 +70,7 @@ def fitted_to_budgets(budgets: Sequence[Budget], ready: Prepared) -> tuple[Deriv
     search = _Search(ready)
     moves, rows = search.settings_for(budgets)
     fitted = {"moves": moves, "samples": rows}
-    play = {key: fitted.get(key, value) for key, value in ready.derived.play.items()}
-    return replace(ready.derived, play=play), search.least_use()
+    return ready.derived.with_values("play", **only(fitted, ready.derived.play)), search.least_use()
 
 
 def _can_be_fitted(ready: Prepared) -> bool:

@@ -13,8 +13,8 @@ from ...engines.cluster.nodes import Node, Request
 from ...engines.cluster.provisioning import provide, require_whole_devices
 from ...engines.cluster.session import nodes
 from ...engines.cluster.sharing import within_share
+from ...experiments.building import deployment_of
 from ...experiments.experiment import Experiment
-from ...experiments.prepare import deployment_of
 from ...experiments.sections.model.devices import devices_of, idle_gpu_notes
 from ...experiments.sections.topology.graph import topology_graph
 from ..planning.plans import Plans

@@ -16,7 +16,6 @@ from ..directory import (
     METRIC_CODE,
     REVIEW,
     TUNING_FOLDER,
-    edited_metrics,
     finished_trials,
     read_tuning,
     write_tables,
@@ -87,7 +86,7 @@ class Session:
         with closing(self._complete(stage)) as results:
             for result in results:
                 if _succeeded(result):
-                    checks.after_trial(result, plans, is_last=len(self.finished) >= len(plans.trials))
+                    checks.after_trial(result, plans)
                 if time.monotonic() - written > _SECONDS:
                     self.write_tables()
                     written = time.monotonic()
@@ -99,9 +98,7 @@ class Session:
     def _validate(self, candidates: Plans) -> list[Result]:
         """Plays the unfinished trials of the candidates, and returns the results of all of them."""
         folder = self._stored.where / TUNING_FOLDER
-        code = self._stored.metric_code
-        finished = [one for one in finished_trials(folder, candidates.file) if not edited_metrics([one], code)]
-        stage = _Stage(folder, candidates, finished)
+        stage = _Stage(folder, candidates, finished_trials(folder, candidates.file))
         list(self._complete(stage))
         ignored = ignored_in(*(result.get(REVIEW, {}) for result in stage.finished))
         tables = write_tables(folder, candidates.file, stage.finished)
@@ -149,7 +146,7 @@ class Session:
 
     def _digests(self, plans: Plans, point: int) -> dict[str, dict[str, str]]:
         """Returns the entries of a result by which later edits of the user's code and files are detected."""
-        digests = {METRIC_CODE: self._stored.metric_code, SOURCES: plans.digests[point]}
+        digests = {METRIC_CODE: plans.sources.metrics, SOURCES: plans.digests[point]}
         return {key: value for key, value in digests.items() if value}
 
     def _keep(self, stage: "_Stage", result: Result) -> None:

@@ -4,29 +4,25 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ...storage.paths import RunPath
+from ...storage.stored import holds_study
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import loaded_metrics
 from ..columns.trial_results import Result
-from ..definition.study_file import StudyError
+from ..definition.study_file import StudyError, load_study
 from ..directory import (
-    METRIC_CODE,
-    edited_metrics,
+    TUNING_FOLDER,
     finished_trials,
-    read_metric_code,
+    played_definition,
+    read_tuning,
     write_definition,
     write_metric_code,
 )
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
-from .matching import EarlierTrials
-from .revisions import budget_changes_settings, changed_sources, retire, revised_keys
-from .sources import SOURCES, Sources
-
-_OTHER_SEEDS = (
-    "settings that have moved keep their seeds, so a new directory would give other seeds; study.yaml records these "
-    "as seed_streams, and with paired: true no seed depends on the position"
-)
+from ..ranking.budgets import budgets_of
+from .matching import BUDGET, EarlierTrials, changes_since
+from .revisions import retire, revised_keys
 
 _UNSEEDED = "if you have not edited this code, look for a global value that varies, such as an unseeded network"
 
@@ -37,9 +33,8 @@ class Reconciled:
 
     Arguments:
         where: its locked directory.
-        plans: the trials on test rows, with their final seeds.
+        plans: the trials on test rows.
         finished: the results of those that need not be played again.
-        metric_code: the digest of each of the user's metrics, by name.
         earlier: the trials of earlier revisions, which may be reused.
         notes: warnings about changes to the user's code and files.
     """
@@ -47,7 +42,6 @@ class Reconciled:
     where: RunPath
     plans: Plans
     finished: Sequence[Result]
-    metric_code: dict[str, str]
     earlier: EarlierTrials
     notes: Sequence[str]
 
@@ -55,114 +49,50 @@ class Reconciled:
 def reconcile(where: RunPath, plan: StudyPlan) -> Reconciled:
     """Retires the outdated results in a locked directory, and stores the current definition there.
 
+    A finished study that was given by its directory keeps its results if only the user's code or files have changed.
+
     Raises:
         StudyError: the directory holds an unrelated study, or an input file of an unfinished study has changed.
     """
     plans = plan.main
-    metrics = loaded_metrics(user_metrics(plan.request.measures), plans.player_references)
-    current_code = plan.sources.metric_digests(metrics)
-
-    earlier = EarlierTrials(where, plans, current_code)  # It reads on first use, and so includes what is retired below.
-    source_notes = []
-    if revised := revised_keys(where, plan.file):  # Another process may have held the lock since the planning.
-        _retire(where, revised, plan.sources)
-        plans = _with_earlier_seeds(plans, earlier)
-    else:
-        source_notes = _reconcile_sources(where, plan)
-        _reconcile_budget(where, plan)
-    write_definition(where, plans.file)
-
-    finished, code, metric_notes = _measured_alike(where, plans, current_code, resumed=plan.request.resumed)
-    notes = [*source_notes, *metric_notes]
-    warn(*notes)
-    if len(finished) < len(plans.trials):
-        write_metric_code(where, code)
-    return Reconciled(where, plans, finished, code, earlier, notes)
-
-
-def _reconcile_sources(where: RunPath, plan: StudyPlan) -> list[str]:
-    """Retires the results of an unchanged definition if the user's code or files have changed.
-
-    A finished study that was given by its directory keeps its results, and a note about them is returned.
-    """
-    changes = changed_sources(where, plan.main, plan.candidates)
-    starts_anew = bool(changes) and not plan.request.resumed
-    if plan.changed_input is not None and plan.pending > 0 and not starts_anew:
+    plan.sources.add_metrics(loaded_metrics(user_metrics(plan.request.measures), plans.player_references))
+    revised = revised_keys(where, plan.file)  # Another process may have held the lock since the planning.
+    changes = revised or _changes(where, plan)
+    starts_anew = bool(revised) or (bool(changes) and not plan.request.resumed)
+    is_played = plan.pending > 0 or BUDGET in changes
+    if plan.changed_input is not None and is_played and not starts_anew:
         raise StudyError(plan.changed_input)
-    if not changes:
-        return []
-    if plan.request.resumed and plan.pending == 0:
-        return [
+    notes = []
+    if changes and not is_played and not starts_anew:
+        notes.append(
             f"{' and '.join(changes)} changed after the study ended, and the table holds the old values; to update "
             f"them, run: nashgossip study {where / 'study.yaml'} --out {where}"
-        ]
-    _retire(where, changes, plan.sources)
-    return []
-
-
-def _reconcile_budget(where: RunPath, plan: StudyPlan) -> None:
-    """Retires the results if their derived settings belong to another budget. The unaffected ones are reused."""
-    if not budget_changes_settings(where, plan.main, plan.candidates):
-        return
-    if plan.changed_input is not None:
-        raise StudyError(plan.changed_input)
-    _retire(where, ["the settings that are derived for its budget"], plan.sources)
-
-
-def _retire(where: RunPath, changes: Sequence[str], sources: Sources) -> None:
-    kept = retire(where)
-    if kept is None:
-        return
-    warn(f"the study has changed ({', '.join(changes)}); its previous results are kept in {kept}")
-    if any((SOURCES, name) in sources.code for name in changes):
-        warn(_UNSEEDED)
-
-
-def _with_earlier_seeds(plans: Plans, earlier: EarlierTrials) -> Plans:
-    """Returns plans in which the points that have moved keep the seeds of their finished trials."""
-    if plans.file.seed_streams is not None:
-        return plans
-    streams = earlier.seed_streams()
-    if streams is None:
-        return plans
-    reseeded = Plans.of(plans.file.model_copy(update={"seed_streams": streams}), plans.base, plans.sources)
-    warn(_OTHER_SEEDS)
-    return reseeded
-
-
-def _measured_alike(
-    where: RunPath, plans: Plans, current_code: dict[str, str], *, resumed: bool
-) -> tuple[list[Result], dict[str, str], list[str]]:
-    """Selects the finished trials that can be kept without mixing two versions of a metric in one column.
-
-    Arguments:
-        current_code: the digests of the metrics that can be loaded now.
-        resumed: whether the study was given by its directory. If it has ended, it then keeps all its trials.
-
-    Returns:
-        The trials to keep, the digests of their metrics, and warnings.
-    """
-    finished = finished_trials(where, plans.file)
-    stored_code = read_metric_code(where)
-    code = stored_code | current_code
-    edited = edited_metrics(finished, code)
-    notes = []
-
-    has_ended = len(finished) == len(plans.trials) and not edited_metrics(finished, stored_code)
-    if has_ended and resumed:
-        if edited:
-            notes.append(
-                f"{edited} changed after the study ended, and the table holds the old values; to update them, run: "
-                f"nashgossip study {where / 'study.yaml'} --out {where}"
-            )
-        return finished, stored_code, notes
-
-    kept = [result for result in finished if not edited_metrics([result], code)]
-    if edited:
-        notes.append(f"{edited} changed, so {len(finished) - len(kept)} finished trials are played again")
-    if unknown := sum(not code.keys() <= result.get(METRIC_CODE, {}).keys() for result in kept):
-        notes.append(
-            f"{unknown} finished trials have no record of the code of their metrics; if you have edited a metric since "
-            "they were played, choose another --out"
         )
-    return kept, code, notes
+        warn(*notes)
+    elif changes and (kept := retire(where)):
+        warn(f"the study has changed ({', '.join(changes)}); its previous results are kept in {kept}")
+        if plan.sources.code.keys() & changes:
+            warn(_UNSEEDED)
+    write_definition(where, plans.file)
+    finished = finished_trials(where, plans.file)
+    if len(finished) < len(plans.trials):
+        write_metric_code(where, plan.sources.metrics)
+    return Reconciled(where, plans, finished, EarlierTrials(where, plans), notes)
+
+
+def _changes(where: RunPath, plan: StudyPlan) -> list[str]:
+    """Names what has changed since the trials in a directory were played, although their definition is the same."""
+    if not holds_study(where):
+        return []
+    other_budget = budgets_of(load_study(played_definition(where)).budget) != budgets_of(plan.file.budget)
+    plans = plan.main
+    if (tuning := read_tuning(where)) is not None:
+        plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
+    changes = set()
+    for folder, stage in ((where, plans), (where / TUNING_FOLDER, plan.candidates)):
+        results = {result["row"]["trial"]: result for result in finished_trials(folder, stage.file)}
+        for trial in stage.trials:
+            if trial.number in results:
+                checks_budget = other_budget and BUDGET not in changes  # This prepares the trial.
+                changes |= changes_since(where, results[trial.number], stage, trial, other_budget=checks_budget)
+    return sorted(changes)

@@ -1,41 +1,85 @@
 """Decides whether a directory holds another revision of a study, and moves that revision to `earlier/NUMBER`."""
 
-from collections.abc import Iterator
+import itertools
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
+from ....topology._support.values.mappings import by_key
 from ...experiments.files.input_record import forget_checksums
+from ...experiments.files.loading import experiment_of
+from ...runs.continuing import refusal, stored_rules
 from ...storage.paths import RunPath, listing, run_path
 from ...storage.stored import holds_study
-from ..definition.study_file import StudyFile, load_study
+from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile, dump_study, load_study, parse_study
 from ..directory import (
     DEFINING_FILES,
     RESULT_FILES,
     TUNING_FOLDER,
+    count_mislabelled,
     differing_keys,
     finished_trials,
     played_definition,
     read_study,
-    read_tuning,
+    read_trials,
     refuse_other,
     write_about,
     write_file,
 )
-from ..planning.plans import Plans
-from ..planning.within_budgets import keeps_settings
-from ..ranking.budgets import budgets_of
-from .sources import edited_sources
+from ..log import warn
+from ..planning.trials import Trial, varied_values
 
 _EARLIER = "earlier"
 
+_OTHER_SEEDS = (
+    "settings that have moved keep their seeds, so a new directory would give other seeds; study.yaml records these "
+    "as seed_streams, and with paired: true no seed depends on the position"
+)
 
-def continued(study: StudyFile, out: RunPath | str | None) -> StudyFile:
-    """Returns a study with the seeds of the study in `out`, as far as they still apply."""
-    if out is None or not holds_study(run_path(out)):
+
+class OtherRulesError(StudyError):
+    """This version cannot continue a stored study. Unlike with other errors, its definition is valid."""
+
+
+def require_same_rules(where: RunPath, base: Mapping[str, Any], trials: Sequence[Trial] = ()) -> None:
+    """Raises `OtherRulesError` if the study in a directory would have played an experiment or a trial differently."""
+    if not holds_study(where) or (rules := stored_rules(played_definition(where))) is None:
+        return
+    of_points = {trial.point: trial.settings for trial in trials}
+    for settings in of_points.values() or [()]:
+        experiment = experiment_of(dict(base), settings=settings)
+        if reason := rules.other_rows(experiment.model_dump(), derives=True):
+            raise OtherRulesError(refusal(where, reason))
+    stored = load_study(played_definition(where))
+    if count_mislabelled(where, stored, read_trials(where, stored)[0]):
+        raise OtherRulesError(refusal(where, "some trials show values that were not played"))
+
+
+def with_earlier_seeds(study: StudyFile, out: RunPath | str | None) -> StudyFile:
+    """Returns a study in which each point keeps the seeds that the same varied values have in the study in `out`.
+
+    Any other point gets the seed stream of its position if that is free. No two points share a stream.
+    """
+    if out is None or not holds_study(run_path(out)) or study.planned > MOST_TRIALS:
         return study
-    stored = load_study(run_path(out) / "study.yaml")
-    if stored.seed_streams is None or study.seed_streams not in (None, stored.seed_streams):
+    stored = load_study(played_definition(run_path(out)))
+    if study.shares_seeds or stored.shares_seeds or study.seed_streams not in (None, stored.seed_streams):
         return study
-    same = study.model_copy(update={"seed_streams": stored.seed_streams})
-    return study.model_copy(update={"seed_streams": None}) if differing_keys(run_path(out), same) else same
+    earlier = by_key((repr(values), stored.seed_stream(point)) for point, values in enumerate(varied_values(stored)))
+    kept = {}
+    for point, values in enumerate(varied_values(parse_study(dump_study(study)))):
+        if streams := earlier.get(repr(values)):
+            kept[point] = streams.pop(0)
+    taken = set(kept.values())
+    unused = (stream for stream in itertools.count(study.points) if stream not in taken)
+    chosen = []
+    for point in range(study.points):
+        is_displaced = point in taken and point not in kept
+        chosen.append(next(unused) if is_displaced else kept.get(point, point))
+    if chosen == list(range(study.points)):
+        return study.model_copy(update={"seed_streams": None})
+    if chosen != stored.seed_streams:
+        warn(_OTHER_SEEDS)
+    return study.model_copy(update={"seed_streams": chosen})
 
 
 def revised_keys(out: RunPath | str | None, study: StudyFile) -> list[str]:
@@ -50,37 +94,6 @@ def revised_keys(out: RunPath | str | None, study: StudyFile) -> list[str]:
     if {"name", "seed"} & set(keys) or load_study(where / "study.yaml").base()["name"] != study.base()["name"]:
         refuse_other(where, keys)
     return keys
-
-
-def changed_sources(where: RunPath, plans: Plans, candidates: Plans) -> list[str]:
-    """Names the code and the files that have changed since the trials in a directory of this study were played."""
-    changed = set[str]()
-    for folder, stage in _stages(where, plans, candidates):
-        if any(stage.digests.values()) or any(stage.inputs.values()):
-            for result in finished_trials(folder, stage.file):
-                changed |= edited_sources(result, stage.digests.get(result["row"]["point"], {}))
-            changed |= stage.sources.changed_inputs(where, (one for own in stage.inputs.values() for one in own))
-    return sorted(changed)
-
-
-def budget_changes_settings(where: RunPath, plans: Plans, candidates: Plans) -> bool:
-    """Returns whether a changed budget derives other settings for a finished trial in a directory of this study."""
-    if not holds_study(where):
-        return False
-    if budgets_of(load_study(played_definition(where)).budget) == budgets_of(plans.file.budget):
-        return False
-    return any(
-        not keeps_settings(stage.base, stage.trials[result["row"]["trial"]], result["row"])
-        for folder, stage in _stages(where, plans, candidates)
-        for result in finished_trials(folder, stage.file)
-    )
-
-
-def _stages(where: RunPath, plans: Plans, candidates: Plans) -> list[tuple[RunPath, Plans]]:
-    """Returns the folders of the trials on test rows and on validation rows, each with the plans as they were tuned."""
-    if (tuning := read_tuning(where)) is not None:
-        plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
-    return [(where, plans), (where / TUNING_FOLDER, candidates)]
 
 
 def earlier_revisions(where: RunPath) -> list[RunPath]:

@@ -26,11 +26,12 @@ SOURCES = "sources"
 class Sources:
     """The state of the user's code and files during one call of `study`. Each of them is read once.
 
-    `code` holds each object with its identity, by the key and the name under which a trial's result holds its digest.
+    `code` holds each object with its identity, by name. `metrics` holds the digest of each of the user's metrics.
     """
 
     def __init__(self) -> None:
-        self.code: dict[tuple[str, str], tuple[Any, CodeIdentity]] = {}
+        self.code: dict[str, tuple[Any, CodeIdentity]] = {}
+        self.metrics: dict[str, str] = {}
         self._files: dict[str, str] = {}
         self._unchanged: dict[tuple[str, str, str], bool] = {}
 
@@ -41,7 +42,7 @@ class Sources:
         """
         digests = _network_commits(experiment) | hub_revisions(experiment)
         for name, code in plug_ins(experiment, lambda key: not key.startswith("play.metrics")).items():
-            digests[name] = self._digest(SOURCES, name, code)
+            digests[name] = self._digest(name, code)
         for one in inputs_of(experiment).entries:
             if one.role == "unchecked" and os.path.isfile(path := os.path.expanduser(one.path)):
                 with suppress(OSError), open(path, "rb") as file:
@@ -50,9 +51,18 @@ class Sources:
                     digests[f"the file of {one.key}"] = self._files[path]
         return digests
 
-    def metric_digests(self, metrics: Mapping[str, Any]) -> dict[str, str]:
-        """Returns a hash of each of the user's loaded metrics, by name."""
-        return {name: self._digest(METRIC_CODE, name, metric) for name, metric in metrics.items()}
+    def add_metrics(self, metrics: Mapping[str, Any]) -> None:
+        """Computes the digests of the user's loaded metrics, by name."""
+        self.metrics = {name: self._digest(name, metric) for name, metric in metrics.items()}
+
+    def edited(self, result: Result, digests: Mapping[str, str]) -> set[str]:
+        """Returns the names among the metrics and an experiment's `digests` that have changed since a trial.
+
+        An empty digest is unknown, and is not compared. Code of which a trial has no record counts as changed.
+        """
+        recorded = dict.fromkeys(self.code, "unrecorded") | result.get(SOURCES, {}) | result.get(METRIC_CODE, {})
+        current = {**digests, **self.metrics}
+        return {name for name, digest in current.items() if digest and recorded.get(name, "") not in ("", digest)}
 
     def accept_side_effects(self) -> None:
         """Lets the next study in this process ignore what the trials have changed in the state of the user's code."""
@@ -70,22 +80,17 @@ class Sources:
                 changed.add(name)
         return changed
 
-    def _digest(self, key: str, name: str, code: Any) -> str:
-        if (key, name) not in self.code:
+    def _digest(self, name: str, code: Any) -> str:
+        if name not in self.code:
             identity = identify(code)
-            self.code[key, name] = (code, identity)
+            self.code[name] = (code, identity)
             if identity.doubt is not None:
                 logging.getLogger(__name__).warning(
                     "%s cannot be checked for edits (%s), so it counts as changed whenever the study is run again",
                     name,
                     identity.doubt,
                 )
-        return self.code[key, name][1].digest
-
-
-def edited_sources(result: Result, digests: Mapping[str, str]) -> set[str]:
-    """Returns the names whose `Sources.digests` differ from those of a finished trial, as far as both are known."""
-    return {name for name, old in result.get(SOURCES, {}).items() if old and digests.get(name) not in (None, "", old)}
+        return self.code[name][1].digest
 
 
 def _network_commits(experiment: Experiment) -> dict[str, str]:

@@ -14,7 +14,7 @@ from typer.testing import CliRunner
 from nashgossip import Game, play
 from nashgossip.games import FleetGame, Gossip, game_features
 from nashgossip.games.fleet import FleetSchedule
-from nashgossip.games.game_features import FEATURES, features_of
+from nashgossip.games.game_features import FEATURES, first_users
 from nashgossip.runners import (
     Cluster,
     Fleet,
@@ -27,10 +27,10 @@ from nashgossip.runners import (
     rounds,
 )
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, RUN_FEATURES
-from nashgossip.runners.engines.compatibility import Setup
-from nashgossip.runners.experiments.capabilities import _Check, require_capabilities, review_capabilities
-from nashgossip.runners.experiments.conditions import require_effect
+from nashgossip.runners.engines.capabilities import ENGINE_SUPPORT, EXCHANGE_FEATURES, RUN_FEATURES
+from nashgossip.runners.engines.usage import Setup
+from nashgossip.runners.experiments.capabilities import usage_in
+from nashgossip.runners.experiments.conditions import require_effect, require_play
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
@@ -42,6 +42,8 @@ BASE = {
     "model": {"family": "gaussian"},
     "play": {"moves": 4, "samples": 10},
 }
+
+ARRAYS = "topology={generator: array_k_out, arguments: {n: 4, k: 2}}"
 
 EXAMPLES = {
     "gossip.style": ["gossip.style=push-pull"],
@@ -67,12 +69,7 @@ EXAMPLES = {
     "alpha.rule": ["alpha.rule=learned"],
     "commons": ["commons=['1']"],
     "privacy": ["privacy={epsilon: 1, clip: 3}"],
-    "private curve": [
-        "privacy={epsilon: 1, clip: 3}",
-        "model.personal={kind: same, curve: true}",
-        "play.measurements=3",
-    ],
-    "private continual training": [
+    "private training": [
         "privacy={epsilon: 1, clip: 3}",
         "model={family: class-conditional-gaussian, smoothing: 1}",
         "model.personal={kind: mlp, sample: 1, training: continual, options: {steps: 2}}",
@@ -111,24 +108,21 @@ EXAMPLES = {
     "play.baseline": ["play.baseline=true"],
     "data.test": ["data.test_share=0.2"],
     "many measured": ["topology={generator: ring, arguments: {n: 1001}}", "play.measure=5", "data.rows=5"],
-    "data.source": ["data.source=digits"],
-    "alpha.scheme": ["alpha.scheme=degree"],
-    "player rows": ["data.train_rows=50"],
-    "player details": ["play.measure=5"],
+    "player rows": [ARRAYS, "data.train_rows=50"],
+    "player details": [ARRAYS, "play.measure=5"],
     "no parameters": ["model={kind: trees}", "data={source: random-tables}"],
-    "arrays": ["topology={generator: array_k_out, arguments: {n: 4, k: 2}}"],
-    "model.start=common": ["model.start=common"],
+    "arrays": [ARRAYS],
 }
 """For each feature, the settings of an experiment that uses it."""
 
-NEED_THE_GAME = {"rounding", "private curve", "private continual training", "many measured", "no parameters"}
+NEED_THE_GAME = {"rounding", "private training", "many measured", "no parameters"}
 
 FORWARDING = ("relay", "flooding")
 
 SETUPS = [
     *([f"play.runner={runner}", f"play.mode={mode}"] for runner, modes in ENGINE_SUPPORT.items() for mode in modes),
     *(["play.runner=ray", f"play.clock={clock}"] for clock in ("simulated", "real")),
-    *([f"play.exchange={exchange}"] for exchange in EXCHANGE_SUPPORT if exchange not in FORWARDING),
+    *([f"play.exchange={exchange}"] for exchange in (*EXCHANGE_FEATURES, "d-psgd") if exchange not in FORWARDING),
     *([f"play.exchange={exchange}", "model.personal.kind=same"] for exchange in FORWARDING),
 ]
 
@@ -150,6 +144,10 @@ def game_with(feature=None):
     return build_game(plan_of(EXAMPLES.get(feature, [])))
 
 
+def features_of(game):
+    return first_users(game, FEATURES.values())
+
+
 def attempt(call):
     """Returns the result of a call or None, and the message of its error or None."""
     try:
@@ -161,14 +159,16 @@ def attempt(call):
 def test_every_feature_has_an_example_that_uses_it():
     assert EXAMPLES.keys() == RUN_FEATURES.keys()
     for name in EXAMPLES.keys() - NEED_THE_GAME:
-        assert name in _Check.of(plan_of(EXAMPLES[name]), None).keys
+        usage = usage_in(plan_of(EXAMPLES[name]))
+        assert name in (*usage.settings, *usage.setup.features)
     assert features_of(game_with()) == {}
     for name in FEATURES:
         assert name in features_of(game_with(name))
 
 
 def test_declarations_name_only_known_features():
-    supports = [*EXCHANGE_SUPPORT.values(), *(one for modes in ENGINE_SUPPORT.values() for one in modes.values())]
+    supports = [one for modes in ENGINE_SUPPORT.values() for one in modes.values()]
+    assert set().union(*EXCHANGE_FEATURES.values()) == RUN_FEATURES.keys()
     assert {name for one in supports for name in (*one.features, *one.ignored)} <= RUN_FEATURES.keys()
 
 
@@ -181,10 +181,9 @@ def test_the_table_in_the_manual_is_current():
 
 
 def advice_in(message):
-    """Returns the alternatives that a message recommends, each as a list of settings."""
-    advice = message.rpartition("; ")[2].replace("use a generator of networkx", "set topology={generator: ring}")
-    alternatives = [one.removeprefix("set ") for one in advice.split(", or ") if one != "leave it out"]
-    return [re.split(", and set | and ", one) for one in alternatives]
+    """Returns a list with the settings that a message recommends, or an empty list."""
+    settings = re.findall(r"play\.\w+=[\w-]+", message.rpartition("; ")[2])
+    return [settings] if settings else []
 
 
 def follow_advice(settings):
@@ -192,18 +191,19 @@ def follow_advice(settings):
     plan = attempt(lambda: plan_of(settings))[0]
     if plan is None:  # The schema rejects the pair.
         return []
-    _, error = attempt(lambda: require_capabilities(plan))
+    _, error = attempt(lambda: require_play(plan))
     if error is not None:
         followed = [[*settings, *advice] for advice in advice_in(error)]
-        assert followed, error
+        if "needs rounds" in error:
+            return follow_advice(followed[0])
         for one in followed:
-            require_capabilities(plan_of(one))
+            usage_in(plan_of(one)).require_support()
         return followed
-    for key, warning in review_capabilities(plan).items():
+    for key, warning in usage_in(plan).review().items():
         for advice in advice_in(warning) if warning else ():
             other = plan_of([*settings, *advice])
-            require_capabilities(other)
-            assert review_capabilities(other)[key] is None, (settings, warning)
+            require_play(other)
+            assert usage_in(other).review().get(key) is None, (settings, warning)
     return []
 
 
@@ -232,8 +232,8 @@ def test_a_refusal_names_only_an_engine_that_plays_the_experiment():
     with pytest.raises(ExperimentError) as refusal:
         prepare(load_experiment("ring", ["network.churn={up: 8, down: 1}", "play.runner=rounds"]))
     assert str(refusal.value) == (
-        "network.churn is set, which the runner 'rounds' does not support; set play.runner=virtual, or set "
-        "network.churn=null"
+        "the runner 'rounds' does not support other network settings, such as churn or bandwidth (network.churn); set "
+        "play.runner=virtual"
     )
 
 
@@ -242,14 +242,14 @@ def test_commands_refuse_before_they_write_anything(command, tmp_path, monkeypat
     monkeypatch.chdir(tmp_path)
     result = CliRunner().invoke(app, [*command, "ring", "--set", "play.runner=fleet", "--set", "defence.clip=0.1"])
     assert result.exit_code == 2
-    assert "defence.clip is 0.1, which the runner 'fleet' does not support" in " ".join(result.output.split())
+    assert "the runner 'fleet' does not support a defence (defence.clip)" in " ".join(result.output.split())
     assert list(tmp_path.iterdir()) == []
 
 
 def test_variables_models_and_size_are_checked_once_the_game_is_built():
-    with pytest.raises(ExperimentError, match="gossip.encoding is 'compact-16', .*; set play.runner=virtual"):
+    with pytest.raises(ExperimentError, match="gossip.encoding that rounds values .*; set play.runner=virtual"):
         prepare(plan_of(["play.runner=fleet", *EXAMPLES["rounding"]]))
-    with pytest.raises(ValueError, match="a model without `get_parameters`.*; use the exchange 'data'$"):
+    with pytest.raises(ValueError, match="a model without `get_parameters`.*; set play.exchange=data$"):
         prepare(plan_of(["play.exchange=fedavg", *EXAMPLES["no parameters"]]))
     with pytest.raises(ExperimentError, match="play.measure has no effect: .*; set play.runner=virtual"):
         require_effect(prepare(plan_of(["play.runner=fleet", *EXAMPLES["many measured"]]), examined=False).review)
@@ -259,7 +259,7 @@ def test_variables_models_and_size_are_checked_once_the_game_is_built():
 
 ENGINES = {
     Setup("rounds"): Rounds(),
-    Setup("rounds", exchange="fedavg"): Rounds(exchange="fedavg"),
+    Setup("rounds", exchange="fedavg", has_server=True): Rounds(exchange="fedavg"),
     Setup("rounds", exchange="parameters"): Rounds(exchange="parameters"),
     Setup("virtual"): Virtual(),
     Setup("fleet"): Fleet(FleetSchedule("poisson"), threads=1),
@@ -283,12 +283,14 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
         game = game_with(name)
         result, error = attempt(lambda game=game: result_of(engine, game))
         is_replaced = "schedule replaces it" in (error or "")
-        assert (error is not None) == (is_replaced or any(map(setup.obstacle, features_of(game)))), (name, error)
+        assert (error is not None) == (
+            is_replaced or any(one not in setup.deciding_part(one).features for one in features_of(game))
+        ), (name, error)
         assert error or result != plain or name in ("play.metrics", "model.personal", "play.exchange"), name
         for key, value in re.findall(r"use the (runner|exchange) '(\w+)'", error or ""):
             if (name, key) == ("play.exchange", "exchange"):
                 continue  # This advice changes the players, and not the engine.
-            advised = ENGINES[Setup(value) if key == "runner" else replace(setup, exchange=value)]
+            advised = ENGINES[Setup(value) if key == "runner" else Setup(setup.runner, exchange=value)]
             assert attempt(lambda game=game, advised=advised: result_of(advised, game))[1] is None
 
 
@@ -298,19 +300,19 @@ def test_no_feature_of_a_player_is_ignored_in_silence(setup):
         (
             Rounds(exchange="fedavg"),
             "gossip.echo",
-            "gossip.echo (player 0) has no effect: the exchange 'fedavg' does not use it; use the exchange 'data', or "
+            "gossip.echo has no effect: the exchange 'fedavg' does not use gossip.echo; use the exchange 'data', or "
             "leave it out",
         ),
         (
             Fleet(FleetSchedule("poisson")),
             "gossip.fresh",
-            "gossip.fresh (player 0) has no effect: the engine's schedule replaces it; set it there, or leave it out",
+            "gossip.fresh has no effect: the engine's schedule replaces it; set it there, or leave it out",
         ),
         (
             Virtual(Network(read_at="start"), mode="synchronous"),
             None,
-            "a choice of network.read_at has no effect: the runner 'virtual' in the mode 'synchronous' does not use "
-            "it; use the mode 'asynchronous', or leave it out",
+            "network.read_at has no effect: the runner 'virtual' in the mode 'synchronous' does not use a choice of "
+            "network.read_at; use the mode 'asynchronous', or leave it out",
         ),
     ],
 )
@@ -341,5 +343,5 @@ def test_a_new_gossip_setting_is_refused_until_an_engine_declares_it(engine, mon
         monkeypatch.setitem(table, "gossip.shuffled", game_features._gossip_feature("shuffled"))
     game = game_with()
     game = Game(game.graph, {p: replace(spec, gossip=NewGossip(shuffled=True)) for p, spec in game.specs.items()})
-    with pytest.raises(ValueError, match=r"does not support gossip.shuffled \(player 0\); leave out gossip.shuffled"):
+    with pytest.raises(ValueError, match=r"does not support gossip.shuffled \(player 0\); leave it out"):
         play(game, engine, moves=1)

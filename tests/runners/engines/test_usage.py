@@ -7,10 +7,8 @@ import pytest
 from nashgossip import Game, play
 from nashgossip.games import FleetGame
 from nashgossip.games.fleet import FleetSchedule
-from nashgossip.games.game_features import FEATURES, pair
 from nashgossip.games.personal import Personal
 from nashgossip.runners import Cluster, Virtual, build_game, load_experiment, run_experiment
-from nashgossip.runners.engines.capabilities import RUN_FEATURES
 from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.runners.engines.registry import engine_of
 from nashgossip.runners.engines.usage import Usage
@@ -63,10 +61,10 @@ def checks(monkeypatch):
 @pytest.mark.parametrize(
     ("name", "settings", "options", "message"),
     [
-        ("rounds", UNUSED_ECHO, {}, r"gossip.echo \(player 0\) has no effect"),
+        ("rounds", UNUSED_ECHO, {}, r"gossip.echo has no effect"),
         ("rounds", [], {"exchange": "weights"}, "unknown exchange method 'weights'"),
-        ("virtual", UNUSED_ECHO, {}, r"gossip.echo \(player 0\) has no effect"),
-        ("ray", UNUSED_ECHO, {"mode": "synchronous"}, r"gossip.echo \(player 0\) has no effect"),
+        ("virtual", UNUSED_ECHO, {}, r"gossip.echo has no effect"),
+        ("ray", UNUSED_ECHO, {"mode": "synchronous"}, r"gossip.echo has no effect"),
         ("ray", [], {"mode": "synchronus"}, "synchronus"),
         ("fleet", ["gossip.every=2"], {"schedule": FleetSchedule()}, "does not support gossip.every"),
     ],
@@ -106,7 +104,10 @@ def test_a_pair_conflicts_only_in_one_player_and_on_the_engine_that_declares_it(
     Cluster().require(apart)
     Virtual().require(together)
     Cluster(clock="simulated").require(together)
-    with pytest.raises(ValueError, match=r"curve under a privacy budget.* \(player 1\); use the clock 'simulated'"):
+    with pytest.raises(
+        ValueError,
+        match=r"curve or continual training under a privacy budget.* \(player 1\); use the clock 'simulated'",
+    ):
         Cluster().require(together)
 
 
@@ -117,11 +118,6 @@ def test_an_experiment_refuses_a_pair_before_it_writes_anything(tmp_path):
         "privacy={epsilon: 1, clip: 3}",
         "model.personal={kind: same, curve: true}",
     ]
-    with pytest.raises(ValueError, match="'ray' does not support model.personal.curve under a privacy budget"):
+    with pytest.raises(ValueError, match="'ray' does not support model.personal.curve .* under a privacy budget"):
         run_experiment(TINY, settings, out=tmp_path / "run")
     assert not (tmp_path / "run").exists()
-
-
-def test_a_pair_needs_features_of_players():
-    with pytest.raises(ValueError, match="expected features of players"):
-        pair("lossy privacy", FEATURES["privacy"], RUN_FEATURES["network.loss"], "privacy with message loss")

@@ -83,14 +83,14 @@ def test_another_runner_keeps_the_limits_of_a_file_or_refuses_them():
     on_ray = load_experiment(written, ["play.runner=ray"])
     assert (on_ray.play.time_limit, on_ray.play.deadline) == (5, 2)
     assert simulates_time(on_ray)
-    with pytest.raises(ExperimentError, match="play.time_limit is 5"):
+    with pytest.raises(ExperimentError, match="does not support .*play.time_limit"):
         prepare(load_experiment(written, ["play.runner=rounds"]))
 
 
 def test_settings_of_the_other_clock_are_explained():
-    with pytest.raises(ExperimentError, match="network.loss is 0.1, .*; set play.clock=simulated, or set network.loss"):
+    with pytest.raises(ExperimentError, match="message loss .*; set play.clock=simulated"):
         prepare(ring("play.clock=real", "network.loss=0.1"))
-    with pytest.raises(ExperimentError, match="'ray' in simulated time does not .* set cluster.on_failure=restart"):
+    with pytest.raises(ExperimentError, match="'ray' in simulated time does not .*cluster.on_failure"):
         prepare(ring("network.loss=0.1", "cluster.on_failure=skip"))
     with pytest.raises(ExperimentError, match="play.rate has no effect: .* set play.clock=real, or leave it out"):
         require_effect(prepare(ring("play.clock=simulated", "play.rate=5"), examined=False).review)
@@ -103,7 +103,7 @@ def test_the_engine_object_checks_its_options():
         Cluster(clock="simulate")
     with pytest.raises(ValueError, match="the clock is 'real', but a network needs simulated time"):
         Cluster(network=Network(), clock="real")
-    with pytest.raises(ValueError, match="a deadline has no effect: .*; use the mode 'synchronous'"):
+    with pytest.raises(ValueError, match="play.deadline has no effect: .*; use the mode 'synchronous'"):
         Cluster(deadline=2)
     with pytest.raises(ValueError, match="in simulated time does not support the failure policy `skip`"):
         Cluster(Deployment(on_failure="skip"), network=Network()).require(build_game(ring()))

@@ -27,9 +27,8 @@ from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.engine_settings import automatic_clock
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.defence import OneDefenceSection
+from nashgossip.runners.experiments.sections.adversaries import OneDefenceSection, OneVerifierSection
 from nashgossip.runners.experiments.sections.privacy.keys import OnePrivacySection
-from nashgossip.runners.experiments.sections.verifier.keys import OneVerifierSection
 from nashgossip.topology import attach_alpha, trust, write_graph
 from nashgossip.topology._support import names
 

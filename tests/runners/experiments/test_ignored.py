@@ -25,6 +25,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.conditions import ignored_in, review_settings
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.forecasts.forecasting import forecast_study
 from nashgossip.runners.studies.definition.overwrites import overwrite_warnings
 from nashgossip.runners.studies.definition.study_file import StudyError
 from nashgossip.runners.studies.planning.trials import plan_trials
@@ -95,6 +96,20 @@ def test_parameters_get_a_step_size_with_which_they_spread_unless_one_is_given(t
     assert run_experiment("ring", complete, out=tmp_path / "all", progress=False).experiment.model.step.size == 1
 
 
+def test_games_and_trials_get_that_step_size_too(tmp_path):
+    settings = TINY | {"topology.arguments.n": 5}
+    game = build_game(load_experiment("ring", settings | {"play.exchange": "parameters"}))
+    assert {spec.step.size for spec in game.specs.values()} == {0.1}
+    found, _ = play_study(tmp_path, {"play.exchange": ["data", "parameters"]}, settings)
+    assert found.table["derived_settings"].to_pylist() == [None, "model.step.size=0.1"]
+
+
+def test_a_forecast_refuses_a_setting_that_its_game_does_not_use():
+    attack = {"conduct.behaviour.kind": "free-rider", "conduct.share": 0.01}
+    with pytest.raises(ValueError, match="conduct.share has no effect"):
+        forecast_study({"experiment": "ring", "set": TINY | attack, "seeds": 1})
+
+
 def test_a_network_chooses_the_engine_unless_one_is_named():
     assert load_experiment("ring").play.runner == "rounds"
     assert load_experiment("ring", ["network.loss=0.2"]).play.runner == "virtual"
@@ -154,7 +169,7 @@ def test_a_setting_without_effect_beside_another_one_is_refused(name, settings, 
 
 @pytest.mark.parametrize("setting", ["topology.directed=true", "alpha.edges=[[0, 1, 0.5]]", "data.stream={rows: 5}"])
 def test_settings_of_single_players_are_refused_on_arrays(setting):
-    with pytest.raises(ValueError, match=f"{setting.partition('=')[0]} has no effect: a graph of arrays"):
+    with pytest.raises(ValueError, match=f"(?=.*on a graph of arrays).*{setting.partition('=')[0]}"):
         build_game(load_experiment("fleet", ["topology.arguments.n=20", setting]))
 
 
@@ -284,7 +299,7 @@ def test_another_runner_does_not_drop_the_exchange_of_a_file_in_silence():
         "model": {"family": "gaussian"},
         "play.exchange": "fedavg",
     }
-    with pytest.raises(ValueError, match="play.exchange is 'fedavg', which the runner 'fleet' does not support"):
+    with pytest.raises(ValueError, match="the runner 'fleet' does not support an exchange of parameters"):
         prepare(experiment_of(content, settings=["play.runner=fleet"]))
     play = experiment_of(content, settings=["play.runner=virtual"]).play
     assert (play.exchange, play.mode) == ("fedavg", "synchronous")

@@ -22,12 +22,10 @@ from nashgossip.games.fleet import ARRAY_GRAPHS
 from nashgossip.games.theory import NoClosedFormError, closed_form_of
 from nashgossip.runners import Examiner, Experiment, ExperimentError, build_game, load_experiment
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments import build_lean_game
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import (
     forget_specs,
-    lean_game,
     spec_here,
     spec_sources,
     summaries,
@@ -35,7 +33,7 @@ from nashgossip.runners.experiments.remote_rows import (
 )
 from nashgossip.topology import UnknownNameError
 
-from ...summaries import answer_here
+from ...summaries import answer_here, build_lean_game
 
 NAMES = ("ann", "bob", "cyd")
 
@@ -342,7 +340,7 @@ def test_other_runners_have_no_processes_of_players(runner: str, tmp_path: Path)
     planted(tmp_path)
     plan = experiment(tmp_path)
     plan = plan.model_copy(update={"play": plan.play.model_copy(update={"runner": runner})})
-    words = f"data.where is 'players', which the runner '{runner}' does not support"
+    words = f"the runner '{runner}' does not support rows that the players' own processes read"
     with pytest.raises(ExperimentError, match=words):
         build_lean_game(plan, answer_here)
     (tmp_path / "plan.yaml").write_text(dump_experiment(plan))
@@ -367,7 +365,7 @@ def test_what_needs_rows_in_the_laboratory_is_refused(key: str, value: Any, tmp_
 
 def test_a_graph_of_arrays_has_no_players() -> None:
     changes = [f"topology={{generator: {sorted(ARRAY_GRAPHS)[0]}, arguments: {{n: 20}}}}"]
-    with pytest.raises(ExperimentError, match=r"a graph of arrays.* and data.where=driver"):
+    with pytest.raises(ExperimentError, match=r"a graph of arrays.*; leave it out"):
         build_lean_game(builtin("ring", "players", *changes), answer_here)
 
 
@@ -375,12 +373,11 @@ def test_summaries_that_do_not_make_the_game_are_refused(tmp_path: Path) -> None
     planted(tmp_path)
     plan = experiment(tmp_path)
     found = summaries(dump_experiment(plan))
-    assert lean_game(plan, found).players == list(NAMES)
-    with pytest.raises(ExperimentError, match="got summaries of 2 players, expected one for each of 3"):
-        lean_game(plan, found[:2])
+    assert build_lean_game(plan, lambda *_: found).players == list(NAMES)
     rows = spec_here(dump_experiment(plan), "bob")
-    with pytest.raises(ExperimentError, match="got rows of player bob, expected specifications without rows"):
-        lean_game(plan, [found[0], rows, found[2]])
+    for wrong in (found[:2], [found[0], rows, found[2]]):
+        with pytest.raises(ExperimentError, match="one specification without rows for each of the 3 players"):
+            build_lean_game(plan, lambda *_, wrong=wrong: wrong)
 
 
 def test_rows_are_not_read_by_those_who_should_not(tmp_path: Path) -> None:
@@ -388,7 +385,7 @@ def test_rows_are_not_read_by_those_who_should_not(tmp_path: Path) -> None:
     plan = experiment(tmp_path)  # there are no files
     with pytest.raises(ExperimentError, match="data.where is 'players', so the rows are not read here"):
         build_game(plan)
-    with pytest.raises(ExperimentError, match="data.where is 'players', but no process was given to read"):
+    with pytest.raises(ExperimentError, match="data.where is 'players', so the rows are not read here"):
         prepare(plan)
 
 

@@ -28,8 +28,6 @@ def plant_canaries(
     its order, and `specs` may cover only some of them.
     """
     count = experiment.audit.canaries
-    if count == 0:
-        return dict(specs)
     planted = {}
     order = by_position(players)
     for player, spec in specs.items():

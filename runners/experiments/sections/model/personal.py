@@ -16,7 +16,7 @@ from .....topology._support.values.mappings import without
 from ....storage.model_cache import cached_model, is_cached_name
 from ...default_models import default_names
 from ...experiment import Experiment, ExperimentError
-from ..conduct import attacks_of
+from ..adversaries import attacks_of
 from ..data.players import names_in
 from .black_boxes import black_box
 from .keys import PersonalSection

@@ -12,7 +12,7 @@ from .....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from .....games.theory.joint_tables import closed_form_of
 from ....engines.published import PublishedBatch
 from ....evaluation.outcome import Outcome
-from ....experiments.derived.choice import DerivedSettings
+from ....experiments.derived.settings import DerivedSettings
 from ....experiments.experiment import Experiment
 from ...definition.study_file import StudyError
 

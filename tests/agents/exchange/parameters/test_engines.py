@@ -105,7 +105,7 @@ def test_churn_spares_the_server():
 
 
 def test_a_server_needs_rounds_and_settings_of_rows_have_no_effect():
-    with pytest.raises(ExchangeError, match="has a server, which needs rounds.*set the mode to synchronous"):
+    with pytest.raises(ExchangeError, match="has a server, which needs rounds.*use the mode 'synchronous'"):
         play(gaussians(None), "virtual", exchange="fedavg")
     with pytest.raises(ExchangeError, match="does not support a barrier among neighbours"):
         play(gaussians("fedavg"), "virtual", mode="neighbours")

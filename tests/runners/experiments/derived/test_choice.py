@@ -159,9 +159,11 @@ def test_only_the_mixture_of_one_array_shares_its_covariance():
 def test_many_players_get_fewer_clusters_with_any_covariance():
     save(np.random.default_rng(0).normal(size=(200, 50, 50)))
     many = ("topology.arguments.n=20", "data.split={kind: iid}", "model.options.covariance=auto")
-    assert prepared(*many).derived.options == {"rows_per_cluster": 60, "max_clusters": 34}
-    assert prepared(*many, "model.options.rows_per_cluster=20").derived.options == {"max_clusters": 34}
-    assert prepared(*many, "topology.arguments.n=10").derived.options == {}
+    assert prepared(*many).derived.within("model", "options") == {"rows_per_cluster": 60, "max_clusters": 34}
+    assert prepared(*many, "model.options.rows_per_cluster=20").derived.within("model", "options") == {
+        "max_clusters": 34
+    }
+    assert prepared(*many, "topology.arguments.n=10").derived.within("model", "options") == {}
 
 
 def test_many_players_with_large_rows_generate_fewer_rows_for_an_evaluation():

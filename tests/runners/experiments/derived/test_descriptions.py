@@ -12,9 +12,8 @@ from nashgossip.runners import ExperimentError, predict, run_data
 from nashgossip.runners.experiments.default_models import DEFAULTS, Default
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.files.python_values import overrides_of
-from nashgossip.runners.experiments.parallel.choice import with_chosen_engine
-from nashgossip.runners.experiments.parallel.division import Machine
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.processes import Machine, with_chosen_engine
 from nashgossip.runners.experiments.sections.model.kinds import _KINDS
 
 from .test_table_options import HALVES, experiment

@@ -75,7 +75,9 @@ def require_independent_keys(keys, budget=None):
     ready = prepared(keys, budget=budget)
     settings = ready.derived.assignments()
     assert settings
-    if any("samples" in keys for keys in ready.derived.player_messages.values()):  # A given size applies to all.
+    if any(
+        "samples" in keys for path, keys in ready.derived.sections.items() if "players" in path
+    ):  # A given size applies to all.
         settings.remove(f"play.samples={ready.experiment.play.samples}")
     for setting in {*settings, f"play.moves={ready.experiment.play.moves}"}:
         assert played(prepared(keys, [setting], budget)) == played(ready), setting

@@ -88,7 +88,7 @@ def test_default_players_keep_their_settings_and_store_them(settings, tmp_path):
     assert mixed.derived.notes()[1:] == uniform.derived.notes()[1:]
     samples, gossip, options = senders(mixed)[0]
     assert (samples, gossip.balanced) == (100, False)
-    assert options.keys().isdisjoint(uniform.derived.options)
+    assert options.keys().isdisjoint(uniform.derived.within("model", "options"))
     stored = prepare(parse_experiment(dump_experiment(mixed.experiment)), answer_here, examined=False)
     assert senders(stored) == senders(mixed)
     assert stored.derived.notes() == []

@@ -98,5 +98,5 @@ def test_units_on_other_runners():
     assert prepare(fleet, examined=False).options["schedule"].delay == 0.5
     timetable = load_experiment("ring", ["play.runner=ray", "changes={kind: membership, events: [[2 s, 0, leave]]}"])
     assert prepare(timetable, examined=False).engine.traits.in_seconds
-    with pytest.raises(ExperimentError, match="times with a unit.* runner 'ray' does not support"):
+    with pytest.raises(ExperimentError, match="runner 'ray' does not support .*times with a unit"):
         prepare(load_experiment(timetable, ["play.clock=real"]))

@@ -17,7 +17,7 @@ from nashgossip.games.data.sets.bundled import load_breast_cancer
 from nashgossip.runners import ExperimentError, Measurements, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.building import build_game
-from nashgossip.runners.experiments.measurements import build_measurements
+from nashgossip.runners.experiments.evaluation import build_measurements
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError
 

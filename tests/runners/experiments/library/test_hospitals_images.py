@@ -14,7 +14,7 @@ from nashgossip.games import Batch, Game
 from nashgossip.games.data import DatasetNotFound, load_digits
 from nashgossip.runners import ExperimentError, build_game, load_experiment
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.measurements import build_measurements
+from nashgossip.runners.experiments.evaluation import build_measurements
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError
 

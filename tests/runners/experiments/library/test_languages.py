@@ -19,7 +19,7 @@ from nashgossip.games.data import Alphabet
 from nashgossip.games.theory import predicted_mixtures
 from nashgossip.runners import Examiner, build_game, load_experiment, play
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.examiner import build_examiner
+from nashgossip.runners.experiments.evaluation import build_examiner
 from nashgossip.topology import attach_alpha, influence, listening_matrix
 
 LATIN, CYRILLIC = Alphabet("latin", "abcd"), Alphabet("cyrillic", "абцд")

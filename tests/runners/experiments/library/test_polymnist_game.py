@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.runners import ExperimentError, build_game, load_experiment, play
-from nashgossip.runners.experiments.measurements import build_measurements
+from nashgossip.runners.experiments.evaluation import build_measurements
 from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.runners.reports.plots.samples import draw_samples

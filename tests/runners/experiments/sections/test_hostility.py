@@ -107,7 +107,7 @@ def test_a_wrong_request_ends_with_status_2(who: str) -> None:
 
 @pytest.mark.parametrize("setting", [POISON, "defence.clip=0.2"])
 def test_a_graph_of_arrays_has_no_room_for_them(setting: str) -> None:
-    with pytest.raises(ExperimentError, match="which a graph of arrays does not support"):
+    with pytest.raises(ExperimentError, match="the runner 'fleet' does not support"):
         build_game(load_experiment("fleet", [setting]))
 
 

@@ -189,7 +189,7 @@ def test_an_ambiguous_number_is_reported_once(graph, sites, warnings, caplog):
 def test_derived_entries_reach_the_same_sites_when_they_are_read_again(name):
     settings = {"model": {"kind": "default", "players": {name: {"kind": "empirical"}}}, "play": {"runner": "rounds"}}
     ready = prepare(experiment_on("networkx", FROM_1, settings), examined=False)
-    assert ready.derived.player_messages
+    assert any(one.startswith("model.players.") for one in ready.derived.assignments())
     again = build_game(load_experiment(written_content(ready.experiment)))
     sizes = [spec.samples for spec in ready.game.specs.values()]
     assert len(set(sizes)) == 2

@@ -8,9 +8,10 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import classify, generate, load_personal, run_experiment
+from nashgossip.runners.experiments.building import game_and_data
 from nashgossip.runners.experiments.files.loading import load_experiment, load_stored
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import lean_plan_and_game, spec_sources
+from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.runners.runs.run import RunDirectoryError
 from nashgossip.runners.runs.trained.preprocessors import game_with_rows
 
@@ -96,7 +97,7 @@ def test_an_audit_gets_the_rows_that_players_read_themselves(tmp_path):
     for k in range(2):
         TABLE[k::2].to_csv(f"{k}.csv", index=False)
     keys = content(players={str(k): {"file": f"{k}.csv"} for k in range(2)}, where="players")
-    plan, _, _ = lean_plan_and_game(load_experiment({**keys, "play": {"runner": "ray"}}), answer_here)
+    *_, plan = game_and_data(load_experiment({**keys, "play": {"runner": "ray"}}), answer_here)
     game = game_with_rows(tmp_path, plan)
     for k in range(2):
         np.testing.assert_array_equal(game.specs[k].data["weight"], spec_sources(plan)(k)().data["weight"])

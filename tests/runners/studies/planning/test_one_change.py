@@ -41,7 +41,7 @@ def derived(experiment, settings):
 @pytest.mark.parametrize("part", [*PARTS, {"defence.clip": 0.5}])
 def test_a_part_changes_no_derived_setting(experiment, part):
     plain = derived(experiment, {})
-    assert plain.gossip["balanced"]
+    assert plain.within("gossip")["balanced"]
     assert derived(experiment, part) == plain
 
 

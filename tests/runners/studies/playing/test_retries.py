@@ -91,6 +91,7 @@ def test_trials_of_a_lost_node_are_retried_on_a_new_one(raylets, tmp_path, caplo
     assert ("divided anew" in caplog.text) == (jobs == 1)
 
 
+@pytest.mark.usefixtures("unprepared")
 def test_a_trial_that_always_kills_its_process_fails_alone_and_is_resumed(tmp_path, caplog):
     attempts = tmp_path / "attempts"
     driver = os.getpid()

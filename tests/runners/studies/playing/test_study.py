@@ -79,6 +79,7 @@ def file_of(tmp_path: Path, content: dict[str, Any]) -> str:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("session")
+@pytest.mark.usefixtures("unprepared")
 def test_trials_are_played_side_by_side_in_workers_and_those_that_raise_stop_no_other(tmp_path: Path) -> None:
     rows: list[dict[str, Any]] = []
     found = study(FAILING, out=tmp_path / "s", jobs=2, on_trial=rows.append)
@@ -132,6 +133,7 @@ def test_a_study_is_played_read_back_drawn_and_gone_on_with(tmp_path: Path) -> N
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("unprepared")
 def test_failed_trials_are_rows_and_do_not_stop_the_others(tmp_path: Path) -> None:
     call = ["study", file_of(tmp_path, FAILING), "--out", str(tmp_path / "s"), "--json", "--set", "seeds=1"]
     done = CliRunner().invoke(command.app, [*call, "--concurrency", "1"])
@@ -148,6 +150,7 @@ def test_failed_trials_are_rows_and_do_not_stop_the_others(tmp_path: Path) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("unprepared")
 def test_trials_that_failed_are_played_again_when_the_study_goes_on(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -227,6 +230,7 @@ def test_a_figure_shows_each_setting_with_its_best_value_of_another_key(tmp_path
         assert row["play.samples"] == max((5, 500), key=lambda samples, here=here: points[here, samples])
 
 
+@pytest.mark.usefixtures("unprepared")
 def test_a_study_of_which_nothing_plays_says_so(tmp_path: Path) -> None:
     arguments = ["study", "ring", "--vary", "topology.arguments.n=-1", "--set", "seeds=1", "--jobs", "1", "--json"]
     arguments += ["--vary", "play.moves=2", "--vary", "play.samples=5"]  # figures fix a third key at its first value
@@ -236,7 +240,7 @@ def test_a_study_of_which_nothing_plays_says_so(tmp_path: Path) -> None:
 
 
 def test_settings_that_no_trial_uses_are_refused_before_play(tmp_path: Path) -> None:
-    with pytest.raises(ExperimentError, match="network.loss is 0.5, which the runner 'rounds' does not support"):
+    with pytest.raises(ExperimentError, match="the runner 'rounds' does not support message loss"):
         study({**SMALL, "vary": {"network.loss": [0, 0.5]}}, settings=["play.runner=rounds"], out=tmp_path / "none")
     assert not (tmp_path / "none").exists()
 

@@ -142,6 +142,7 @@ def test_a_verdict_mentions_failed_trials():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("unprepared")
 def test_a_study_in_python_logs_its_failed_setting(tmp_path, caplog):
     found = study(
         TINY | {"set": {"play.moves": 2}, "vary": {"topology.arguments.n": [3, 4, -1]}, "seeds": 1},

@@ -42,10 +42,10 @@ def test_resuming_after_an_edit_plays_all_trials_again(define, keys, column, tmp
 
     with pytest.raises(KeyboardInterrupt):
         study(tmp_path, jobs=1, on_trial=interrupt)
-    assert "the metric 'edited:f' changed, so 2 finished trials are played again" in caplog.text
+    assert "the study has changed (edited:f)" in caplog.text
     halfway = read_study(tmp_path)
     assert halfway.table[column].to_pylist() == [1000]
-    assert "measured before the metric 'edited:f' changed are left out" in halfway.notes[0]
+    assert read_study(tmp_path / "earlier" / "1").table[column].to_pylist() == [1, 1]
     played = []
     assert study(tmp_path, jobs=1, on_trial=played.append).table[column].to_pylist() == [1000] * 3
     assert [row["trial"] for row in played] == [1, 2]
@@ -59,20 +59,19 @@ def test_a_finished_study_is_played_again_unless_only_its_directory_is_given(def
     define("def f(_): return 2")
     found = study(tmp_path, jobs=1)
     assert found.table["f"].to_pylist() == read_study(tmp_path).table["f"].to_pylist() == [1, 1, 1]
-    assert "the metric 'edited:f' changed after the study ended, and the table holds the old values" in found.notes[0]
+    assert "edited:f changed after the study ended, and the table holds the old values" in found.notes[0]
     assert study(definition, out=tmp_path, jobs=1).table["f"].to_pylist() == [2, 2, 2]
 
 
 @pytest.mark.slow
-def test_trials_of_earlier_versions_are_kept_with_a_warning(tmp_path):
+def test_trials_without_a_record_of_their_metrics_are_played_again(tmp_path):
     study(TINY, measure={"f": lambda _: 1}, out=tmp_path, jobs=1)
     *kept, last = sorted((tmp_path / "trials").iterdir())
     for file in (last, tmp_path / "metric_code.json"):
         file.unlink()
     for file in kept:
         file.write_text(json.dumps({key: json.loads(file.read_text())[key] for key in ("row", "curve")}))
-    (note,) = study(TINY, measure={"f": lambda _: 1}, out=tmp_path, jobs=1).notes
-    assert note.startswith("2 finished trials have no record of the code of their metrics")
+    assert study(TINY, measure={"f": lambda _: 2}, out=tmp_path, jobs=1).table["f"].to_pylist() == [2, 2, 2]
     (tmp_path / "metric_code.json").write_text("[")
     with pytest.raises(ValueError, match=r"metric_code.json is damaged .*; remove it and resume"):
         read_study(tmp_path)

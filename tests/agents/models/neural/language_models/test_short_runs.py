@@ -67,13 +67,16 @@ def test_a_missing_model_is_named_in_the_error(experiment, tmp_path):
 def test_steps_moves_and_messages_are_derived_unless_they_are_given(experiment):
     derived = prepare(load_experiment(experiment, {"model.options.batch": 4})).derived
     assert derived.play == {"moves": 2, "samples": 250, "measure": 250}
-    assert derived.options == {"steps": 50, "sampler": "cumulative"}
+    assert derived.within("model", "options") == {"steps": 50, "sampler": "cumulative"}
 
 
 def test_a_pretrained_model_gets_the_rate_for_fine_tuning(experiment, tmp_path):
     new_gpt().save_pretrained(tmp_path / "saved")
     for kind in ("owner/name", transformers.AutoModelForCausalLM.from_pretrained(tmp_path / "saved")):
-        assert prepare(load_experiment(experiment, {"model.kind": kind})).derived.options["rate"] == 5e-5
+        assert (
+            prepare(load_experiment(experiment, {"model.kind": kind})).derived.within("model", "options")["rate"]
+            == 5e-5
+        )
 
 
 @pytest.mark.filterwarnings("ignore:fan_in_fan_out")
@@ -83,7 +86,7 @@ def test_new_weights_and_adapters_keep_the_general_rate(experiment, tmp_path):
     new = transformers.GPT2LMHeadModel(transformers.AutoConfig.from_pretrained(tmp_path))
     adapted = peft.get_peft_model(transformers.AutoModelForCausalLM.from_pretrained(tmp_path), peft.LoraConfig(r=2))
     for kind in (new, adapted):
-        derived = prepare(load_experiment(experiment, {"model.kind": kind})).derived.options
+        derived = prepare(load_experiment(experiment, {"model.kind": kind})).derived.within("model", "options")
         assert derived.keys() == {"steps", "batch", "sampler"}
 
 

@@ -174,7 +174,7 @@ def test_the_rule_and_the_graphs_are_those_of_the_experiment() -> None:
         (
             ["play.runner=ray", "play.clock=real", "changes.kind=rewiring"],
             ExperimentError,
-            "changes.kind is 'rewiring', which the runner 'ray' does not support; set play.clock=simulated",
+            "the runner 'ray' does not support a graph that changes .*; set play.clock=simulated",
         ),
     ],
 )

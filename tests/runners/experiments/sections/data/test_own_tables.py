@@ -9,13 +9,12 @@ from typer.testing import CliRunner
 from nashgossip.games.data.readers.tables import cells
 from nashgossip.runners import build_game, run_experiment
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.experiments.evaluation import build_measurements
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of
-from nashgossip.runners.experiments.measurements import build_measurements
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import build_lean_game
 
-from .....summaries import answer_here
+from .....summaries import answer_here, build_lean_game
 
 
 def plan(data: dict, *players: str, **settings) -> Experiment:

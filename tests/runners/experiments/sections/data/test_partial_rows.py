@@ -12,7 +12,7 @@ from rich.console import Console
 from nashgossip.games import GameError
 from nashgossip.runners import Examiner, Experiment, ExperimentError, build_game, play
 from nashgossip.runners.cli.output.players import player_table
-from nashgossip.runners.experiments.examiner import build_examiner
+from nashgossip.runners.experiments.evaluation import build_examiner
 from nashgossip.runners.reports.figures import draw_run
 from nashgossip.topology import UnknownNameError
 

@@ -15,9 +15,10 @@ from nashgossip.games import load_dataset
 from nashgossip.games.data.preprocessing.encoders.log_mel import LogMel
 from nashgossip.games.data.readers.media.audio import read_audio
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.experiments.building import game_and_data
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.remote_rows import lean_plan_and_game, spec_sources
+from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.topology._support import names
 
 from .....summaries import answer_here
@@ -171,7 +172,7 @@ def test_numbered_classes_need_a_list_to_meet_named_ones():
 @pytest.mark.slow
 def test_players_that_read_their_own_rows_agree_on_the_classes():
     plan = content(where="players") | {"play": {"runner": "ray"}}
-    agreed, game, _ = lean_plan_and_game(experiment_of(plan), answer_here)
+    game, _, _, agreed = game_and_data(experiment_of(plan), answer_here)
     assert all(spec.data is None for spec in game.specs.values())
     for player, spec in specs().items():
         remote = spec_sources(agreed)(player)()

@@ -17,9 +17,8 @@ from nashgossip.games import BatchError, Game, Gaussian, Space, SpaceError, Vari
 from nashgossip.games.data import load_digits
 from nashgossip.runners import ExperimentError, build_game, load_experiment, load_study, play
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.examiner import build_examiner
+from nashgossip.runners.experiments.evaluation import build_examiner, build_measurements
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of
-from nashgossip.runners.experiments.measurements import build_measurements
 from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.runners.studies.definition.overwrites import overwrite_warnings
@@ -310,7 +309,7 @@ def test_real_rows_examined_as_generated_ones_are_like_themselves() -> None:
         (['model.players={"0": {options: }}'], ExperimentError, "expected options by name"),
         (['model.players={"0": {kind: family}}'], UnknownNameError, "model kind"),
         (["model.step.size=0.5"], ExperimentError, "option 'step' means nothing with black boxes"),
-        (["model.start=common"], ExperimentError, "not generated as arrays"),
+        (["model.start=common"], ExperimentError, "needs a graph of arrays"),
         (["data.split.options.rows_per_class=400"], ValueError, "make rows_per_class smaller"),
     ],
 )

@@ -299,7 +299,7 @@ def test_graph_files_are_needed_and_read(tmp_path: Path) -> None:
     [
         (
             ["network.loss=0.5", "runner=rounds"],
-            "network.loss is 0.5, .* 'rounds' does not support; set play.runner=virtual",
+            "'rounds' does not support message loss .*; set play.runner=virtual",
         ),
     ],
 )
@@ -317,7 +317,7 @@ def test_on_another_runner_the_pace_of_its_own_is_left_behind_but_not_the_networ
     here = load_experiment("digits", ["play.runner=rounds"])
     require_play(here)
     assert here.play.moves == load_experiment("digits").play.moves
-    with pytest.raises(ExperimentError, match="network.compute.kind is .* the runner 'rounds' does not support"):
+    with pytest.raises(ExperimentError, match="the runner 'rounds' does not support .*network.compute.kind"):
         require_play(load_experiment("delay", ["play.runner=rounds"]))
     with pytest.raises(ExperimentError, match="play.rate has no effect: the runner"):
         build_game(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))

@@ -8,12 +8,11 @@ from nashgossip.games.privacy import PrivacyError
 from nashgossip.runners import build_game, load_experiment, play, read_run
 from nashgossip.runners.answers.facts import unpaid_sentence
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments import build_lean_game
-from nashgossip.runners.experiments.examiner import build_examiner
+from nashgossip.runners.experiments.evaluation import build_examiner
 from nashgossip.runners.experiments.sections.privacy.budgets import private_learning
 from nashgossip.runners.reports.run_page import render_report
 
-from .....summaries import answer_here
+from .....summaries import answer_here, build_lean_game
 from ....cli.pictures import no_pictures as no_pictures
 
 SMALL = [

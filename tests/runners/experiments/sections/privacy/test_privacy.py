@@ -25,7 +25,6 @@ from nashgossip.runners.answers.facts import privacy_sentence
 from nashgossip.runners.audits.shadows import shadow_games
 from nashgossip.runners.audits.victims import Victim
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.experiments import build_lean_game
 from nashgossip.runners.experiments.remote_rows import summaries
 from nashgossip.runners.experiments.sections.privacy.budgets import with_new_noise
 from nashgossip.runners.runs.record_tables.record_schemas import PLAYER_SCHEMA
@@ -33,7 +32,7 @@ from nashgossip.runners.studies.columns.measures.played import Played
 from nashgossip.runners.studies.columns.measures.section import measured
 
 from .....small_runs import run, small
-from .....summaries import answer_here
+from .....summaries import answer_here, build_lean_game
 from ....cli.pictures import no_pictures as no_pictures
 
 SMALL = """\
@@ -89,7 +88,7 @@ def test_an_infinite_epsilon_changes_nothing() -> None:
         ([PRIVATE, "privacy.noise=1"], "privacy.noise 1, which does not apply to an exponential family"),
         ([PRIVATE, "defence.screen={}"], "leave `screen` and `trust` out of its defence, or leave privacy out"),
         ([PRIVATE, "model.family=poisson"], "set privacy.clip to a norm that most rows stay below"),
-        ([PRIVATE, "play.runner=fleet"], "which the runner 'fleet' does not support"),
+        ([PRIVATE, "play.runner=fleet"], "the runner 'fleet' does not support a privacy budget"),
         ([PRIVATE, "audit={batches: 2, canaries: 3}"], "set audit.canaries=0, or privacy.epsilon=.inf for all"),
         (
             ["privacy.players={'2': {epsilon: 1}}", "audit={batches: 2, canaries: 3}"],
@@ -97,7 +96,7 @@ def test_an_infinite_epsilon_changes_nothing() -> None:
         ),
         (
             [PRIVATE, "topology={generator: array_k_out, arguments: {n: 10, k: 2}}", "play.runner=fleet"],
-            "which a graph of arrays does not support; set privacy={}",
+            "does not support a privacy budget .*; leave it out",
         ),
     ],
 )

@@ -9,7 +9,7 @@ from nashgossip.games import Privacy
 from nashgossip.games.checks.privacy_caveats import REPEATABLE_NOISE
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.runners import build_game, load_experiment
-from nashgossip.runners.experiments.players import player_specs
+from nashgossip.runners.experiments.players import specs_and_data
 from nashgossip.runners.experiments.prepare import prepare
 
 pytestmark = pytest.mark.filterwarnings("ignore::nashgossip.games.privacy.PrivacyWarning")
@@ -163,7 +163,7 @@ def test_what_cannot_be_chosen_is_refused_by_name():
     with pytest.raises(PrivacyError, match="classes of 'ill' that are too rare"):
         build_game(experiment({"privacy.epsilon": 0.01}))
     with pytest.raises(PrivacyError, match="data.where: players.* declare ill, drug"):
-        player_specs(experiment({"data.where": "players", "play.runner": "ray"}), [0, 1, 2])
+        specs_and_data(experiment({"data.where": "players", "play.runner": "ray"}), [0, 1, 2], range(3))
     columns = {name: {"kind": "categorical", "categories": ["no", "yes", "none"]} for name in ("ill", "drug")}
     with pytest.raises(ValueError, match="rules on 'ill', but is a draft"):
         build_game(

@@ -10,11 +10,11 @@ from nashgossip.games import Gaussian, PlayerSpec, Privacy, Space, Variable
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.experiments.remote_rows import lean_game, summaries
 from nashgossip.runners.experiments.sections.topology.graph_inputs import class_shares, feature_means
 from nashgossip.topology import trust
 from nashgossip.topology._support import names
+
+from .....summaries import build_lean_game
 
 CLIQUES = "topology={generator: d_cliques, arguments: {n: 20, size: 10}}"
 NEAREST = "topology={generator: nearest_neighbours, arguments: {n: 20, k: 1}}"
@@ -42,7 +42,9 @@ def test_summaries_of_released_statistics_give_the_same_graph(topology):
     settings = [topology, "model.family=class-conditional-bernoulli"]
     plan = load_experiment("private", ["privacy.secret=false", *settings])
     graph = build_game(plan).graph
-    assert set(lean_game(plan, summaries(dump_experiment(plan))).graph.edges) == set(graph.edges)
+    assert set(build_lean_game(load_experiment(plan, ["data.where=players", "play.runner=ray"])).graph.edges) == set(
+        graph.edges
+    )
     assert set(build_game(load_experiment("private", [*settings, "budget=none"])).graph.edges) != set(graph.edges)
 
 

@@ -1,6 +1,5 @@
 """The choice between one process and Ray, without playing."""
 
-import shlex
 from pathlib import Path
 
 import numpy as np
@@ -11,10 +10,12 @@ from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.experiments.parallel.choice import with_chosen_engine, with_parallel_advice
-from nashgossip.runners.experiments.parallel.division import Machine
-from nashgossip.runners.experiments.parallel.threads import threads_as_in_actors
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.processes import (
+    Machine,
+    threads_as_in_actors,
+    with_chosen_engine,
+)
 
 FORTY = ["topology={generator: regular, arguments: {n: 40, d: 4}}", "data.split={kind: iid}", "play.moves=3"]
 CURVE = ["model.personal={kind: ensemble, curve: true}", "play.measurements=3"]
@@ -78,7 +79,6 @@ def test_a_table_of_few_sites_stays_in_one_process(sites):
     chosen, keys = with_chosen_engine(ready, MANY_CORES)
     assert (chosen.engine, keys) == (ready.engine, {})
     assert chosen.timing_notes[-1].startswith("engine: one process")
-    assert with_parallel_advice(ready, MANY_CORES) is ready
 
 
 @pytest.mark.parametrize(
@@ -117,19 +117,6 @@ def test_a_long_game_gets_a_longer_time_limit_for_moves():
 @pytest.mark.filterwarnings("ignore:.*has no effect")
 def test_settings_of_the_user_decide_the_engine(setting, is_open):
     assert draft_experiment(Path("table.csv"), ["data.label=y", setting]).leaves_engine_open == is_open
-
-
-@pytest.mark.parametrize("settings", [["play.runner=rounds"], ["play.runner=virtual", "network.loss=0.1"]])
-@pytest.mark.slow
-def test_advice_names_options_with_the_same_timing(settings):
-    draft, ready = drafted("table.csv", *FORTY, *settings)
-    words = shlex.split(with_parallel_advice(ready, TWO_CORES).timing_notes[-1].partition("add: ")[2])
-    prefixes = {"--runner": "play.runner=", "--address": "cluster.address=", "--set": ""}
-    changes = [prefixes[option] + value for option, value in zip(words[::2], words[1::2], strict=True)]
-    advised = prepare(load_experiment(draft.save(Path()), changes), examined=False)
-    assert advised.engine.traits.name == "ray"
-    assert advised.engine.played_schedule(advised.game) == ready.engine.played_schedule(ready.game)
-    assert advised.experiment.play.samples == ready.experiment.play.samples
 
 
 def test_only_the_default_models_are_limited_to_one_thread():

@@ -1,1 +1,0 @@
-from .remote_rows import build_lean_game as build_lean_game

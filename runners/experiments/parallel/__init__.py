@@ -1,1 +1,0 @@
-"""The number of processes and threads with which an experiment on the default models is played."""

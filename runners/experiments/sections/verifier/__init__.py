@@ -1,1 +1,0 @@
-"""The section `verifier`, which defines the filters on received rows."""

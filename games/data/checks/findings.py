@@ -9,7 +9,7 @@ from itertools import combinations
 
 import numpy as np
 
-from ....topology._support.notes import Note, Remedy
+from ....topology._support.notes import Note, Remedy, has_kind
 from ....topology._support.values.mappings import by_key
 from ...variables.variable import Variable
 from ..coding import INTENSITIES, numbered_alike
@@ -52,6 +52,8 @@ def findings_in(prepared: PreparedData, tests: Sequence[Dataset] = ()) -> list[N
     sites = sites_of(datasets, sources, spec)
     classes = {name for site in sites for name in site.classes}
     findings = [*_of_features(datasets, sources, sites, spec), *_differing_scales(datasets, sources, spec)]
+    # A loader cannot refuse what stored runs have read, so it marks each loss with a note.
+    findings += [Note(note) for one in (*datasets, *tests) for note in one.notes if has_kind(note, "discarded")]
     if any(one.target for one in datasets):
         findings += _extreme_targets([*datasets, *tests], sources, spec)
     if classes and not spec.classes:

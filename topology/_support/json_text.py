@@ -3,8 +3,7 @@
 import json
 from typing import Any
 
-_DEEPEST = 100
-"""The deepest nesting that is accepted. It leaves room on the stack for code that copies or prints the content."""
+from .input_files import DEEPEST, require_shallow, shallow_parsing
 
 _MOST_MIB = 256
 
@@ -44,21 +43,10 @@ def parse_json(text: str, expected: type[object] = object) -> Any:
     Raises:
         ValueError: the text is not JSON, is nested more than 100 levels deep, or holds a value of another type.
     """
-    too_deep = f"it is nested more than {_DEEPEST} levels deep"
-    try:
+    with shallow_parsing():
         content = json.loads(text)
-    except RecursionError:
-        raise ValueError(too_deep) from None
-    if text.count("[") + text.count("{") > _DEEPEST and _depth(content) > _DEEPEST:
-        raise ValueError(too_deep)
+    if text.count("[") + text.count("{") > DEEPEST:
+        require_shallow(content, most_values=None)
     if not isinstance(content, expected):
         raise ValueError(f"it holds {content!r:.40}, expected {'a list' if expected is list else 'an object'}")
     return content
-
-
-def _depth(content: Any) -> int:
-    depth, level = 0, [content]
-    while level := [value for value in level if isinstance(value, (dict, list))]:
-        level = [inner for value in level for inner in (value.values() if isinstance(value, dict) else value)]
-        depth += 1
-    return depth

@@ -1,26 +1,68 @@
-"""Distinguishes free texts from categories and codes."""
+"""The rule that distinguishes texts from categories and identifiers, in lists, columns and files alike."""
 
+import re
+from collections.abc import Callable, Iterable
 from typing import Any
 
-from .errors import DataSpecError
+import numpy as np
+
+from ...topology._support.notes import Note, Remedy
+
+TEXT_RULE = (
+    "strings are texts if more than 10 differ, they seldom repeat, and most are not full names, addresses or codes"
+)
+"""The rule of `is_texts`, for the messages that refuse data because of it."""
 
 _FEW = 10
-"""The number of different strings up to which they are not free texts."""
+_SAMPLE = 1000
+
+_LINK = re.compile(r"(?:\w+://|www\.)\S+|\S+@\S+\.\w+")
+
+_UNSPACED = re.compile(r"[\u0e00-\u109f\u1780-\u17ff\u3040-\u9fff]")
+"""Matches the letters of scripts without spaces, such as Thai and Chinese. Two of them count as a word."""
 
 
 def is_texts(value: Any) -> bool:
-    """Returns whether a list, a series or an array holds free texts, as opposed to categories or codes.
+    """Returns whether a list, a series or an array holds texts by `TEXT_RULE`. Blank strings do not count.
 
-    It `holds_phrases`, and has more than 10 different strings with at most 20 rows each.
+    Strings seldom repeat if most of them differ. Phrases may have up to 20 rows each.
+
+    >>> is_texts([f"the train is {k} minutes late" for k in range(20)]), is_texts([f"{k} High Road" for k in range(20)])
+    (True, False)
     """
-    strings = strings_in(value)
-    return len(set(strings)) > max(_FEW, len(strings) / 20) and holds_phrases(strings)
+    strings = list(filter(str.strip, strings_in(value)))
+    different = len(set(strings))
+    if different <= max(_FEW, len(strings) / 20):
+        return False
+    if 2 * different <= len(strings):
+        return holds_phrases(strings)
+    return not _most(_identifies, strings)
 
 
 def holds_phrases(value: Any) -> bool:
-    """Returns whether most of the `strings_in` a value are more than a single ASCII word."""
-    strings = strings_in(value)
-    return 2 * sum(" " in text or not text.isascii() for text in strings) > len(strings)
+    """Returns whether most strings have three words or more, and are no names, addresses or codes.
+
+    Beside other features, texts that are no phrases only identify their rows.
+    """
+    return _most(_is_phrase, filter(str.strip, strings_in(value)))
+
+
+def unused_texts(column: str, strings: Iterable[str]) -> str:
+    """Returns the finding on a column that a table leaves out although it holds texts, or else an empty string."""
+    strings = list(strings)
+    if not (is_texts(strings) and holds_phrases(strings)):
+        return ""
+    return Note(
+        f"it holds texts ({TEXT_RULE}), which play only as the sole feature or with an encoder; play them alone with ",
+        Remedy("data.columns", [column]),
+        " and ",
+        Remedy("data.encoders", {column: None}),
+        ", encode them with ",
+        Remedy("data.encoders", {column: "sentence"}),
+        ", or leave them out with ",
+        Remedy("data.drop", [column]),
+        kind="discarded",
+    )
 
 
 def strings_in(value: Any) -> list[str]:
@@ -31,8 +73,37 @@ def strings_in(value: Any) -> list[str]:
     return [cell for cell in value if isinstance(cell, str)]
 
 
-def require_enough_texts(value: Any) -> None:
-    """Raises `DataSpecError` if a value holds phrases that all differ, but too few for `is_texts`."""
-    strings = strings_in(value)
-    if len(set(strings)) == len(strings) <= _FEW and holds_phrases(strings):
-        raise DataSpecError(f"the number of texts is {len(strings)}, expected more than {_FEW} different ones")
+def dialogue_text(cell: Any) -> Any:
+    r"""Returns a list of chat messages as one text with a line for each, and any other cell of a table as it is.
+
+    >>> dialogue_text([{"role": "user", "content": "Hello"}, {"role": "assistant", "content": "Yes?"}])
+    'user: Hello\nassistant: Yes?'
+    """
+    match cell.tolist() if isinstance(cell, np.ndarray) else cell:
+        case [{"role": str(), "content": str()}, *_] as messages:
+            return "\n".join(f"{message['role']}: {message.get('content') or ''}" for message in messages)
+    return cell
+
+
+def _most(holds: Callable[[str], bool], strings: Iterable[str]) -> bool:
+    """Returns whether a condition holds for most of the different strings, of which it tries an even sample."""
+    different = list(dict.fromkeys(strings))
+    sample = different[:: len(different) // _SAMPLE + 1]
+    return 2 * sum(map(holds, sample)) > len(sample)
+
+
+def _is_phrase(text: str) -> bool:
+    words = len(text.split()) + len(_UNSPACED.findall(text)) // 2
+    return words >= 3 and not _identifies(text)
+
+
+def _identifies(text: str) -> bool:
+    """Returns whether a string has the form of a link, an e-mail address, a code, a postal address or a full name."""
+    digits = sum(map(str.isdigit, text))
+    if digits > sum(map(str.isalpha, text)) or _LINK.fullmatch(text.strip()):
+        return True
+    words = text.split()
+    capitalised = sum(word[0].isupper() or word[0].isdigit() for word in words)
+    if digits:
+        return 2 <= len(words) <= 12 and 2 * capitalised > len(words)
+    return 2 <= len(words) <= 4 and capitalised == len(words)

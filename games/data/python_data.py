@@ -16,7 +16,7 @@ from ...topology._support.values.mappings import without
 from .coding import ColumnOrders
 from .dataset import has_items
 from .errors import DataSpecError, abridged
-from .free_texts import is_texts, require_enough_texts, strings_in
+from .free_texts import TEXT_RULE, is_texts, strings_in
 from .readers.arrays.items import arrays_of_items
 from .readers.groups import is_omitted_person, keys_of
 from .readers.strings import array_of_cells
@@ -114,11 +114,15 @@ def named_parts(data: Any, label: str, *, name: str = "x", tabular: bool = False
         data = {name: data[0], label: data[1]}
     elif has_rows(data):
         data = {name: data}
+    if strings_in(data):
+        raise DataSpecError(
+            f"the data is a list of strings that are no texts: {TEXT_RULE}; to play them as texts anyway, pass a frame "
+            "with the column `text`, and the setting data.encoders={'text': None}"
+        )
     if not isinstance(data, Mapping):
-        require_enough_texts(data)
         raise TypeError(
-            f"the data is a {type(data).__name__}, expected a path, a frame, an array, a Dataset, a list of more "
-            f"than ten different texts, a pair (x, label) or a dictionary of arrays; {_SEVERAL}"
+            f"the data is a {type(data).__name__}, expected a path, a frame, an array, a Dataset, a list of "
+            f"texts, a pair (x, label) or a dictionary of arrays; {_SEVERAL}"
         )
     parts = {str(key): frame_of(part) if is_table(part) else with_lists(part) for key, part in data.items()}
     for key, part in parts.items():

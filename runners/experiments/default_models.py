@@ -55,11 +55,11 @@ def default_kind(content: dict[str, Any]) -> str | None:
     return DEFAULTS[form].name if form in DEFAULTS else None
 
 
-def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> dict[str, Any]:
+def with_table_models(content: dict[str, Any], *, drafted: bool = False) -> dict[str, Any]:
     """Gives players with only a table, or only texts, their own default if the common default is that of arrays.
 
-    The common default can model a table of numbers, and its options may select these. Such a player therefore changes
-    only with `numeric_too`. So does one under a privacy budget, whose cells must not choose its model.
+    The options and the privacy budget of an experiment file may be meant for the common default. Players that have
+    these therefore change only if the experiment is `drafted`.
     """
     model = content.get("model", {})
     entries = model.get("players", {}) if isinstance(model, dict) else None
@@ -67,21 +67,16 @@ def with_table_models(content: dict[str, Any], *, numeric_too: bool = False) -> 
         return content
     if exchanges_models(content) or "table" not in _data_values(content, "source") or _form_of(content) != "arrays":
         return content
-    if not numeric_too and (content.get("privacy") or model.get("options")):
+    if not drafted and (content.get("privacy") or model.get("options")):
         return content
-    from .sections.data.media_tables import players_with_tables, tables_of_texts
-
-    default = DEFAULTS["table"]
     entries = {str(name): entry for name, entry in entries.items()}
-    for name in players_with_tables(content["data"], numeric_too=numeric_too):
+    for name, form in _table_forms(content).items():
         entry = entries.get(name, {})
-        if not isinstance(entry, dict) or "kind" in entry or ("options" in entry and not numeric_too):
+        if name == "default" or form not in DEFAULTS or not isinstance(entry, dict) or "kind" in entry:
             continue
-        options = {} if content.get("privacy") else dict(default.beside_others)
-        entries[name] = {**entry, "kind": default.name, "options": options | entry.get("options", {})}
-    for site, is_text in tables_of_texts(content["data"]).items():
-        if is_text and site is not None:
-            entries[site] = {"kind": DEFAULTS["texts"].name, **entries.get(site, {})}
+        if drafted or "options" not in entry:
+            options = {} if content.get("privacy") else dict(DEFAULTS[form].beside_others)
+            entries[name] = {**entry, "kind": DEFAULTS[form].name, "options": options | entry.get("options", {})}
     return {**content, "model": {**model, "players": entries}} if entries else content
 
 
@@ -111,17 +106,19 @@ def _form_of(content: dict[str, Any]) -> str | None:
     if any(source in _SOURCES_OF_ARRAYS for source in sources):
         return "arrays"
     if any(_data_values(content, "encoders")):
-        from .sections.data.media_tables import tables_of_texts
-
-        are_texts = tables_of_texts(content["data"]).values()
-        return "texts" if are_texts and all(are_texts) else "arrays"
+        return "texts" if set(_table_forms(content).values()) == {"texts"} else "arrays"
     if "table" not in sources:
         return "texts" if "text" in sources else None
-    if exchanges_models(content) or content.get("model", {}).get("options"):
+    may_list_files = content["data"].keys() & {"players", "classes"}  # Otherwise paths need `data.encoders`.
+    if not may_list_files or exchanges_models(content) or content.get("model", {}).get("options"):
         return "table"
-    from .sections.data.media_tables import lists_only_media  # Other experiments load without the table readers.
+    return "arrays" if set(_table_forms(content).values()) == {"files"} else "table"
 
-    return "arrays" if lists_only_media(content["data"]) else "table"
+
+def _table_forms(content: dict[str, Any]) -> dict[str, str]:
+    from .sections.data.media_tables import table_forms  # Other experiments load without the table readers.
+
+    return table_forms(content["data"])
 
 
 def _data_values(content: dict[str, Any], key: str) -> list[Any]:

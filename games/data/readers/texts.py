@@ -101,7 +101,7 @@ def load_texts(
     _require_length(length)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
-    table = _table_of(file, hub, encoding)
+    table = text_table(file, hub, encoding)
     frame, column = table.frame, table.find(column)
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
@@ -129,11 +129,12 @@ def load_texts(
 
 def text_columns(arguments: Mapping[str, Any]) -> list[str]:
     """Returns the columns among which the options of `load_texts` may choose, given its arguments."""
-    table = _table_of(arguments.get("file"), arguments.get("hub"), arguments.get("encoding"))
+    table = text_table(arguments.get("file"), arguments.get("hub"), arguments.get("encoding"))
     return list(table.frame.columns)
 
 
-def _table_of(file: str | Path | None, hub: str | None, encoding: str | None) -> Table:
+def text_table(file: str | Path | None, hub: str | None, encoding: str | None) -> Table:
+    """Reads the cells from which `load_texts` takes its texts."""
     key = ("texts", str(file), hub, encoding)
     if hub is not None:
         return parsed(key, partial(_from_hugging_face, hub, stored=False))
@@ -309,7 +310,7 @@ def load_python_texts(
     chosen, labels = [], []
     for kind in dict.fromkeys(kinds):
         texts = _KINDS[kind](slice(None) if part == "all" else slice(int(part == "base"), None, 2))
-        pieces = list(dict.fromkeys(piece for text in texts for piece in _pieces(text, "length", length)))
+        pieces = list(dict.fromkeys(piece for text in texts for piece in pieces_of(text, "length", length)))
         spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
         chosen += [pieces[k] for k in spread]
         labels += [kind] * len(spread)
@@ -384,7 +385,7 @@ def _text_dataset(
     """
     rows, sources, longer = [], [], 0
     for number, text in enumerate(texts):
-        for piece in _pieces(text, by, length):
+        for piece in pieces_of(text, by, length):
             raw = piece.encode("utf-8", "replace")
             longer += len(raw) > length
             parts = split_bytes(raw, length) if long == "split" else [cut_bytes(raw, length).decode()]
@@ -416,7 +417,7 @@ def _require_length(length: int) -> None:
     require_option("length", length, is_whole(length, 1, 1_000_000), "a number of bytes from 1 to 1,000,000")
 
 
-def _pieces(text: str, by: str, length: int) -> list[str]:
+def pieces_of(text: str, by: str, length: int) -> list[str]:
     """Splits a text into the pieces that the option `by` selects, such as lines or paragraphs.
 
     Blank pieces are dropped.
@@ -425,7 +426,7 @@ def _pieces(text: str, by: str, length: int) -> list[str]:
         return split_bytes(text.strip().encode("utf-8", "replace"), length)
     if by == "text":
         return [text.strip("\n")] if text.strip() else []
-    parts = text.splitlines() if by == "line" else re.split(r"\n\s*\n", text)
+    parts = text.split("\n") if by == "line" else re.split(r"\n\s*\n", text)
     return [part.strip() for part in parts if part.strip()]
 
 

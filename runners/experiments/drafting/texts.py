@@ -1,30 +1,31 @@
-"""Finds the texts in a table that has nothing else to learn from, and chooses how texts become rows."""
+"""Finds the texts in the data of a draft, and chooses how they become rows."""
 
-import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path
+from posixpath import dirname
+from statistics import fmean
 from typing import Any
 
-import numpy as np
-
 from ....games.data.dataset import dataset_of
-from ....games.data.free_texts import is_texts, require_enough_texts
+from ....games.data.free_texts import TEXT_RULE, holds_phrases, is_texts, unused_texts
 from ....games.data.preprocessing.columns.columns import Table, key_of, words_of
 from ....games.data.preprocessing.columns.identifiers import names_individuals
 from ....games.data.readers.media.images import medium_of_paths
-from ....games.data.readers.tables.cells import read_cells
-from ....games.data.readers.tables.column_names import width_options
-from ....topology._support.values.mappings import only
+from ....games.data.readers.tables.table import cells_of
+from ....games.data.readers.texts import pieces_of, text_table
+from ....games.metadata.texts import normalised
+from ....topology._support.notes import Note, Remedy
+from ....topology._support.phrases import abridged
 from ..experiment import ExperimentError
 
 FEWEST_DOCUMENTS = 10
 _LONGEST_DOCUMENT = 10_000
-"""Fewer files in a folder, or files with more bytes on average, are collections of texts."""
+"""Fewer files in a folder, or files with more characters on average, are collections of lines."""
 
-_LONGEST_ROW = 1000
-_SHORTEST_SENTENCE = 20
-"""The most bytes in a row, and the mean number of bytes from which repeated texts are no categories."""
+_USUAL_ROW = 1000
+_LONGEST_ROW = 4000
+_MOST_BYTES = 100_000_000
+"""A row grows beyond the usual bytes only to keep the longest text whole, and only within these limits."""
 
 
 def choose_texts(keys: dict[str, Any], given: Mapping[str, Any], *, private: bool) -> list[str]:
@@ -34,92 +35,155 @@ def choose_texts(keys: dict[str, Any], given: Mapping[str, Any], *, private: boo
         keys: the section, with its `source`, its files, its `label` and its `player`.
         given: the keys of the section that the user has set.
         private: whether a player has a privacy budget.
+
+    Raises:
+        ExperimentError: the texts are too few or too long, or there is a privacy budget.
     """
     entries = list(keys.get("players", {}).values()) or [keys]
-    notes = []
     if keys["source"] == "text":
-        options = file_options([Path(entry["file"]) for entry in entries])
-        keys["options"] = options | keys.get("options", {})
-        notes.append(f"assumed: each {'line' if options['by'] == 'line' else 'file'} is one text")
-    elif not given.keys() & {"encoders", "schema"} and "kinds" not in given.get("options", {}):
-        notes += _choose_columns(keys, given, entries)
+        notes = [_choose_unit(keys, given.get("options", {}), entries)]
+    else:
+        notes = _choose_columns(keys, given, entries)
     if notes and private:
         raise ExperimentError("the data are texts, which no default generator can learn with epsilon; leave it out")
     return notes
 
 
+def _choose_unit(keys: dict[str, Any], options: Mapping[str, Any], entries: Sequence[Mapping[str, Any]]) -> str:
+    """Makes each text file a row, so that it stays in one split, or else each line."""
+    frames = [text_table(entry["file"], None, options.get("encoding")).frame for entry in entries]
+    texts = [normalised(text) for frame in frames for text in frame["text"]]
+    folders = sum(frame["file"].map(dirname).nunique() for frame in frames)
+    are_documents = len(texts) >= FEWEST_DOCUMENTS * folders and fmean(map(len, texts)) < _LONGEST_DOCUMENT
+    by = options.get("by", "text" if are_documents else "line")
+    sizes = [_size(piece) for text in texts for piece in pieces_of(text, by, _USUAL_ROW)]
+    keys.setdefault("options", {}).update(by=by, length=_row_length(sizes))
+    return f"assumed: each {by.replace('text', 'file')} is one text"
+
+
 def _choose_columns(keys: dict[str, Any], given: Mapping[str, Any], entries: list[dict[str, Any]]) -> list[str]:
     """Reads a column of texts as bytes in each table that has no other feature."""
-    import pandas as pd
-
-    options = given.get("options", {}) | only(given, ("columns", "drop"))
-    reading = only(options, ("header", "encoding", "sheet", "decimal")) | width_options(options)
-    roles = (keys.get("label"), given.get("player", keys.get("player")), given.get("group"), *given.get("drop", ()))
-    excluded = {key_of(name) for name in roles if name}
+    data = {**keys, **given, **given.get("options", {})}
+    if "schema" in data:
+        return []
     are_separate = "source" in entries[0]
-    notes = []
-    texts: list[str] = []
+    notes: list[str] = []
+    sizes: list[int] = []
     for group in [[entry] for entry in entries] if are_separate else [entries]:
         if group[0].get("source", keys["source"]) != "table":
             continue
-        tables = [read_cells(entry["file"], **reading) for entry in group]
-        frame = pd.concat([table.frame for table in tables])
-        if tables[0].arrays or any(medium_of_paths(cells) for _, cells in frame.items()):
+        table = _features([entry["file"] for entry in group], data)
+        column = _sole_text(table, given)
+        if column is None:
             continue
-        kept = set(map(key_of, given.get("columns") or frame)) - excluded
-        features = [name for name in frame if key_of(name) in kept]
-        if (column := text_column(replace(tables[0], frame=frame[features]), tables)) is None:
-            continue
-        notes.append(f"assumed: {column!r} holds the texts, as no other column can be modelled; very long ones are cut")
+        others = [name for name in table.frame if name != column]
+        left_out = f"; left out, as they only identify a text or never vary: {abridged(others, 12)}" if others else ""
+        notes.append(f"assumed: {column!r} holds the texts{left_out}")
         keys.setdefault("encoders", {})[column] = None
-        texts += map(str, frame[column].dropna())
         (group[0] if are_separate else keys)["columns"] = [column]
-    if texts:
-        keys["options"] = {"length": row_length(texts)}
+        tests = [_features([file], data).frame.get(column, ()) for file in _test_files([data, *group])]
+        sizes += [_size(cell) for cells in (table.frame[column], *tests) for cell in cells if isinstance(cell, str)]
+    if any(sizes) and "length" not in data:
+        keys.setdefault("options", {})["length"] = _whole_row_length(list(filter(None, sizes)))
     return notes
 
 
-def text_column(table: Table, sites: Sequence[Table]) -> str | None:
-    """Returns the column with the longest free texts, if no other column of these features would be modelled.
+def _test_files(sections: Sequence[Mapping[str, Any]]) -> set[str]:
+    tests = [section.get("test") or {} for section in sections]
+    return {test["file"] for test in tests if "file" in test}
 
-    `table` joins the features of the `sites`. A column holds texts if it does so as a whole, or at one of the sites.
 
-    Raises:
-        DataSpecError: the only feature holds too few texts.
+def _features(files: Sequence[str], data: Mapping[str, Any]) -> Table:
+    """Joins the cells of some tables, without the label, the sites, the groups and the columns that are left out."""
+    import pandas as pd
+
+    tables = [cells_of({**data, "file": file}) for file in files]
+    frame = pd.concat([table.frame for table in tables], ignore_index=True)
+    excluded = [data.get("label"), data.get("player"), data.get("group"), *data.get("drop", ())]
+    kept = set(map(key_of, data.get("columns") or frame)) - {key_of(name) for name in excluded if name}
+    return replace(tables[0], frame=frame[[name for name in frame if key_of(name) in kept]], lines=None)
+
+
+def _sole_text(table: Table, given: Mapping[str, Any]) -> str | None:
+    """Returns the column of texts, if a table has one, and nothing else to learn from.
+
+    Other columns of texts are left to the loader, which uses them as categories or reports `unused_texts`.
     """
-    require_enough_texts(table.frame.squeeze(axis="columns"))  # Several columns remain a frame, which passes.
-    lengths: dict[str, float] = {}
-    for name, cells in table.frame.items():
-        has_texts = any(is_texts(one.frame.get(name)) for one in (table, *sites))
-        if has_texts and not names_individuals(name, words := words_of(cells)):
-            lengths[name] = _mean_bytes(words.words)
-    if not lengths:
+    frame = table.frame
+    encoders = given.get("encoders", {})
+    declared = [name for name in frame if name in encoders]
+    varied = [name for name in frame if is_texts(frame[name])]
+    phrases = [name for name in varied if holds_phrases(frame[name])]
+    texts = declared or phrases or [name for name in varied if not names_individuals(name, words_of(frame[name]))]
+    if not texts and len(frame.columns) == 1:
+        _require_no_phrases(frame.iloc[:, 0])
+    if len(texts) != 1 or table.arrays or any(medium_of_paths(cells) for _, cells in frame.items()):
         return None
-    longest = max(lengths, key=lengths.__getitem__)
-    with warnings.catch_warnings(action="ignore"):  # The loader issues them.
-        # Without the label, the loader would refuse a table that has no variable.
-        columns = dataset_of(replace(table, frame=table.frame.assign(**{"\x01": "x"}))).columns
-    for column in columns[:-1]:
-        is_repeated_text = column.name == longest and column.words and lengths[longest] >= _SHORTEST_SENTENCE
-        if column.variable is not None and not is_repeated_text:
-            return None
-    return longest
+    (column,) = texts
+    has_kinds = not set(frame).isdisjoint(given.get("options", {}).get("kinds") or ())
+    if encoders.get(column) is not None or has_kinds or set(phrases) - {column}:
+        return None
+    others = frame.drop(columns=column)
+    if given.get("columns") and not others.empty:  # The loader would make a category of each listed text.
+        if (
+            not declared
+            and frame[column].nunique() > frame[column].count() / 2
+            and (why := unused_texts(column, frame[column]))
+        ):
+            raise ExperimentError(Note(why, about=column))
+        return None
+    return None if _has_features(replace(table, frame=others)) else column
 
 
-def file_options(places: Sequence[Path]) -> dict[str, Any]:
-    """Returns the options that read these text files or folders. A document stays in one row, and so in one split."""
-    files = [file for place in places for file in (place.rglob("*.[tT][xX][tT]") if place.is_dir() else [place])]
-    texts = [file.read_text("utf-8", errors="replace") for file in files]
-    are_many = len(files) >= FEWEST_DOCUMENTS * len({file.parent for file in files})
-    if are_many and _mean_bytes(texts) < _LONGEST_DOCUMENT:
-        return {"by": "text", "long": "cut", "length": row_length(texts)}
-    return {"by": "line", "length": row_length(line for text in texts for line in text.splitlines() if line)}
+def _require_no_phrases(cells: Any) -> None:
+    """Refuses a few phrases that all differ. As categories, they would be generated word for word."""
+    if holds_phrases(cells) and cells.dropna().is_unique:
+        raise ExperimentError(
+            Note(
+                f"{cells.name!r} holds {cells.count()} phrases, but {TEXT_RULE}; add rows, or declare them texts with ",
+                Remedy("data.encoders", {cells.name: None}),
+            )
+        )
 
 
-def row_length(texts: Iterable[str]) -> int:
+def _has_features(table: Table) -> bool:
+    """Returns whether a table has more than identifiers, constants, and times that mostly differ."""
+    frame = table.frame
+    # Without the constant, the loader would refuse a table that has no variable.
+    columns = dataset_of(replace(table, frame=frame.assign(**{"\x01": "x"}))).columns[:-1]
+    for column in columns:
+        if column.variable is None:
+            continue
+        different = frame[column.name].nunique(dropna=False)
+        is_timestamp = column.date and 2 * different > len(frame)
+        if different > 1 and not is_timestamp:
+            return True
+    return False
+
+
+def _whole_row_length(sizes: Sequence[int]) -> int:
+    """Returns the `_row_length` for the cells of a table, which cannot be split into several rows."""
+    length = _row_length(sizes)
+    if longer := sum(size > length for size in sizes):
+        raise ExperimentError(
+            Note(
+                f"{longer:,} of {len(sizes):,} texts have more than the {length:,} bytes of a row; cut them with ",
+                Remedy("data.options.length", length),
+                ", or keep them whole, which takes more time and memory, with ",
+                Remedy("data.options.length", max(sizes)),
+            )
+        )
+    return length
+
+
+def _row_length(sizes: Sequence[int]) -> int:
     """Returns the bytes of a row. An n-gram model varies lengths widely, and keeps their mean only in long rows."""
-    return min(_LONGEST_ROW, 50 * int(4 * _mean_bytes(texts) / 50 + 1))
+    usual = min(_USUAL_ROW, 50 * int(4 * fmean(sizes) / 50 + 1))
+    longest = max(sizes)
+    if longest > _LONGEST_ROW or longest * len(sizes) > _MOST_BYTES:
+        return usual
+    return max(usual, longest)
 
 
-def _mean_bytes(texts: Iterable[str]) -> float:
-    return float(np.mean([len(text.encode(errors="replace")) for text in texts]))
+def _size(text: str) -> int:
+    return len(normalised(text).encode(errors="replace"))

@@ -7,7 +7,7 @@ from statistics import fmean
 from typing import Any
 
 from ....games.data.dataset import dataset_of
-from ....games.data.free_texts import TEXT_RULE, holds_phrases, is_texts, unused_texts
+from ....games.data.free_texts import TEXT_RULE, holds_phrases, is_texts
 from ....games.data.preprocessing.columns.columns import Table, key_of, words_of
 from ....games.data.preprocessing.columns.identifiers import names_individuals
 from ....games.data.readers.media.images import medium_of_paths
@@ -73,8 +73,9 @@ def _choose_columns(keys: dict[str, Any], given: Mapping[str, Any], entries: lis
         if group[0].get("source", keys["source"]) != "table":
             continue
         table = _features([entry["file"] for entry in group], data)
-        column = _sole_text(table, given)
+        column = _sole_text(table, data)
         if column is None:
+            _refuse_phrases_as_categories(table, data)
             continue
         others = [name for name in table.frame if name != column]
         left_out = f"; left out, as they only identify a text or never vary: {abridged(others, 12)}" if others else ""
@@ -104,46 +105,45 @@ def _features(files: Sequence[str], data: Mapping[str, Any]) -> Table:
     return replace(tables[0], frame=frame[[name for name in frame if key_of(name) in kept]], lines=None)
 
 
-def _sole_text(table: Table, given: Mapping[str, Any]) -> str | None:
+def _sole_text(table: Table, data: Mapping[str, Any]) -> str | None:
     """Returns the column of texts, if a table has one, and nothing else to learn from.
 
-    Other columns of texts are left to the loader, which uses them as categories or reports `unused_texts`.
+    Texts beside other features are left to the loader, which uses them as categories or reports `unused_texts`.
     """
     frame = table.frame
-    encoders = given.get("encoders", {})
-    declared = [name for name in frame if name in encoders]
+    encoders = data.get("encoders", {})
     varied = [name for name in frame if is_texts(frame[name])]
-    phrases = [name for name in varied if holds_phrases(frame[name])]
-    texts = declared or phrases or [name for name in varied if not names_individuals(name, words_of(frame[name]))]
-    if not texts and len(frame.columns) == 1:
-        _require_no_phrases(frame.iloc[:, 0])
+    texts = [name for name in frame if name in encoders or (name in varied and holds_phrases(frame[name]))]
+    texts = texts or [name for name in varied if not names_individuals(name, words_of(frame[name]))]
     if len(texts) != 1 or table.arrays or any(medium_of_paths(cells) for _, cells in frame.items()):
         return None
     (column,) = texts
-    has_kinds = not set(frame).isdisjoint(given.get("options", {}).get("kinds") or ())
-    if encoders.get(column) is not None or has_kinds or set(phrases) - {column}:
-        return None
     others = frame.drop(columns=column)
-    if given.get("columns") and not others.empty:  # The loader would make a category of each listed text.
-        if (
-            not declared
-            and frame[column].nunique() > frame[column].count() / 2
-            and (why := unused_texts(column, frame[column]))
-        ):
-            raise ExperimentError(Note(why, about=column))
+    is_declared_otherwise = encoders.get(column) or any(name in frame for name in data.get("kinds") or ())
+    has_listed_others = data.get("columns") and not others.empty
+    if is_declared_otherwise or has_listed_others or _has_features(replace(table, frame=others)):
         return None
-    return None if _has_features(replace(table, frame=others)) else column
+    return str(column)
 
 
-def _require_no_phrases(cells: Any) -> None:
-    """Refuses a few phrases that all differ. As categories, they would be generated word for word."""
-    if holds_phrases(cells) and cells.dropna().is_unique:
-        raise ExperimentError(
-            Note(
-                f"{cells.name!r} holds {cells.count()} phrases, but {TEXT_RULE}; add rows, or declare them texts with ",
-                Remedy("data.encoders", {cells.name: None}),
+def _refuse_phrases_as_categories(table: Table, data: Mapping[str, Any]) -> None:
+    """Refuses phrases that mostly differ, where the loader would keep them as categories and not report them."""
+    if len(table.frame.columns) + len(table.arrays) > 1 and not data.get("columns"):
+        return
+    declared = {*data.get("encoders", ()), *(data.get("kinds") or ())}
+    for name, cells in table.frame.items():
+        if name not in declared and holds_phrases(cells) and 2 * cells.nunique() > cells.count():
+            raise ExperimentError(
+                Note(
+                    f"the {cells.nunique():,} phrases of {name!r} would become categories, because texts play only as "
+                    f"the sole feature, and {TEXT_RULE}; play them alone as texts with ",
+                    Remedy("data.columns", [name]),
+                    " and ",
+                    Remedy("data.encoders", {name: None}),
+                    ", or confirm the categories with ",
+                    Remedy("data.options.kinds", {name: "categorical"}),
+                )
             )
-        )
 
 
 def _has_features(table: Table) -> bool:

@@ -9,6 +9,7 @@ import pytest
 
 import nashgossip as ng
 from nashgossip.games.data.errors import DatasetNotFound
+from nashgossip.games.metadata.texts import decode_texts
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.prepare import prepare
@@ -161,8 +162,80 @@ def test_copying_is_called_a_leak_unless_duplicates_hide_it():
     assert "shows little" in leak_sentence([f"{text} {k}" for text in texts[:15] for k in range(6)], 8)
 
 
-def test_notes_count_the_cut_texts_and_the_rows_of_each_folder():
-    assert any(note.endswith("cut: 1") for note in prepared([*COAST, "tide " * 500]).notes)
+def texts_of(ready):
+    """Returns the private texts of all players, which have no test rows here."""
+    batches = [spec.data[0] if isinstance(spec.data, tuple) else spec.data for spec in ready.game.specs.values()]
+    return [text for batch in batches for text in decode_texts(batch["text"])]
+
+
+ALL_ROWS = {"data.test_share": 0, "data.holdout": 0}
+
+
+@pytest.mark.parametrize("as_files", [False, True])
+def test_the_longest_text_stays_whole(as_files):
+    texts = [*COAST, "tide " * 500 + "ends here"]
+    data = written({f"{k}.txt": text for k, text in enumerate(texts)}) if as_files else texts
+    assert sorted(texts_of(prepared(data, settings=ALL_ROWS))) == sorted(texts)
+
+
+def test_a_row_fits_the_longest_test_text():
+    test = pd.DataFrame({"note": ["tide " * 300 + "end", *COAST[:3]], "label": "coast"})
+    spec = prepared(FRAME, settings={"data.test": test}).game.specs[0]
+    assert spec.variables["note"].shape == (1503,)
+
+
+def test_a_very_long_cell_is_cut_only_on_request():
+    texts = [*COAST, "tide " * 999 + "end"]
+    with pytest.raises(ExperimentError, match=r"1 of 41 texts .*length=\d+.*length=4998"):
+        prepared(texts)
+    assert max(map(len, texts_of(prepared(texts, settings={**ALL_ROWS, "data.options.length": 100})))) == 100
+
+
+def test_a_very_long_document_is_split():
+    files = {f"{k}.txt": text for k, text in enumerate([*COAST, "wave " * 999 + "end"])}
+    words = " ".join(texts_of(prepared(written(files), settings=ALL_ROWS))).split()
+    assert (words.count("wave"), words.count("end")) == (999, 1)
+
+
+BESIDE_TEXTS = {
+    "url": [f"https://example.org/page/{k}" for k in range(80)],
+    "seen": pd.date_range("2021-03-01", periods=80, freq="37min").strftime("%Y-%m-%dT%H:%M:%SZ"),
+    "author": [
+        f"Anna {first}{last} Smith" for first in "BCDFGHKLMN" for last in ("a", "e", "i", "o", "u", "y", "au", "ei")
+    ],
+    "where": [f"{k} High Road, Leeds" for k in range(80)],
+    "language": "en",
+}
+
+
+def test_identifiers_beside_texts_are_left_out_and_named():
+    source, given, _ = data_and_settings(FRAME.assign(**BESIDE_TEXTS), None, None, None, ())
+    draft = draft_experiment(source, given)
+    assert draft.content["data"]["columns"] == ["note"]
+    assert any(note.endswith(", ".join(BESIDE_TEXTS)) for note in draft.notes)
+
+
+@pytest.mark.parametrize("name", ["subject", "name", "user"])
+def test_the_name_of_a_column_does_not_hide_its_texts(name):
+    assert models(FRAME.rename(columns={"note": name}))[0] == ("TextNgramModel", "label", name)
+
+
+def test_listed_texts_do_not_become_categories_unasked():
+    frame = FRAME.assign(age=RNG.normal(size=80))
+    settings = {"data.columns": ["note", "age"]}
+    with pytest.raises(ExperimentError, match="'note' would become categories"):
+        prepared(frame, settings=settings)
+    assert models(frame, settings=settings | {"data.options.kinds": {"note": "categorical"}})[0][0] == "TreeModel"
+
+
+def test_a_few_texts_play_if_they_are_declared():
+    assert (
+        models(FRAME[35:45], settings={"data.encoders": {"note": None}, "data.split.kind": "iid"})[0][0]
+        == "TextNgramModel"
+    )
+
+
+def test_notes_count_the_rows_of_each_folder():
     files = {f"site{k % 2}/{kind}/{k}.txt": text for k, text, kind in FRAME.itertuples()}
     assert sum("40 rows" in note for note in prepared(written(files)).notes) == 2
 

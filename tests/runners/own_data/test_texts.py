@@ -179,7 +179,7 @@ def test_the_longest_text_stays_whole(as_files):
 
 
 def test_a_row_fits_the_longest_test_text():
-    test = pd.DataFrame({"note": ["tide " * 300 + "end", *COAST[:3]], "label": "coast"})
+    test = pd.DataFrame({"note": ["tide " * 300 + "end", "a new text"], "label": "coast"})
     spec = prepared(FRAME, settings={"data.test": test}).game.specs[0]
     assert spec.variables["note"].shape == (1503,)
 
@@ -203,7 +203,7 @@ BESIDE_TEXTS = {
     "author": [
         f"Anna {first}{last} Smith" for first in "BCDFGHKLMN" for last in ("a", "e", "i", "o", "u", "y", "au", "ei")
     ],
-    "where": [f"{k} High Road, Leeds" for k in range(80)],
+    "where": [f"{k} {street} Road, Leeds" for k in range(20) for street in ("High", "Mill", "Park", "York")],
     "language": "en",
 }
 

@@ -5,9 +5,10 @@ from typing import Any
 
 import yaml
 
+from ....topology._support.input_files import require_shallow, shallow_parsing
 from ....topology._support.phrases import on_one_line
 
-_LONGEST, _MOST_VALUES, _DEEPEST = 1 << 24, 1_000_000, 100
+_LONGEST = 1 << 24
 
 _TAG = "tag:yaml.org,2002:"
 
@@ -62,11 +63,17 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
     >>> read_yaml("{edges: [[SE, NO], [1.10, 010]], rate: 1e-3}")
     {'edges': [['SE', 'NO'], ['1.10', '010']], 'rate': 0.001}
     """
+    if len(text) > _LONGEST:
+        raise YamlError(f"it has {len(text)} characters, expected at most {_LONGEST}; put long lists into files")
     try:
-        _require_plain(text)
-        root = yaml.compose(text, yaml.CSafeLoader)
-        return root and _value(root, key, _AS_VALUE, stored)
-    except (yaml.YAMLError, ValueError, TypeError, RecursionError) as error:
+        with shallow_parsing():
+            root = _Parser(text).get_single_node()
+            if root is None:
+                return None
+            # This constructor shares the values of aliases, whereas `_value` writes them out.
+            require_shallow(yaml.constructor.BaseConstructor().construct_document(root))
+        return _value(root, key, _AS_VALUE, stored)
+    except (yaml.YAMLError, ValueError) as error:
         raise YamlError(on_one_line(error)) from None
 
 
@@ -85,30 +92,17 @@ class _Dumper(yaml.SafeDumper):
 _Dumper.add_implicit_resolver(f"{_TAG}float", re.compile(_FLOAT), list("-+.0123456789"))
 
 
-def _require_plain(text: str) -> None:
-    """Refuses tags, and a text that would exhaust the stack or the memory. It builds no values."""
-    if len(text) > _LONGEST:
-        raise ValueError(f"it has {len(text)} characters, expected at most {_LONGEST}; put long lists into files")
-    count = 0
-    sizes: dict[str | None, int] = {}  # The number of values under each anchor.
-    unfinished: list[tuple[str | None, int]] = []
-    for event in yaml.parse(text, yaml.CSafeLoader):
-        if isinstance(event, yaml.AliasEvent):
-            if any(event.anchor == anchor for anchor, _ in unfinished):
-                raise ValueError("it holds an alias that refers to itself; write the value out")
-            count += sizes.get(event.anchor, 0)
-        elif isinstance(event, yaml.CollectionEndEvent):
-            anchor, before = unfinished.pop()
-            sizes[anchor] = count - before
-        elif isinstance(event, yaml.CollectionStartEvent):
-            unfinished.append((event.anchor, count))
-        count += isinstance(event, yaml.NodeEvent)
-        if tag := getattr(event, "tag", None):
+class _Parser(yaml.composer.Composer, yaml.CSafeLoader):
+    """Parses with libyaml, but nests the nodes in Python, because deep nesting would overflow the stack in C."""
+
+    def __init__(self, text: str) -> None:
+        yaml.CSafeLoader.__init__(self, text)
+        yaml.composer.Composer.__init__(self)
+
+    def compose_node(self, parent: Any, index: Any) -> Any:
+        if tag := getattr(self.peek_event(), "tag", None):
             raise ValueError(f"it holds the tag {tag!r:.80}, expected plain values; leave the tag out")
-        if len(unfinished) > _DEEPEST:
-            raise ValueError(f"it is nested more than {_DEEPEST} deep; make it flatter")
-        if count > _MOST_VALUES:
-            raise ValueError(f"it has more than {_MOST_VALUES:,} values once aliases are written out; use fewer")
+        return super().compose_node(parent, index)
 
 
 def _value(node: yaml.Node, key: str, types: re.Pattern[str], stored: bool) -> Any:
@@ -131,13 +125,15 @@ def _value(node: yaml.Node, key: str, types: re.Pattern[str], stored: bool) -> A
     merged: dict[Any, Any] = {}
     mapping = {}
     for name_node, inner in node.value:
+        line = name_node.start_mark.line + 1
         if name_node.tag == f"{_TAG}merge":
             for base in inner.value if isinstance(inner, yaml.SequenceNode) else [inner]:
+                if not isinstance(base, yaml.MappingNode):
+                    raise ValueError(f"line {line} merges a value, expected a mapping after <<")
                 merged = _value(base, key, types, stored) | merged
             continue
         name = _value(name_node, "", _AS_NAME, stored)
         if name in mapping:
-            line = name_node.start_mark.line + 1
             raise ValueError(f"line {line} gives {name!r:.80} again; remove one, or merge them")
         mapping[name] = _value(inner, f"{key}.{name}".removeprefix("."), types, stored)
     return merged | mapping

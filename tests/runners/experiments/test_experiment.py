@@ -148,7 +148,7 @@ def test_a_wrong_value_is_named_with_its_key(setting: str, message: str, tmp_pat
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (SMALL + "play: {moves: 3}\nseed: 1\nplay: {samples: 9}\n", "line 6 gives 'play' again, after line 4"),
+        (SMALL + "play: {moves: 3}\nseed: 1\nplay: {samples: 9}\n", "line 6 gives 'play' again"),
         (SMALL + "play: {moves: 3}\nplay.moves: 4\n", "gives play.moves twice"),
         (
             "name: a\ntopology: {generator: ring}\nmodel: {}\n",

@@ -9,8 +9,8 @@ from ...agents.models.describing.description import describe_player
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, FleetGame, Game, Space
 from ..engines.published import PublishedBatch, read_published
+from ..experiments.conditions import first_message_obstacle
 from ..experiments.experiment import Experiment
-from ..experiments.sections.audit.obstacles import first_message_obstacle
 from ..storage.paths import RunPath
 from .auc import FEWEST_ROWS, AucTest, RowScores, auc_test, strongest_attack
 from .copied_passages import copying_sentence

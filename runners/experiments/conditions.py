@@ -6,7 +6,7 @@ A conflict that depends on the data, the graph or a single player is checked by 
 from collections.abc import Iterator, Mapping
 from typing import Any, TypeAlias
 
-from ...games import FleetGame, Game, Gossip
+from ...games import Exchange, FleetGame, Game, Gossip
 from ...games.data.sets.registry import DATA_SETS
 from ...games.data.spec import OWN_FILES
 from ...games.fleet.graphs import ARRAY_GRAPHS
@@ -14,6 +14,7 @@ from ...games.game import unused_sampling
 from ...topology import require_name
 from ...topology._support.ignored import warn_ignored
 from ...topology._support.values.mappings import without
+from ..engines.published import PUBLISHING_ENGINES
 from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .capabilities import usage_in
@@ -101,6 +102,20 @@ def stand_in_warning(experiment: Experiment) -> str | None:
         f"the measured one, put {public.file} into $NASHGOSSIP_DATA/{public.folder}, or set network.sites.file={name} "
         "and network.sites.if_missing=download"
     )
+
+
+def first_message_obstacle(experiment: Experiment) -> str | None:
+    """Returns the reason why the first messages of an experiment are not worth keeping or cannot be kept, or None."""
+    if experiment.play.runner not in PUBLISHING_ENGINES:
+        return f"the runner {experiment.play.runner} keeps no messages"
+    if experiment.data.pool or experiment.data.distil:
+        return "players train on the rows of others (data.pool or data.distil)"
+    exchange = Exchange.of(experiment.play.exchange)
+    if exchange is not None and exchange.forwards != "rows":
+        return "messages hold parameters, and not rows"
+    if experiment.model.start == "reference":
+        return "first messages do not depend on private rows (model.start)"
+    return None
 
 
 def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Timeline) -> Review:

@@ -59,7 +59,7 @@ def specs_and_data(
     Raises:
         ValueError: `games` or a model rejects a setting, and the message gives the reason.
     """
-    budgets = {}
+    budgets: dict[Hashable, Privacy] = {}
     if experiment.privacy.has_budget:
         experiment = with_chosen_categories(experiment, players, wanted)
         budgets = budgets_of(experiment, players)

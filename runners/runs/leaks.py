@@ -11,8 +11,8 @@ from ...games.variables.variable import is_text
 from ...topology.graph import names_of
 from ..engines.published import PublishedBatches
 from ..evaluation.outcome import Outcome
+from ..experiments.conditions import first_message_obstacle
 from ..experiments.experiment import Experiment
-from ..experiments.sections.audit.obstacles import first_message_obstacle
 from .provenance import Request, requests_in
 from .run import Run
 

@@ -71,7 +71,7 @@ def derive_settings(experiment: Experiment, graph: Any, specs: _Specs) -> Derive
     players = list(specs.values())
     defaults = default_players(experiment, specs)
     uniform = experiment
-    own = {}
+    own: _ByPlayer = {}
     if 0 < len(defaults) < len(specs):
         # These are the settings of a game of default generators, with exceptions for the players that name their own.
         entries = {name: entry for name, entry in experiment.model.players.items() if "kind" not in entry}
@@ -98,7 +98,7 @@ def derive_settings(experiment: Experiment, graph: Any, specs: _Specs) -> Derive
 def _with_options(derived: DerivedSettings, experiment: Experiment, specs: _Specs, common: Options) -> DerivedSettings:
     """Adds the `common` options of the generators, and those that follow from each player's given options."""
     model = experiment.model
-    own = {}
+    own: _ByPlayer = {}
     rows = sum(spec.rows for spec in specs.values() if spec.private is None)
     for player, spec in specs.items():
         assert isinstance(spec.model, ModelFactory)

@@ -9,8 +9,6 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from .experiment_view import ExperimentView
-
 if TYPE_CHECKING:
     from ....games import Game
 
@@ -52,7 +50,7 @@ class Conflict:
         stage: when it is checked: before the `game` is built, if a player has a privacy `budget`, or before `play`.
     """
 
-    when: Callable[[Any, ExperimentView], object]
+    when: Callable[[Any, Any], object]
     error: str
     stage: Literal["game", "budget", "play"] = "game"
 
@@ -68,7 +66,7 @@ class NoEffect:
         remedy: what makes the key take effect, with the same placeholders.
     """
 
-    when: Callable[[Any, ExperimentView], object]
+    when: Callable[[Any, Any], object]
     reason: str
     remedy: str = ""
 
@@ -77,7 +75,7 @@ class NoEffect:
 class NoEffectInGame:
     """A `NoEffect` whose condition needs the game, which it takes as a third argument."""
 
-    when: "Callable[[Any, ExperimentView, Game], object]"
+    when: "Callable[[Any, Any, Game], object]"
     reason: str
     remedy: str = ""
 

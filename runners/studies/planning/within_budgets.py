@@ -38,7 +38,7 @@ def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use 
             there is no budget, or nothing to fit to it.
     """
     given = experiment_of(dict(base), settings=trial.settings)
-    least = None
+    least: Use | None = None
 
     def adjust(ready: Prepared) -> DerivedSettings:
         nonlocal least

@@ -88,7 +88,7 @@ def _changes(where: RunPath, plan: StudyPlan) -> list[str]:
     plans = plan.main
     if (tuning := read_tuning(where)) is not None:
         plans = Plans.of(plans.file, plans.base, plans.sources, tuning)
-    changes = set()
+    changes: set[str] = set()
     for folder, stage in ((where, plans), (where / TUNING_FOLDER, plan.candidates)):
         results = {result["row"]["trial"]: result for result in finished_trials(folder, stage.file)}
         for trial in stage.trials:

@@ -391,7 +391,7 @@ WRONG_REQUESTS: dict[str, tuple[Sequence[str], Sequence[str]]] = {
     ),
     "what a fleet cannot play": (
         ["churn", "--runner", "fleet"],
-        ["network.churn is set", "which the runner 'fleet'", "set play.runner=virtual"],
+        ["(network.churn)", "the runner 'fleet' does not support", "set play.runner=virtual"],
     ),
 }
 

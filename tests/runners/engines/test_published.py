@@ -209,7 +209,7 @@ def test_a_damaged_file_is_refused(tmp_path: Path):
     [
         (
             ["runner=fleet", "audit.batches=2"],
-            "the runner 'fleet' does not support batches .*; set play.runner=virtual",
+            "'fleet' does not support batches that are kept for an audit (audit.batches); set play.runner=virtual",
         ),
         (["runner=rounds", "audit.canaries=2"], "audit.canaries is 2, but audit.batches is 0, so no messages are"),
         (["runner=rounds", "audit.batches=2", "data.pool=true"], "but data.pool gives players rows that come from oth"),

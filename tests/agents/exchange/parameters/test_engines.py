@@ -109,7 +109,7 @@ def test_a_server_needs_rounds_and_settings_of_rows_have_no_effect():
         play(gaussians(None), "virtual", exchange="fedavg")
     with pytest.raises(ExchangeError, match="does not support a barrier among neighbours"):
         play(gaussians("fedavg"), "virtual", mode="neighbours")
-    with pytest.raises(ValueError, match="gossip.echo .* has no effect: the exchange 'd-psgd' does not use it"):
+    with pytest.raises(ValueError, match="gossip.echo has no effect: the exchange 'd-psgd' does not use"):
         next(rounds(gaussians("d-psgd", gossip=Gossip(echo=0.5)), seed=0, moves=3))
 
 

@@ -346,9 +346,9 @@ def test_an_experiment_of_arrays_is_for_the_fleet_alone() -> None:
     assert isinstance(build_game(plan), FleetGame)
     with pytest.raises(ExperimentError, match="a graph of arrays.*; set play.runner=fleet$"):
         build_game(load_experiment("fleet", [small, "play.runner=rounds"]))
-    with pytest.raises(ExperimentError, match="gossip.every is 2 and network.bandwidth is 3.0, which the runner 'fl"):
+    with pytest.raises(ExperimentError, match="'fleet' does not support gossip.every and .*network.bandwidth"):
         prepare(load_experiment("fleet", [small, "network.bandwidth=3.0", "gossip.every=2"]))
-    with pytest.raises(ValueError, match="network.loss is 0.5, .* 'fleet' in the mode 'synchronous'"):
+    with pytest.raises(ValueError, match="'fleet' in the mode 'synchronous' does not support message loss"):
         prepare(load_experiment("fleet", [small, "network.loss=0.5"]))
 
 

@@ -170,11 +170,15 @@ def test_the_rule_and_the_graphs_are_those_of_the_experiment() -> None:
         (["changes.events=[]"], ExperimentError, "changes.kind is membership: give changes.events, "),
         (["changes.events=[[40, '8', join], [3, '9', join]]"], SequenceError, "event 2 is at time 3 and follows one"),
         (["changes.rule=selfish"], UnknownNameError, "unknown rule 'selfish'; did you mean 'self'"),
-        (["play.runner=rounds"], ExperimentError, "changes.kind is 'membership', which the runner 'rounds'"),
+        (
+            ["play.runner=rounds"],
+            ExperimentError,
+            "players that join and leave (changes.kind); set play.runner=virtual",
+        ),
         (
             ["play.runner=ray", "play.clock=real", "changes.kind=rewiring"],
             ExperimentError,
-            "the runner 'ray' does not support a graph that changes .*; set play.clock=simulated",
+            "a graph that changes in other ways (changes.kind); set play.clock=simulated",
         ),
     ],
 )

@@ -96,7 +96,7 @@ def test_an_infinite_epsilon_changes_nothing() -> None:
         ),
         (
             [PRIVATE, "topology={generator: array_k_out, arguments: {n: 10, k: 2}}", "play.runner=fleet"],
-            "does not support a privacy budget .*; leave it out",
+            "does not support a privacy budget (privacy.epsilon)",
         ),
     ],
 )

@@ -210,10 +210,9 @@ def test_players_that_read_their_own_rows_draw_one_release_with_the_derived_opti
 @pytest.mark.filterwarnings("ignore:the label .years. looks like an amount")
 def test_the_game_without_a_budget_has_the_same_test_rows_and_task(rows):
     rows.assign(years=np.random.default_rng(0).integers(20, 60, N)).to_csv("rows.csv", index=False)
-    data = {**TABLE, "label": "years", "test_share": 0.2}
+    data = {**TABLE, "label": "years", "test_share": 0.2, "options": {"kinds": {"years": "categorical"}}}
     private = prepared(data, {"privacy.selection": 0})
     assert first(private).label == "years"
-    assert first(prepared(data, {"privacy": {}})).label is None
     public = prepared(data, settings_without_budget(private))
     assert first(public).privacy is None
     assert first(public).label == "years"

@@ -25,10 +25,10 @@ from .preprocessing.preprocessor import Preprocessor
 from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, split_arrays, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
 from .readers.arrays.npz import read_archive
-from .readers.media.folders import files_in
-from .readers.media.images import media_type
+from .readers.file_types import Medium, media_type
+from .readers.folder_parts import files_in
 from .readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
-from .readers.media.values import Medium, RawValues
+from .readers.media.values import RawValues
 from .readers.sources import RawData
 from .readers.tables.cells import TABLE_SUFFIXES, read_cells
 from .readers.tables.hugging_face import class_names, is_hugging_face
@@ -230,7 +230,7 @@ class NewRows:
     def _with_images(self, table: Table, file: Path) -> Table:
         """Unpacks the images of a Parquet file. If no column names a variable, their column may have any name."""
         stored = read_parquet_table(file)
-        found = image_columns(stored.schema)
+        found = image_columns(stored)
         columns: dict[str, str | None] = {name: name for name in found if name in self._candidates("image")}
         if found and not self._names_a_variable(table.frame.columns):
             columns = {self._variable_for("image", file): self.options.get("column")}

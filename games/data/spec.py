@@ -58,8 +58,8 @@ class Source:
 
     @property
     def is_parquet(self) -> bool:
-        """Whether the file is a Parquet file."""
-        return str(self.options.get("file")).lower().endswith(".parquet")
+        """Whether the file is a Parquet or Arrow file."""
+        return str(self.options.get("file")).lower().endswith((".parquet", ".arrow"))
 
 
 @dataclass(frozen=True, kw_only=True)

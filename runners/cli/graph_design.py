@@ -13,7 +13,6 @@ from ...games.game import title_of
 from ...games.theory import Design
 from ...games.theory.graph_design.design import require_optimisable
 from ...topology import self_weights, trusted, write_graph
-from ...topology._support.cache import leaving_no_rows
 from ...topology.formats.assembly import keeps_order
 from ...topology.graph import used_edges
 from ..convergence.forecast.simulating import NoForecastError
@@ -28,7 +27,6 @@ from .terminal import Terminal
 from .topology import experiment_in, file_setting, require_experiment
 
 
-@leaving_no_rows()
 def optimise_topology(
     term: Terminal, source: str, settings: Sequence[str], out: Path | None, options: Mapping[str, Any]
 ) -> None:

@@ -19,7 +19,7 @@ from ...games.data.preprocessing.classes import classes_of
 from ...games.data.preprocessing.columns.columns import left_out, listed
 from ...games.data.preprocessing.conversion import are_joined
 from ...games.data.preprocessing.schemas.rules import find_rules
-from ...games.data.readers.media.images import media_type
+from ...games.data.readers.file_types import media_type
 from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.readers.tables.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source

@@ -27,11 +27,11 @@ from ...games.data.python_data import (
 )
 from ...games.data.readers.arrays.items import class_numbers
 from ...games.data.readers.arrays.npz import parts_in, split_name
+from ...games.data.readers.part_names import part_named
 from ...topology._support.input_files import Given
 from ...topology._support.values.mappings import only
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
-from ..experiments.drafting.part_names import part_named
 from ..experiments.drafting.roles import is_named_like_label
 from ..experiments.drafting.sites import Site
 from ..experiments.experiment import ExperimentError

@@ -8,7 +8,6 @@ from typing import Any
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.readers.parsed_files import parsing_once
-from ...topology._support.cache import leaving_no_rows
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment
@@ -104,7 +103,7 @@ def forecast(
         ValueError: the data is ambiguous, a setting is invalid, or no setting can be forecast.
     """
     _require_study_arguments("forecast", options)
-    with explaining_options(), leaving_no_rows(), parsing_once():
+    with explaining_options(), parsing_once():
         draft = _drafted(data, label, player, graph, epsilon, settings, vary)
         tell_assumptions(draft.notes)
         tell_assumptions(forecast_data_notes(draft, _data_command(data)))

@@ -1,20 +1,14 @@
 """The folders in which data is looked up and cached."""
 
 import os
-import shutil
-import uuid
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
 
 from .permissions import make_private
-
-_TEMPORARY: ContextVar[list[Path] | None] = ContextVar("temporary folder", default=None)
-"""Within `leaving_no_rows`, a list that holds the temporary folder once one is needed."""
 
 
 def own_folders(name: str) -> list[Path]:
@@ -30,30 +24,10 @@ def cache_folder(name: str) -> Path:
     return Path(pooch.os_cache("nashgossip")) / name
 
 
-def private_folder(name: str) -> Path:
-    """Returns the folder to which private rows or their features are written; see `leaving_no_rows`."""
-    temporary = _TEMPORARY.get()
-    if temporary is None:
-        return cache_folder(name)
-    if not temporary:
-        temporary.append(cache_folder(f"temporary-{uuid.uuid4().hex}"))
-    return temporary[0] / name
-
-
 @contextmanager
 def leaving_no_rows() -> Iterator[None]:
-    """Makes each `private_folder` a temporary one, which is deleted when the block ends, even by an error.
-
-    It is inside the cache, which the nodes of a cluster share. Files of other runs are not touched.
-    """
-    temporary: list[Path] = []
-    token = _TEMPORARY.set(temporary)
-    try:
-        yield
-    finally:
-        _TEMPORARY.reset(token)
-        for folder in filter(os.path.isdir, temporary):
-            shutil.rmtree(folder)
+    """Has no effect, because private rows and their features no longer reach the cache."""
+    yield
 
 
 def user_cache(folder: str = "", *, compress: bool = False) -> Any:

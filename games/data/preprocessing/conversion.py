@@ -76,7 +76,8 @@ def converted(raw: RawData, spec: DataSpec, persons: Collection[str] = ()) -> Da
             dataset = _with_common_names(dataset, source, spec)
         if dataset.missing_cells:
             dataset = with_row_means(dataset)
-        dataset = with_encoders(dataset, encoders_of(source, spec))
+        if source.encoders:
+            dataset = with_encoders(dataset, encoders_of(source, spec), public=source.is_public)
         return _with_real_integers(dataset, how)
 
 

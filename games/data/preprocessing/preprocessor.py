@@ -16,9 +16,10 @@ from ..coding import INTENSITIES, limits_of, sizes_of
 from ..dataset import Dataset, renamed, values_by_name, with_values
 from ..errors import DatasetCorrupt, DataSpecError, abridged
 from ..readers.arrays.conversion import dataset_of_arrays
+from ..readers.file_types import media_columns
 from ..readers.groups import column_keys
 from ..readers.media import variables
-from ..readers.media.paired import column_values, media_columns
+from ..readers.media.paired import column_values
 from ..readers.media.values import RawValues
 from ..readers.options import arguments_of, encoders_of, naming_options
 from ..readers.sources import RawData

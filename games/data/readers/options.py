@@ -2,17 +2,14 @@
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any
 
 from ....topology import require_name
-from ....topology._support.input_files import Given
 from ....topology._support.phrases import error_text
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import key_of
 from ..preprocessing.encoders.encoder import Encoder, load_encoder
 from ..spec import DataSpec, Preprocessing, Source
-from .folder_parts import training_folder
 
 PARQUET_IMAGES = "images in Parquet"
 
@@ -136,6 +133,4 @@ def _with_implied_options(loader: str, given: Mapping[str, Any]) -> dict[str, An
         arguments["signed_labels"] = True
     if loader in ("audio", "images"):
         arguments.pop("label", None)  # The subfolders are the classes.
-    if loader in ("audio", "images", "text") and arguments.get("file") and not isinstance(arguments["file"], Given):
-        arguments["file"] = training_folder(Path(arguments["file"]))
     return arguments

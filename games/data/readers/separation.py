@@ -11,7 +11,8 @@ from ....topology._support.values.mappings import without
 from ..preprocessing.columns.columns import Table, key_of
 from ..spec import FOLDER, DataSpec, Source
 from .arrays.npz import array_named, read_archive
-from .media.images import medium_of_paths
+from .file_types import medium_of_paths
+from .folder_parts import class_names
 from .media.parquet_images import read_parquet_table
 from .options import MEDIA_OPTIONS, PARQUET_IMAGES, arguments_of, loader_of, naming_options
 from .tables.table import OF_FILES, cells_of
@@ -45,18 +46,14 @@ def _are_plain_tables(sources: Sequence[Source], spec: DataSpec) -> bool:
 
 def _needs_separation(source: Source, spec: DataSpec) -> bool:
     loader = loader_of(source)
-    if loader == "images":  # Only `load_folder` reads a folder without classes, or with folders within its classes.
-        return spec.partitioning.group == FOLDER or _is_flat_folder(Path(str(source.options.get("file"))))
+    if loader == "images":  # A folder without classes has no label.
+        return spec.partitioning.group == FOLDER or not class_names(Path(str(source.options.get("file"))))
     if not spec.preprocessing.optional_label or not source.options.keys() & {"file", "hub"}:
         return False
     if loader == "table" and source.options.keys() & MEDIA_OPTIONS:
         return True
     with naming_options(source.key):
         return _lacks_label(source, spec)
-
-
-def _is_flat_folder(folder: Path) -> bool:
-    return folder.is_dir() and not any(path.is_dir() and not path.name.startswith(".") for path in folder.iterdir())
 
 
 def _lacks_label(source: Source, spec: DataSpec) -> bool:

@@ -17,7 +17,6 @@ from ..spec import ALL_FEATURES, OWN_FILES, DataSpec, Source
 from .arrays.npz import load_npz
 from .groups import with_row_keys
 from .media.folders import load_folder
-from .media.images import load_images
 from .media.parquet_images import load_parquet_images
 from .options import PARQUET_IMAGES, arguments_of, encoders_of, loader_of, naming_options
 from .parsed_files import parsed
@@ -26,7 +25,7 @@ from .texts import load_texts
 
 _LOADERS: Mapping[str, Callable[..., Dataset]] = {
     "npz": load_npz,
-    "images": load_images,
+    "images": partial(load_folder, "image"),
     PARQUET_IMAGES: load_parquet_images,
     "text": load_texts,
 }

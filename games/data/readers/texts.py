@@ -38,9 +38,9 @@ from ..errors import (
 )
 from ..preprocessing.columns.columns import Table, words_of
 from ..spec import DOCUMENT
-from .folder_parts import warn_of_parts
+from .file_types import media_type, name_files
+from .folder_parts import folder_files
 from .groups import person_keys
-from .media.images import check_media, media_type, name_files
 from .parsed_files import parsed
 from .strings import array_of_cells
 from .tables.cells import TABLE_SUFFIXES, read_cells
@@ -177,14 +177,12 @@ def _read_folder(where: Path, encoding: str | None) -> Table:
     """Reads the text files in a folder and its subfolders as a table with the columns `text`, `folder` and `file`."""
     import pandas as pd
 
-    warn_of_parts(where)
-    parts = {file: file.relative_to(where).parts for file in where.rglob("*") if file.is_file()}
-    files = sorted(file for file in parts if not any(part[0] == "." for part in parts[file]))
-    check_media(files, "texts")
+    where, files, classes, left_out = folder_files(where, "text")
+    parts = {file: file.relative_to(where).parts for file in files}
     texts, notes = _read_files(where, files, encoding)
     if not texts:
         raise DatasetCorrupt(f"{where} holds no text file ({len(files)} others); save texts as plain text in UTF-8")
-    folders = {file: parts[file][0] for file in files if len(parts[file]) > 1}
+    folders = {file: name for file, name in zip(files, classes, strict=True) if name}
     with_text = {folders.get(file) for file in texts}
     for file, folder in folders.items():
         if folder not in with_text and media_type(file) != "image":
@@ -194,7 +192,7 @@ def _read_folder(where: Path, encoding: str | None) -> Table:
     if others := [file for file in files if file not in texts]:
         notes = (*notes, f"left out, as not text: {name_files(others, where)}")
     rows = [(text, folders.get(file) if folders else "", "/".join(parts[file])) for file, text in texts.items()]
-    return Table(where.name, pd.DataFrame(rows, columns=["text", "folder", "file"]), notes=notes)
+    return Table(where.name, pd.DataFrame(rows, columns=["text", "folder", "file"]), notes=(*notes, *left_out))
 
 
 _START = 1 << 20  # bytes of a file from which its encoding is guessed

@@ -10,7 +10,7 @@ from ...space import Space
 from ...variables.variable import Units, Variable
 from ..dataset import Dataset
 from ..errors import DatasetOptionError
-from ..readers.media.images import check_binarize, image_dataset, shades
+from .images import image_dataset
 
 
 def load_digits(*, binarize: float | None = None) -> Dataset:
@@ -34,11 +34,10 @@ def load_digits(*, binarize: float | None = None) -> Dataset:
     >>> digits.labels[:3]
     array([0, 1, 2], dtype=int32)
     """
-    check_binarize(binarize)
     from sklearn.datasets import load_digits as load_scans
 
     scans = load_scans()
-    return image_dataset("digits", shades(scans.images.astype(np.uint8), 16, binarize), scans.target)
+    return image_dataset("digits", scans.images.astype(np.uint8), scans.target, binarize, white=16)
 
 
 _TUMOUR_RANGES = (

@@ -79,7 +79,7 @@ def load_fsdd(
     keys = [key for key in sorted(recordings) if key[1] in chosen and first <= key[2] <= last]
     if not keys:
         raise DatasetOptionError(f"{archive} has none of the takes {first} to {last}; choose another part")
-    raw = RawValues("audio", [recordings[key] for key in keys], lambda k: f"{_name(keys[k])} in {archive}")
+    raw = RawValues("audio", [recordings[key] for key in keys], lambda k: f"{_name(keys[k])} in {archive}", public=True)
     values, note, identities = converted(variable, raw, (encoders or {}).get(variable))
     digits = np.array([digit for digit, _, _ in keys], np.int32)
     label = Values(Variable("label", "categorical", categories=10), digits, np.zeros(len(keys), bool))

@@ -11,8 +11,9 @@ from ....topology._support.cache import own_folders
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 from ..readers.arrays.npz import read_archive
-from ..readers.media.images import byte_dataset, check_binarize, image_dataset, shades
+from ..readers.media.images import check_binarize
 from .downloads import locate
+from .images import image_dataset
 
 _MedicalPart = Literal["all", "train", "val", "test", "train+val"]
 _LUMA = np.array([0.299, 0.587, 0.114])
@@ -85,15 +86,12 @@ def load_medmnist(
     chosen = [parts[name] for name in (parts if part == "all" else part.split("+"))]
     levels = np.concatenate([images for images, _ in chosen])
     labels = np.concatenate([labels for _, labels in chosen])
-    loses_colour = gray and levels.ndim == 4
-    if binarize is None and not loses_colour:
-        return byte_dataset(path.stem, levels, labels, classes or largest + 1, image=image, label=label)
-    pixels = shades(levels, 255, None)
-    if loses_colour:
-        pixels = np.clip(pixels @ _LUMA, 0.0, 1.0)
-    if binarize is not None:
-        pixels = (pixels > binarize).astype(np.uint8)
-    return image_dataset(path.stem, pixels, labels, classes or largest + 1, image=image, label=label)
+    white = 255
+    if gray and levels.ndim == 4:
+        levels = np.clip(levels / white @ _LUMA, 0.0, 1.0)
+        white = 1
+    classes = classes or largest + 1
+    return image_dataset(path.stem, levels, labels, binarize, white=white, classes=classes, image=image, label=label)
 
 
 def _read_part(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArray[np.uint8], NDArray[np.int64]]:

@@ -16,8 +16,9 @@ from ....topology import require_name
 from ....topology._support.values.blocks import blocks_of
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, is_whole, require_option, unreadable
-from ..readers.media.images import byte_dataset, check_binarize, image_dataset, shades
+from ..readers.media.images import check_binarize
 from .downloads import locate
+from .images import image_dataset
 
 MnistPart = Literal["all", "train", "test", "fit", "validation"]
 
@@ -107,9 +108,7 @@ def load_mnist_format(
     else:
         images, labels = _read_idx_files(paths, part)
         levels = _reduced(images, crop, size)
-    if binarize is None:
-        return byte_dataset(name, levels, labels)
-    return image_dataset(name, shades(levels, 255, binarize), labels)
+    return image_dataset(name, levels, labels, binarize)
 
 
 def read_mnist_format(

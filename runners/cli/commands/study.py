@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from ....topology._support.cache import leaving_no_rows
 from ..data_options import Dropped, Group, Label, Player
 from ..options import Address, AsJson, Jobs, Moves, StudyOut, Trusted, built_in, overrides, study_settings
 from ..terminal import INTERRUPTED, Terminal, terminal
@@ -153,7 +152,6 @@ def study(
         raise typer.Exit(1)
 
 
-@leaving_no_rows()
 def _show_forecast(
     term: Terminal, source: str, settings: Sequence[str], target_error: float | None, address: str | None
 ) -> None:

@@ -32,7 +32,6 @@ from .checked import with_checked_data
 from .contents import Inspect, contents_of
 from .data_section import DataDraft
 from .file_kinds import MEDIA, stem_of
-from .image_form import needs_pixels
 from .layout import Layout, find_layout
 from .passed_over import passed_over
 
@@ -130,11 +129,10 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
     layout = path
     if isinstance(layout, Path):
         layout = find_layout(layout, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
-    data = DataDraft(layout, given_data, inspect, private=_has_budget(given), pixels=needs_pixels(given.get("model")))
+    data = DataDraft(layout, given_data, inspect, private=_has_budget(given), model=given.get("model"))
     has_label = data.keys.get("label", FOLDER) is not None
     defaults = {"name": name, "description": "", "data": data.keys}
     content = _merged(defaults, given)
-    content["data"] |= data.amended
     if layout.kind in MEDIA:  # These keys only chose the layout.
         content["data"].pop("label", None)
         content["data"].pop("player", None)

@@ -1,31 +1,31 @@
-"""Recognises data files by their names, and lists those in a folder."""
+"""Recognises the kinds of data files, and lists those in a folder."""
 
+import gzip
 import os
 import re
-from collections import defaultdict
-from collections.abc import Iterator
+from collections import Counter
 from enum import StrEnum
+from itertools import islice
 from pathlib import Path
 
-from ....games.data.errors import PICKLE_SUFFIXES, DatasetCorrupt
-from ....games.data.free_texts import is_texts
-from ....games.data.readers.folder_parts import visible_entries
-from ....games.data.readers.media.images import media_type
+from ....games.data.errors import PICKLE_SUFFIXES
+from ....games.data.readers.file_types import media_type
+from ....games.data.readers.folder_parts import MOST_STRAYS, files_in, is_documentation
 from ....games.data.readers.media.parquet_images import has_images
-from ....games.data.readers.tables.cells import TABLE_SUFFIXES, read_cells
+from ....games.data.readers.tables.cells import TABLE_SUFFIXES
+from ....topology._support.values.mappings import by_key
 from ...storage.stored import holds_study
 from ..experiment import Experiment
 from ..files.built_in import built_in_list
 from ..files.plain_yaml import YamlError, read_yaml
 
-_UNREAD_SUFFIXES = (".npy", ".h5", ".hdf5", ".mat", ".zip", ".tar", ".tgz", *PICKLE_SUFFIXES)
-"""The suffixes of data files that must be unpacked or converted first."""
+_DATA_SUFFIXES = (*TABLE_SUFFIXES, ".npz", ".npy", ".h5", ".hdf5", ".mat", ".zip", ".tar", ".tgz", *PICKLE_SUFFIXES)
+"""The suffixes of tables and arrays, including those that must be unpacked or converted first."""
 
-_DOCUMENTATION = re.compile(r"readme|licen[cs]e$|code.?book|data.?dictionary|sample.?submission|~\$", re.IGNORECASE)
-"""Matches the names of files that accompany data. `~$` marks the lock file of an open workbook."""
+_TEXT_SUFFIX = re.compile(r"\.(txt|text|md|rst|\d+)|")
 
-_FEW_LINES = 30
-"""The number of lines up to which a file need not show that they vary."""
+_SEPARATORS = {r"\t": 1, r",(?! )": 1, r";(?! )": 1, r"\|": 1, r"[,;] ": 4}
+"""The separators of cells, and how often a line of a table has each at least. The last is also common in prose."""
 
 
 class Kind(StrEnum):
@@ -53,66 +53,45 @@ def names_data(argument: str) -> bool:
         return True
     if has_generic_suffix(path):
         return os.path.isfile(path) and not _holds_experiment(path)
-    return kind_of(path) is not None or _suffix(path) in _UNREAD_SUFFIXES
+    return has_data_suffix(path)
 
 
 def kind_of(file: Path) -> Kind | None:
     """Returns the kind of a data file, or None for any other file."""
-    suffix = _suffix(file)
-    if suffix == ".npz":
-        return Kind.ARRAYS
-    if suffix == ".parquet" and has_images(file):
-        return Kind.PARQUET_IMAGES
-    if suffix in TABLE_SUFFIXES:
+    if _suffix(file) == ".txt" and _is_delimited(file):
         return Kind.TABLE
-    return {"image": Kind.IMAGE, "audio": Kind.AUDIO}.get(media_type(file))
+    return _kind_by_suffix(file)
 
 
 def data_files(folder: Path) -> dict[Kind, list[Path]]:
     """Returns the data files in a folder and its subfolders, by kind.
 
-    Files with a generic suffix count only directly in the folder, and only if there is no other data. Plain
-    texts count at any depth on the same condition.
+    The `.txt` files are all tables or all texts, as most documents are. Notes and metadata often accompany data, so texts
+    do not count beside images or recordings, nor do a few beside other data. JSON counts only if there is nothing else.
     """
-    found = defaultdict(list)
-    generic = []
-    texts = []
-    for file in _files_in(folder):
-        kind = kind_of(file)
-        if kind is None or (kind is Kind.TABLE and _DOCUMENTATION.match(stem_of(file))):
-            continue
-        if not has_generic_suffix(file):
-            found[kind].append(file)
-            continue
-        if file.parent == folder:
-            generic.append(file)
-        if _suffix(file) == ".txt":
-            texts.append(file)
-    if not found and texts and is_plain_text(max(generic or texts, key=os.path.getsize)):
+    files = [file for file in files_in(folder, holds_results) if not is_documentation(file)]
+    plain = [file for file in files if _suffix(file) == ".txt"]
+    documents = [file for file in files if _TEXT_SUFFIX.fullmatch(_suffix(file))]
+    sample = documents[:: len(documents) // 10] if len(documents) > MOST_STRAYS else plain
+    tables = set(plain if 2 * sum(map(_is_delimited, sample)) >= len(sample) else ())
+    metadata = [file for file in files if _suffix(file) in (".json", ".dat")]
+    others = [file for file in files if _suffix(file) not in (".json", ".dat")]
+    kinds = [(Kind.TABLE if file in tables else _kind_by_suffix(file), file) for file in others]
+    found = by_key((kind, file) for kind, file in kinds if kind)
+
+    texts = found.pop(Kind.TEXT, [])
+    if not found and len(texts) > len(metadata):
         return {Kind.TEXT: texts}
-    if generic and not found:
-        return {Kind.TABLE: generic}
-    return dict(found)
+    if not found and metadata:
+        return {Kind.TABLE: metadata}
+    if len(texts) > MOST_STRAYS and found.keys().isdisjoint(MEDIA):
+        found[Kind.TEXT] = texts
+    return found
 
 
-def is_plain_text(file: Path) -> bool:
-    """Returns whether a `.txt` file has few lines or free texts, and is no table with several rows and columns."""
-    if file.suffix.lower() != ".txt":
-        return False
-    lines = file.read_text("utf-8", errors="replace").splitlines()
-    if len(lines) > _FEW_LINES and not is_texts([line for line in lines if line]):
-        return False
-    try:
-        return bool(min(read_cells(file).frame.shape) < 2)
-    except DatasetCorrupt:
-        return True
-
-
-def possible_data_files(folder: Path) -> Iterator[Path]:
-    """Yields the files in a folder and its subfolders that have the suffix of any data, even if it is not read."""
-    for file in _files_in(folder):
-        if kind_of(file) is not None or _suffix(file) in _UNREAD_SUFFIXES:
-            yield file
+def has_data_suffix(file: Path) -> bool:
+    """Returns whether a file is named like a table, arrays, an image or a recording, even if its format is not read."""
+    return _suffix(file) in _DATA_SUFFIXES or media_type(file) in ("image", "audio")
 
 
 def has_generic_suffix(file: Path) -> bool:
@@ -132,18 +111,36 @@ def stem_of(file: Path) -> str:
 
 
 def _suffix(file: Path) -> str:
-    return Path(file.name.lower().removesuffix(".gz")).suffix
+    return os.path.splitext(file.name.lower().removesuffix(".gz"))[1]
 
 
-def _files_in(folder: Path, above: tuple[Path, ...] = ()) -> Iterator[Path]:
-    real = folder.resolve()
-    if real in above or holds_results(folder):  # A link may lead to an enclosing folder.
-        return
-    for entry in visible_entries(folder):
-        if entry.is_dir():
-            yield from _files_in(entry, (*above, real))
-        else:
-            yield entry
+def _kind_by_suffix(file: Path) -> Kind | None:
+    suffix = _suffix(file)
+    if _TEXT_SUFFIX.fullmatch(suffix):
+        return Kind.TEXT
+    if suffix == ".npz":
+        return Kind.ARRAYS
+    if suffix in (".parquet", ".arrow") and has_images(file):
+        return Kind.PARQUET_IMAGES
+    if suffix in TABLE_SUFFIXES:
+        return Kind.TABLE
+    return {"image": Kind.IMAGE, "audio": Kind.AUDIO}.get(media_type(file))
+
+
+def _is_delimited(file: Path) -> bool:
+    """Returns whether four of five lines have equally many separators, or half of the words are numbers or quoted."""
+    opener = gzip.open if file.suffix == ".gz" else open
+    with opener(file, "rt", encoding="latin-1") as stream:  # Without NUL, any encoding then shows its separators.
+        start = "".join(islice(stream, 200)).replace("\0", "")
+    lines = [line.lstrip() for line in re.sub(r'"[^"\n]*"', "0", start).split("\n") if line.strip()]
+    if len(lines) < 3:
+        return False
+    for separator, fewest in _SEPARATORS.items():
+        [(usual, count)] = Counter(len(re.findall(separator, line)) for line in lines).most_common(1)
+        if usual >= fewest and count >= 0.8 * len(lines):
+            return True
+    words = " ".join(lines).split()
+    return 2 * sum(bool(re.match(r"[-+.]*\d", word)) for word in words) >= len(words)
 
 
 def _holds_experiment(file: Path) -> bool:

@@ -1,17 +1,19 @@
 """Decides which images are resized, and which are exchanged as features instead of pixels."""
 
-import io
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
 from ....agents.models.describing.description import describe
-from ....games.data.readers.media.images import image_formats, read_pictures
+from ....games.data.readers.media.images import headers_of, read_pictures
+from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
 from ..sections.model.kinds import find_kind
+from .contents import Contents
+from .roles import features
 
 SIDE = 32
 """The largest height and width of images, in pixels. The encoder `patches` reduces images to this size too."""
@@ -20,87 +22,100 @@ _INSPECTED = 50
 """The approximate number of images that are decoded to look for colour."""
 
 
-class _Header(NamedTuple):
-    size: tuple[int, int]
-    in_colour: bool
+def choose_image_form(
+    keys: dict[str, Any], given: Mapping[str, Any], sources: Sequence[Contents], model: Any, *, private: bool
+) -> list[str]:
+    """Adds the keys that read images and columns of paths to a section `data`, and returns notes on them.
 
-
-def common_size(images: Sequence[Path | bytes]) -> int | None:
-    """Returns the side to which images are resized, or None if they are small and have one size."""
-    sizes = set()
-    for header in _headers(images):
-        if max(header.size) > SIDE:
-            return SIDE
-        sizes.add(header.size)
-    return max(map(max, sizes)) if len(sizes) > 1 else None
-
-
-def has_colour(images: Sequence[Path | bytes]) -> bool:
-    """Returns whether a sample of the images has colour. Grey images are often stored with three equal channels."""
-    for image in images[:: max(1, len(images) // _INSPECTED)]:
-        with suppress(ValueError):  # The loader reports damaged files, with their place.
-            pixels, _ = read_pictures([image], str, SIDE, None, colour=True)
-            if np.ptp(pixels, axis=1).any():
-                return True
-    return False
-
-
-def require_common_form(images: Sequence[Path | bytes], given: Collection[str]) -> None:
-    """Asks for the options `size` and `colour`, unless they are `given` or follow from what all images share.
-
-    Otherwise one private image could change the form of all messages.
+    Arguments:
+        given: the keys of the section that the user has set.
+        sources: the training rows and test rows of all sites, which need the same form.
+        model: the user's section `model`, which is not validated yet.
+        private: whether a player has a privacy budget.
     """
-    if "size" in given and "colour" in given:
-        return
-    headers = set(_headers(images))
-    sizes = {header.size for header in headers}
-    modes = {header.in_colour for header in headers}
+    chosen = {**keys, **given}
+    options = given.get("options", {})
+    notes: list[str] = []
+    encoders: dict[str, str | None] = {}
+    photographs = []
+    variables = []
+    images: list[Path | bytes] = []
+    for own in sources:
+        for name in features(own.paths, chosen):
+            encoders[name] = None
+            remedy = Note(Remedy("data.drop"), " leaves a column out")
+            notes.append(Note(f"assumed: the files that {name!r} names are the data; ", remedy))
+        photographs += [name for name in features(own.arrays, chosen) if _needs_features(own.arrays[name])]
+        for name in features(own.images, chosen):
+            variables.append(name)
+            images += own.images[name]
+
+    if images:
+        form = keys["options"] = _decoding(images, options, private=private)
+        if form["colour"]:
+            photographs += variables
+        if size := form.get("size"):
+            remedy = Note(Remedy("data.options.size", "N"), " resizes to N × N")
+            notes.append(Note(f"assumed: {size} × {size} pixels suffice; ", remedy))
+    # The default model is inaccurate on the pixels of photographs.
+    if not ("encoders" in given or "binarize" in options or _needs_pixels(model)):
+        for name in photographs:
+            encoders[name] = "patches"
+            remedy = Note(Remedy(f"data.encoders.{name}", None), " exchanges pixels")
+            notes.append(Note("assumed: the images are photographs, so players exchange features of patches; ", remedy))
+    if encoders:
+        keys["encoders"] = keys.get("encoders", {}) | encoders
+    return list(dict.fromkeys(notes))
+
+
+def _decoding(images: Sequence[Path | bytes], given: Mapping[str, Any], *, private: bool) -> dict[str, Any]:
+    """Returns the option `colour`, and `size` unless it is given or the images are small and have one size.
+
+    Raises:
+        ExperimentError: one private image could change the form of all messages.
+    """
+    headers = set(headers_of(images))
+    sides = [max(size) for size in {header.size for header in headers}]
+    options: dict[str, Any] = {"colour": given.get("colour", _has_colour(images))}
     questions = {}
-    all_are_reduced = all(max(size) > SIDE for size in sizes)
-    if "size" not in given and len(sizes) > 1 and not all_are_reduced:
-        questions["differ in size"] = "data.options.size=N (to resize them to N × N)"
-    if "colour" not in given and True in modes and (False in modes or not has_colour(images)):
-        reason = "are stored partly in colour" if False in modes else "look grey but are stored in colour"
-        questions[reason] = "data.options.colour=true (or false)"
-    if questions:
+    if "size" not in given and (len(sides) > 1 or max(sides, default=0) > SIDE):
+        options["size"] = min(max(sides), SIDE)
+        if min(sides) <= SIDE:
+            questions["differ in size"] = "data.options.size=N (to resize them to N × N)"
+    modes = {header.in_colour for header in headers}
+    if "colour" not in given and True in modes and (False in modes or not options["colour"]):
+        questions["are stored in colour, but some look grey"] = "data.options.colour=true (or false)"
+    if private and questions:
         raise ExperimentError(
             f"the images {' and '.join(questions)}, and under a privacy budget single images must not decide how all "
             f"are read; set {' and '.join(questions.values())}"
         )
+    return options
 
 
-def needs_features(shape: tuple[int, ...]) -> bool:
-    """Returns whether an array of bytes is a coloured or a large image. Arrays are not resized by their loader.
-
-    >>> [needs_features(shape) for shape in [(28, 28, 3), (64, 64), (28, 28), (1, 28, 28), (784,)]]
-    [True, True, False, False, False]
-    """
-    axes = [length for length in shape if length > 1]
-    if len(axes) == 2:
-        return min(axes) > SIDE
-    return len(axes) == 3 and 3 in (axes[0], axes[2])
+def _has_colour(images: Sequence[Path | bytes]) -> bool:
+    """Returns whether a sample of the images has colour. Grey images are often stored with three equal channels."""
+    for image in images[:: max(1, len(images) // _INSPECTED)]:
+        with suppress(ValueError):  # The loader reports damaged files, with their place.
+            if np.ptp(read_pictures([image], str, SIDE, None, colour=True)[0], axis=0).any():
+                return True
+    return False
 
 
-def needs_pixels(model: Any) -> bool:
-    """Returns whether the section `model`, which is not validated yet, names a generator that is written for images."""
+def _needs_features(array: np.ndarray) -> bool:
+    """Returns whether an array holds coloured or large images of bytes. Arrays are not resized by their loader."""
+    axes = [length for length in array.shape[1:] if length > 1]
+    is_large = len(axes) == 2 and min(axes) > SIDE
+    has_colour = len(axes) == 3 and 3 in (axes[0], axes[2])
+    return array.dtype == np.uint8 and (is_large or has_colour)
+
+
+def _needs_pixels(model: Any) -> bool:
+    """Returns whether the section `model` names a generator that is written for images."""
     if not isinstance(model, Mapping):
         return False
     with suppress(ValueError):  # The kind may be `default`. Building the game reports a wrong one.
         if isinstance(model.get("kind"), str) and describe(find_kind(model["kind"]).model).takes_pixels:
             return True
     players = model.get("players")
-    return isinstance(players, Mapping) and any(map(needs_pixels, players.values()))
-
-
-def _headers(images: Sequence[Path | bytes]) -> Iterator[_Header]:
-    from PIL import Image
-
-    formats = image_formats()
-    for image in images:
-        stream = io.BytesIO(image) if isinstance(image, bytes) else image
-        try:
-            with Image.open(stream, formats=formats) as opened:
-                header = _Header(opened.size, Image.getmodebase(opened.mode) != "L")
-        except Exception:  # The loader reports damaged files.
-            continue
-        yield header
+    return isinstance(players, Mapping) and any(map(_needs_pixels, players.values()))

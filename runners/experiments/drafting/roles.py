@@ -2,22 +2,18 @@
 
 import re
 import shlex
-from collections.abc import Mapping
-from pathlib import Path
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from ....games.data.errors import abridged
+from ....games.data.preprocessing.columns.columns import key_of
 from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
+from .contents import Contents
 
-_LABEL = re.compile(r"labels?|class(es)?|targets?|y", re.IGNORECASE)
-_SITE = re.compile(r"(site|client|player|owner|hospital|clinic|centre|center)s?([ _-]?(id|name)s?)?", re.IGNORECASE)
-
-_ASK_FOR_SITES = Note(
-    "; add ",
-    Remedy("data.player"),
-    " with the column that does, or ",
-    Remedy("data.player", None),
-    " to simulate sites",
+_LABEL = re.compile(r"\s*(labels?|class(es)?|targets?|y)\s*", re.IGNORECASE)
+_SITE = re.compile(
+    r"\s*(site|client|player|owner|hospital|clinic|centre|center)s?([ _-]?(id|name)s?)?\s*", re.IGNORECASE
 )
 
 _MOST_VALUES = 100
@@ -26,74 +22,54 @@ _MOST_VALUES = 100
 
 def is_named_like_label(name: str) -> bool:
     """Returns whether a column or an array has a conventional name of a label."""
-    return _LABEL.fullmatch(name.strip()) is not None
+    return _LABEL.fullmatch(name) is not None
 
 
-def label_column(file: Path | str, columns: Mapping[str, int], *, private: bool) -> str:
-    """Returns the only column that is named like a label.
+def label_column(sites: Sequence[Contents], *, private: bool) -> str | None:
+    """Returns the only column of any site that is named like a label, or None if there is none.
 
-    Arguments:
-        columns: the number of distinct values of each column.
-        private: whether two files that differ in one row must not give different columns.
+    Of several, the only one with few values is taken, unless the rows are `private`: one row must not decide then.
 
     Raises:
-        ExperimentError: there is no such column, or there are several.
+        ExperimentError: there are several.
     """
-    named = [name for name in _candidates(columns) if is_named_like_label(name)]
-    if private and named:
-        named += _near_candidates(columns, _LABEL)
-    if not named and not private:  # A numeric target may have any number of values.
-        named = [name for name, values in columns.items() if values > 1 and is_named_like_label(name)]
-    if len(named) == 1:
-        return named[0]
-    if not named:
-        raise ExperimentError(
-            Note(
-                f"{file} has no column or array with 2 to {_MOST_VALUES} distinct values that is named like a label; "
-                "name the classes or a numeric target with ",
-                Remedy("data.label", "NAME"),
-                ", or play without a label with ",
-                Remedy("data.label", None),
-            )
-        )
-    choices = [f"{shlex.quote(name)} ({columns[name]} values)" for name in named]
-    raise ExperimentError(
-        Note(f"the label of {file} is not clear; add ", Remedy("data.label"), f" with one of: {abridged(choices, 12)}")
-    )
-
-
-def site_column(file: Path, columns: Mapping[str, int], *, private: bool) -> str | None:
-    """Returns the only column that is named like a site, or None if there is none; see `label_column`.
-
-    Raises:
-        ExperimentError: there are several, or a single private row could decide.
-    """
-    if private and (near := _near_candidates(columns, _SITE)):
-        raise ExperimentError(
-            Note(
-                f"under a privacy budget, single rows must not decide whether {near[0]!r} of {file} names the sites",
-                _ASK_FOR_SITES,
-            )
-        )
-    named = [name for name in _candidates(columns) if _SITE.fullmatch(name.strip())]
+    spellings = {key_of(name): name for own in reversed(sites) for name in (*own.columns, *own.arrays)}
+    named = list(filter(is_named_like_label, spellings.values()))
+    if len(named) > 1 and not private:
+        counts = {name: max(len(own.values_of(name)) for own in sites) for name in named}
+        named = [name for name in named if 2 <= counts[name] <= _MOST_VALUES] or named
     if len(named) > 1:
-        raise ExperimentError(
-            Note(f"the columns {', '.join(named)} of {file} could each name the sites", _ASK_FOR_SITES)
-        )
-    return named[0] if named else None
+        choices = abridged(list(map(shlex.quote, named)), 12)
+        raise ExperimentError(Note("the label is not clear; add ", Remedy("data.label"), f" with one of: {choices}"))
+    return next(iter(named), None)
+
+
+def site_column(contents: Contents, keys: Mapping[str, Any], *, private: bool) -> str | None:
+    """Returns the only feature that is named like a site and has few values, or None if there is none.
+
+    Raises:
+        ExperimentError: there are several, or a single `private` row could decide.
+    """
+    counts = {name: len(contents.values_of(name)) for name in features(contents.columns, keys) if _SITE.fullmatch(name)}
+    named = [name for name, count in counts.items() if 2 <= count <= _MOST_VALUES]
+    near = [name for name, count in counts.items() if private and count in (1, _MOST_VALUES + 1)]
+    if len(named) <= 1 and not near:
+        return next(iter(named), None)
+    problem = f"the columns {', '.join(named)} could each name the sites"
+    if near:
+        problem = f"under a privacy budget, single rows must not decide whether {near[0]!r} names the sites"
+    remedies = (Remedy("data.player"), " with the column that does, or ", Remedy("data.player", None))
+    raise ExperimentError(Note(problem, "; add ", *remedies, " to simulate sites"))
+
+
+def features(names: Iterable[str], keys: Mapping[str, Any]) -> list[str]:
+    """Returns the columns that are neither the label nor the group of a section `data`, and that it keeps."""
+    excluded = {key_of(name) for name in (keys.get("label"), keys.get("group"), *keys.get("drop", ())) if name}
+    kept = set(map(key_of, keys.get("columns") or names)) - excluded
+    return [name for name in names if key_of(name) in kept]
 
 
 def has_label_and_sites(columns: Mapping[str, int]) -> bool:
-    """Returns whether a table has a column that is named like a label, and one that could name the sites."""
-    has_label = any(values > 1 and is_named_like_label(name) for name, values in columns.items())
-    return has_label and any(_SITE.fullmatch(name.strip()) for name in _candidates(columns))
-
-
-def _candidates(columns: Mapping[str, int]) -> list[str]:
-    return [name for name, values in columns.items() if 2 <= values <= _MOST_VALUES]
-
-
-def _near_candidates(columns: Mapping[str, int], pattern: re.Pattern[str]) -> list[str]:
-    """Returns the columns with a conventional name that replacing one row could make candidates."""
-    near = (1, _MOST_VALUES + 1)
-    return [name for name, values in columns.items() if values in near and pattern.fullmatch(name.strip())]
+    """Returns whether a table could have a label and sites, given the number of distinct values of each column."""
+    has_label = any(count > 1 and is_named_like_label(name) for name, count in columns.items())
+    return has_label and any(2 <= count <= _MOST_VALUES and _SITE.fullmatch(name) for name, count in columns.items())

@@ -10,7 +10,7 @@ from ....games.data.dataset import dataset_of
 from ....games.data.free_texts import TEXT_RULE, holds_phrases, is_texts
 from ....games.data.preprocessing.columns.columns import Table, key_of, words_of
 from ....games.data.preprocessing.columns.identifiers import names_individuals
-from ....games.data.readers.media.images import medium_of_paths
+from ....games.data.readers.file_types import medium_of_paths
 from ....games.data.readers.tables.table import cells_of
 from ....games.data.readers.texts import pieces_of, text_table
 from ....games.metadata.texts import normalised

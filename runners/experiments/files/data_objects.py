@@ -20,7 +20,7 @@ from ....games.data.python_data import (
     table_of_parts,
     with_levels,
 )
-from ....games.data.readers.arrays.items import class_numbers, published_classes, warn_of_numberings
+from ....games.data.readers.arrays.items import class_numbers, published_classes, require_same_numbers
 from ....games.data.readers.tables.hugging_face import class_names, is_hugging_face
 from ..experiment import ExperimentError
 from ..sections.data.loading import as_experiment_errors
@@ -110,7 +110,7 @@ def in_numbering(labels: Any, own: Mapping[str, int], classes: Mapping[str, int]
     """Translates labels from their `own` numbering to the `classes` of the training rows, or warns that they differ."""
     if own.keys() <= classes.keys() and not numbered_alike([classes, own]):
         return renumbered(labels, own, classes)
-    warn_of_numberings("data.source and data.test", [classes, own])
+    require_same_numbers("data.source and data.test", [classes, own])
     return labels
 
 

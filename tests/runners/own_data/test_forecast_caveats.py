@@ -10,10 +10,8 @@ from scipy import stats
 
 import nashgossip as ng
 from nashgossip.agents import PPCAModel
-from nashgossip.games.data.preprocessing.encoders.feature_cache import FeatureCache
 from nashgossip.games.model_traits import ModelTags
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology._support.cache import leaving_no_rows
 
 from .test_forecast import COMMAND, LOSSY, PATH, ROLES, SITES, auto_moves, call, experiment, forecast, sites
 from .test_forecast import folder as folder
@@ -148,23 +146,12 @@ def test_a_failed_forecast_leaves_no_file():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("line", ["study {} --forecast --set seeds=1", "topology {}"])
+@pytest.mark.parametrize("line", ["study {} --forecast --set seeds=1", "topology {}", "data {}"])
 def test_the_commands_leave_no_features_of_an_encoder(line):
     np.savez("images.npz", **arrays() | {"x": np.random.default_rng(0).random((480, 8, 8))})
     source = "images.npz --label kind --player site --set data.encoders.x=patches"
     call(line.format(source))
     assert not cached_files()
-    call(f"data {source}")
-    assert [path.suffix for path in cached_files()] == [".sqlite"]
-
-
-def test_features_of_earlier_runs_are_read_but_no_new_ones_stay():
-    FeatureCache("encoder").write({b"old": np.ones(2, np.float32)})
-    with leaving_no_rows():
-        FeatureCache("encoder").write({b"new": np.zeros(2, np.float32)})
-        assert FeatureCache("encoder").read([b"old", b"new"]).keys() == {b"old", b"new"}
-    assert FeatureCache("encoder").read([b"old", b"new"]).keys() == {b"old"}
-    assert len(cached_files()) == 1
 
 
 # --- play.moves: auto -------------------------------------------------------------------------------------------------

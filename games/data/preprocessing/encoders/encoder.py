@@ -1,33 +1,41 @@
 """Encoders: frozen public functions that turn recordings, images, texts or arrays into features."""
 
+import hashlib
 import json
-import logging
+import pickle
+import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields, is_dataclass
+from functools import lru_cache
 from importlib.metadata import version
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import UnknownNameError
+from .....topology._support.cache import cache_folder
+from .....topology._support.permissions import make_private
 from .....topology._support.phrases import error_text, first_names
 from .....topology._support.plugins import Reference, load_plugin, split_reference
 from .....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
 from ....metadata.same_encoders import EncoderError
 from ...readers.media.values import RawValues
 from ...values import as_array
-from .feature_cache import FeatureCache
 from .log_mel import LogMel
 from .patches import Patches
 from .pixels import channels_of
-from .progress import progress
 
 BUNDLED_ENCODERS: Mapping[str, Callable[..., Any]] = {"log-mel": LogMel, "patches": Patches}
 """The built-in encoders that need no download, by kind."""
 
 _MOST_ROWS, _MOST_VALUES = 32, 20_000_000
 """An encoder is called as soon as this many rows, or this many decoded values, are waiting."""
+
+_Features = dict[bytes, NDArray[np.float32]]
+"""The features of values, by the `RawValues.digest` of each."""
 
 _PLURALS = {"audio": "recordings", "image": "images", "text": "texts", "array": "arrays"}
 
@@ -60,6 +68,9 @@ class Encoder:
     def encode(self, variable: str, values: RawValues) -> NDArray[np.float64]:
         """Returns the features of a variable's values, `[n, *shape]`. Only values that are not cached are decoded.
 
+        Features of private rows are private, so they are cached only in the memory of this process. Those of a built-in
+        data set and encoder are also stored in the user's cache.
+
         Raises:
             EncoderError: the encoder takes another medium, fails, or returns invalid features.
             DatasetNotFound, DatasetCorrupt: a file is missing, empty or damaged.
@@ -71,20 +82,18 @@ class Encoder:
                 f"{_PLURALS[values.medium]}, such as {values.place(0)}; choose another encoder"
             )
         digests = [values.digest(k) for k in range(len(values.items))]
-        cache = FeatureCache(self._cache_key())
-        features = cache.read(digests)
+        is_stored = values.public and not self.is_users
+        key = self._cache_key()
+        features = _known_features(key, is_stored)
         waiting = list({digest: k for k, digest in enumerate(digests) if digest not in features}.values())
         if values.medium == "text":
-            waiting.sort(key=lambda k: len(values.items[k]))  # texts of similar length need little padding
+            waiting.sort(key=lambda k: len(values.items[k]))  # Texts of similar length need little padding.
         if waiting:
-            done = 0
-            with progress(f"encoding {variable}", len(waiting)) as report:
-                for rows, decoded in _chunks(values, waiting):
-                    arrays = self._features(decoded, [values.place(k) for k in rows])
-                    new = {digests[k]: array for k, array in zip(rows, arrays, strict=True)}
-                    cache.write(new)
-                    features |= new
-                    report(done := done + len(rows))
+            for rows, decoded in _chunks(values, waiting, f"encoding {variable}"):
+                arrays = self._features(decoded, [values.place(k) for k in rows])
+                features.update(zip([digests[k] for k in rows], arrays, strict=True))
+            if is_stored:
+                _store(key, features)
             if self.is_users:
                 accept_side_effects(self.function, self.code)
         for k, digest in enumerate(digests):
@@ -100,17 +109,10 @@ class Encoder:
             return array.ndim == 2 or (array.ndim == 3 and len(array) == 3)
         return channels_of(array) is not None
 
-    def _cache_key(self) -> str | None:
-        if self.code.doubt is not None:
-            logging.getLogger(__name__).warning(
-                "the encoder %s cannot be checked for edits (%s), so its features are not cached",
-                self.identity,
-                self.code.doubt,
-            )
-            return None
+    def _cache_key(self) -> str:
         own_version = getattr(self.function, "version", None)
         if self.is_users:
-            return repr((version("nashgossip"), self.identity, self.code.digest, self.code.source, own_version))
+            return repr((self.identity, self.code.digest, self.code.source, own_version))
         return repr((version("nashgossip"), own_version or self.identity))  # A network's version covers its options.
 
     def _features(self, decoded: list[Any], places: Sequence[str]) -> NDArray[np.float32]:
@@ -164,12 +166,43 @@ def load_encoder(given: Reference, known: Mapping[str, Any] | None = None) -> En
     return Encoder(f"{kind}({listed})" if listed else kind, function, identify(function))
 
 
-def _chunks(values: RawValues, rows: Sequence[int]) -> Iterator[tuple[list[int], list[Any]]]:
-    """Yields the indices and the decoded values of a few rows at a time, which bounds the memory."""
-    indices, decoded = list[int](), list[Any]()
-    for k in rows:
+def _chunks(values: RawValues, rows: Sequence[int], title: str) -> Iterator[tuple[list[int], list[Any]]]:
+    """Yields the indices and the decoded values of a few rows at a time, and shows the progress on standard error."""
+    from rich.console import Console
+    from rich.markup import escape
+    from rich.progress import track
+
+    console = Console(stderr=True)
+    if not console.is_terminal:
+        console.out(f"{title}: {len(rows):,} values")
+    indices: list[int] = []
+    decoded: list[Any] = []
+    for k in track(rows, escape(title), console=console, transient=True) if console.is_terminal else rows:
         indices.append(k)
         decoded.append(values.decoded(k))
         if k == rows[-1] or len(indices) == _MOST_ROWS or sum(map(np.size, decoded)) >= _MOST_VALUES:
             yield indices, decoded
             indices, decoded = [], []
+
+
+@lru_cache(maxsize=8)
+def _known_features(key: str, is_stored: bool) -> _Features:
+    """Returns the features of an encoder that this process knows, to which the caller adds."""
+    if is_stored:
+        with suppress(OSError, EOFError, pickle.UnpicklingError):
+            return dict(pickle.loads(_file_of(key).read_bytes()))
+    return {}
+
+
+def _store(key: str, features: _Features) -> None:
+    """Writes public features to the user's cache, if that is writable. Other processes see only a whole file."""
+    file = _file_of(key)
+    draft = file.with_suffix(f".{uuid.uuid4().hex}")
+    with suppress(OSError):
+        make_private(file.parent)
+        draft.write_bytes(pickle.dumps(features))
+        draft.replace(file)
+
+
+def _file_of(key: str) -> Path:
+    return cache_folder("public-features") / hashlib.sha256(key.encode()).hexdigest()[:32]

@@ -1,7 +1,7 @@
 """Converts named arrays to a data set, with one variable for each array."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -10,9 +10,9 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.notes import Note
+from .....topology._support.values.mappings import without
 from ....metadata.columns import Column
-from ....space import Batch
-from ....variables.pixels import WHITE
+from ....variables.pixels import Pixels
 from ....variables.variable import FEWEST_ROWS, INTEGERS, BatchError, Variable, holds_integers
 from ...coding import Coding, ColumnOrders, Scale
 from ...dataset import Dataset, owner_names
@@ -30,8 +30,6 @@ _PIXEL_ADVICE = Note(
 )
 """A part of the note on an array of counts."""
 
-_ALL = slice(None)
-
 _IMAGE = 3
 """The minimum number of dimensions for which an array of bytes is read as images, `[n, rows, columns]`."""
 
@@ -45,7 +43,6 @@ def dataset_of_arrays(
     classes: int | None = None,
     binarize: float | None = None,
     channels_first: bool = True,
-    rows: slice = _ALL,
     signed_labels: bool = False,
     numeric_label: bool = False,
     orders: ColumnOrders = (),
@@ -54,246 +51,98 @@ def dataset_of_arrays(
 
     Arguments:
         path: the origin of the arrays. It appears in errors, and its stem is the name of the data set.
-        rows: the rows to keep. Kinds and categories are inferred from all rows, so all parts of a file have one space.
-            The array `player` covers only these rows, unless it is the label.
         orders: see `Coding`.
     """
-    _check_options(label, classes, binarize, channels_first)
-    arrays = _with_flat_roles(path, arrays, label, player)
-    arrays, owners = _without_owners(path, arrays, label, player)
-    origins = {name: _origin_of(array, binarized=binarize is not None) for name, array in arrays.items()}
-    target = label if numeric_label else None
-    if target is not None:
-        arrays = {**arrays, target: _target_values(path, target, arrays[target])}
-        label = None
-    label_values: list[int] = []
-    if label is not None:
-        origins[label] = Origin(optional=origins[label].optional, inferred=classes is None)
-        if classes is None:
-            _require_few_classes(path, label, arrays[label])
-        if signed_labels and classes is None:
-            arrays, label_values = _without_negative_labels(arrays, label)
-    stored_shapes = {name: array.shape[1:] for name, array in arrays.items()}
+    require_option("channels_first", channels_first, isinstance(channels_first, bool), "true or false")
+    valid = classes is None or (label is not None and is_whole(classes))
+    require_option("classes", classes, valid, "a number of categories of a label that is named")
+    arrays = _checked(path, arrays, label, player)
+    owners = None if player is None else owner_names(path, player, arrays[player])
+    if player is not None and player != label:
+        arrays = without(arrays, player)
+    if not arrays:
+        raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
+    origins = {name: _origin_of(array, binarize) for name, array in arrays.items()}
     if channels_first:
         arrays = {name: _channels_first(array) for name, array in arrays.items()}
     if binarize is not None:
-        arrays = _binarized(path, arrays, label, binarize)
-    encoded = [
-        _encode(path, name, array, rows, is_label=name == label, classes=classes) for name, array in arrays.items()
-    ]
-    batch, gaps = _batch_of(path, encoded)
-    if owners is not None:
-        if player == label:
-            owners = owners[rows]
-        if len(owners) != len(batch):
-            raise DatasetCorrupt(
-                f"{path}: {player!r} has {len(owners):,} owners for {len(batch):,} rows, expected as many"
-            )
-    notes, columns = _described(encoded, batch, stored_shapes)
-    coding = Coding(scales=_scales_of(encoded, batch), orders=orders)
-    dataset = Dataset(
-        path.stem, batch, label, gaps, owners, notes, columns, coding=coding, origins=origins, target=target
+        arrays = {**arrays, **_binarized(path, without(arrays, label), binarize)}
+
+    parts = []
+    notes = []
+    columns = []
+    integers: list[int] = []
+    for name, array in arrays.items():
+        values, missing, words = _values(array)
+        if missing.all() and (array.dtype.kind != "f" or np.isnan(array).all()):
+            if name == label:
+                raise EmptyLabel.of(path, name)
+            raise DatasetCorrupt(f"{path}: array {name!r} holds only NaN or empty strings; leave it out")
+        if name != label:
+            part = _feature(name, values, missing, are_words=bool(words))
+        elif numeric_label:
+            if words:
+                raise DatasetCorrupt(f"{path}: the target {name!r} holds strings, expected one number a row")
+            part = Values(Variable(name, "real"), values.astype(np.float64), missing)
+        else:
+            if signed_labels and classes is None and _are_integers(values) and values.min() < 0:
+                values, integers = integer_codes(values.astype(np.int32), missing)
+            part = _label(path, name, values, missing, classes)
+            origins[name] = Origin(optional=origins[name].optional, inferred=classes is None)
+        parts.append(part)
+        notes.append(Note(_meaning(part, words), missing_count(missing), about=name))
+        if words:
+            columns.append(Column(name, name, "categorical", words, gaps=int(missing.sum()), note=notes[-1]))
+
+    try:
+        batch, gaps = batch_with_gaps(parts)
+    except BatchError as error:
+        raise DatasetCorrupt(f"{path}: {error}") from error
+    scales = {v.name: _scale_of(values) for v, values, _ in parts if v.shape and v.kind != "binary"}
+    dataset = Dataset(path.stem, batch, None if numeric_label else label, gaps, owners, tuple(notes), tuple(columns))
+    dataset = replace(
+        dataset,
+        target=label if numeric_label else None,
+        origins=origins,
+        coding=Coding(scales=scales, orders=orders),
+        missing_cells={} if gaps is None else _missing_cells(arrays),
     )
-    if label_values:
-        dataset = with_integer_names(dataset, label_values)
-    return dataset if gaps is None else replace(dataset, missing_cells=_missing_cells(arrays, rows))
+    return with_integer_names(dataset, integers) if integers else dataset
 
 
-@dataclass(frozen=True, eq=False)
-class _EncodedArray:
-    """An array as the data of a variable.
-
-    Arguments:
-        words: the category labels, or None unless the array contains strings.
-        intensities: whether the array holds images of bytes, which the batch scales to [0, 1].
-    """
-
-    data: Values
-    words: tuple[str, ...] | None
-    intensities: bool
-
-
-def _check_options(label: str | None, classes: int | None, binarize: float | None, channels_first: bool) -> None:
-    check_binarize(binarize)
-    require_option("channels_first", channels_first, isinstance(channels_first, bool), "true or false")
-    if classes is not None and (label is None or not is_whole(classes)):
-        raise DatasetOptionError(
-            f"classes is {classes!r} with label {label!r}, expected a number of categories of a label that is named"
-        )
-
-
-def _with_flat_roles(path: Path, arrays: _Arrays, label: str | None, player: str | None) -> _Arrays:
-    """Checks that the labels and the owners exist, and flattens them from `[n, 1]`, as Keras and MedMNIST have them."""
+def _checked(path: Path, arrays: _Arrays, label: str | None, player: str | None) -> _Arrays:
+    """Refuses arrays that are not rows, and flattens labels and owners from `[n, 1]`, as Keras has them."""
+    for name, array in arrays.items():
+        are_strings = array.dtype.kind in "US" and array.ndim == 1
+        if not (array.ndim and array.size and (are_strings or array.dtype.kind in "biuf")):
+            raise DatasetCorrupt(
+                f"{path}: array {name!r} has shape {array.shape} and dtype {array.dtype}, expected rows of booleans, "
+                "integers or floats"
+            )
+        if array.dtype == np.uint64 and array.max() > np.iinfo(np.int64).max and name != player:
+            raise DatasetCorrupt(
+                f"{path}: array {name!r} holds numbers beyond 2^63, expected counts; save it as floats"
+            )
+    lengths = {name: len(array) for name, array in arrays.items()}
+    if len(set(lengths.values())) > 1:
+        raise DatasetCorrupt(f"{path}: the arrays differ in their number of rows, {lengths}; leave the odd ones out")
     flat = dict(arrays)
-    for name in (label, player):
-        if name is None:
-            continue
-        require_name(f"array in {path},", name, arrays)
-        if arrays[name].shape[1:] == (1,):
-            flat[name] = arrays[name][:, 0]
+    for name in filter(None, (label, player)):
+        array = arrays[require_name(f"array in {path},", name, arrays)]
+        if array.size != len(array):
+            raise DatasetCorrupt(f"{path}: array {name!r} has the shape {array.shape}, expected one value in each row")
+        flat[name] = array.ravel()
     return flat
 
 
-def _without_owners(
-    path: Path, arrays: _Arrays, label: str | None, player: str | None
-) -> tuple[_Arrays, NDArray[np.str_] | None]:
-    """Returns the arrays that become variables, and the owner of each row."""
-    variables = dict(arrays)
-    owners = None
-    if player is not None:
-        owners = owner_names(path, player, arrays[player])
-        if player != label:
-            del variables[player]
-    if not variables:
-        raise DatasetCorrupt(f"{path} holds only the owners {player!r}, expected an array to learn from")
-    return variables, owners
-
-
-def _target_values(path: Path, name: str, array: NDArray[Any]) -> NDArray[np.float64]:
-    if array.ndim != 1 or array.dtype.kind not in "biuf":
-        raise DatasetCorrupt(
-            f"{path}: the target {name!r} has shape {array.shape} and dtype {array.dtype}, expected one number a row"
-        )
-    if np.isnan(array).all():
-        raise EmptyLabel.of(path, name)
-    return array.astype(np.float64)
-
-
-def _require_few_classes(path: Path, label: str, array: NDArray[Any]) -> None:
-    if array.ndim == 1:  # `_variable_of` refuses other shapes.
-        labels, missing, _ = _values(array)
-        require_few_classes(path, label, labels[~missing])
-
-
-def _without_negative_labels(arrays: _Arrays, label: str) -> tuple[_Arrays, list[int]]:
-    """Renumbers the labels from 0 if some are negative. Returns the arrays, and the old labels if they changed."""
-    labels, missing, _ = _values(arrays[label])
-    if _are_whole_floats(labels):
-        labels = labels.astype(np.int32)
-    if labels.ndim != 1 or not _has_negative_integers(labels):
-        return arrays, []
-    codes, values = integer_codes(labels, missing)
-    return {**arrays, label: np.where(missing, np.nan, codes)}, values
-
-
-def _binarized(path: Path, arrays: _Arrays, label: str | None, threshold: float) -> _Arrays:
-    """Returns the arrays with the pixels of images set to 0 or 1."""
-    white = _white_of(arrays, label)
-    if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
-        raise DatasetOptionError(f"binarize is {threshold}, but {path} holds no images of bytes or of values in [0, 1]")
-    images = {}
-    for name in white:
-        if arrays[name].dtype.kind == "f":
-            images[name] = (arrays[name] > threshold).astype(np.uint8)
-        else:
-            images[name] = shades(arrays[name], int(white[name]), threshold)
-    return {**arrays, **images}
-
-
-def _encode(
-    path: Path, name: str, array: NDArray[Any], rows: slice, *, is_label: bool, classes: int | None
-) -> _EncodedArray:
-    """Infers a variable from a whole array, and returns it with the values of `rows`."""
-    values, missing, words = _values(array)
-    no_complete_row = missing.size and missing.all()
-    if no_complete_row and (words is not None or np.isnan(array).all()):
-        if is_label:
-            raise EmptyLabel.of(path, name)
-        what = "number but NaN" if words is None else "text"
-        raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
-    if is_label:
-        if values.dtype == bool or _are_whole_floats(values):  # only floats can mark a missing label
-            values = values.astype(np.int32)
-        variable = _label_of(path, name, values, classes)
-    elif _has_negative_integers(values):
-        variable = Variable(name, "real", values.shape[1:], units=INTEGERS)
-    else:
-        variable = _variable_of(path, name, values, categorical=words is not None)
-        if words is not None:
-            common = np.flatnonzero(np.bincount(values[~missing]) >= FEWEST_ROWS)
-            variable = replace(variable, common=tuple(common.tolist()))
-    values = values[rows]
-    intensities = variable.kind == "count" and values.dtype == np.uint8 and values.ndim >= _IMAGE
-    if intensities:
-        variable = replace(variable, kind="real")
-    return _EncodedArray(Values(variable, values, missing[rows]), words, intensities)
-
-
-def _label_of(path: Path, name: str, labels: NDArray[Any], classes: int | None) -> Variable:
-    variable = _variable_of(path, name, labels, categorical=True)
-    if classes is None:
-        return variable
-    if classes < (variable.categories or 0):
-        raise DatasetOptionError(
-            f"classes is {classes}, but label {name!r} in {path} needs {variable.categories}; increase classes"
-        )
-    return replace(variable, categories=classes)
-
-
-def _batch_of(path: Path, encoded: Sequence[_EncodedArray]) -> tuple[Batch, NDArray[np.bool_] | None]:
-    pixels = [array.data.variable.name for array in encoded if array.intensities]
-    try:
-        return batch_with_gaps([array.data for array in encoded], pixels)
-    except BatchError as error:
-        raise DatasetCorrupt(f"{path}: {error}") from error
-
-
-def _described(
-    encoded: Sequence[_EncodedArray], batch: Batch, stored_shapes: Mapping[str, tuple[int, ...]]
-) -> tuple[tuple[str, ...], tuple[Column, ...]]:
-    """Returns a note on each array, and the column metadata of the arrays of strings."""
-    notes = []
-    columns = []
-    for array in encoded:
-        variable, values, missing = array.data
-        name = variable.name
-        parts = [
-            _meaning_of_bytes(values) if array.intensities else _meaning(variable, batch[name], array.words, missing)
-        ]
-        if variable.kind == "count" and variable.shape:
-            parts.append(_PIXEL_ADVICE)
-        parts.append(missing_count(missing))
-        if variable.shape != stored_shapes[name]:
-            parts.append(f"; images of shape {stored_shapes[name]} are read as {variable.shape}")
-        note = Note(*parts, about=name)
-        notes.append(note)
-        if array.words:
-            columns.append(Column(name, name, "categorical", array.words, gaps=int(missing.sum()), note=note))
-    return tuple(notes), tuple(columns)
-
-
-def _scales_of(encoded: Sequence[_EncodedArray], batch: Batch) -> dict[str, Scale]:
-    """Returns the scale of each variable that has several real values or counts in a row."""
-    scales = {}
-    for array in encoded:
-        variable = array.data.variable
-        if array.intensities:
-            scales[variable.name] = Scale.of_bytes(array.data.values)
-        elif variable.shape and variable.kind in ("real", "count"):
-            scales[variable.name] = Scale.of(batch[variable.name])
-    return scales
-
-
-def _missing_cells(arrays: _Arrays, rows: slice) -> dict[str, NDArray[np.bool_]]:
-    """Returns `Dataset.missing_cells` for the chosen rows."""
-    masks = {}
-    for name, array in arrays.items():
-        if array.dtype.kind == "f":
-            mask = np.isnan(array[rows])
-            mask[mask.all(axis=tuple(range(1, mask.ndim)))] = False
-            if mask.any():
-                masks[name] = mask
-    return masks
-
-
-def _origin_of(array: NDArray[Any], *, binarized: bool) -> Origin:
+def _origin_of(array: NDArray[Any], binarize: float | None) -> Origin:
     """Describes an array as it is stored."""
     are_images = array.ndim >= _IMAGE
-    if array.dtype != np.uint8 or not array.size:
+    if array.dtype != np.uint8:
         # Images of floats are binarised only if all their values are in [0, 1].
-        inferred = binarized and are_images and array.dtype.kind == "f"
+        inferred = binarize is not None and are_images and array.dtype.kind == "f"
         return Origin(optional=array.dtype.kind in "fUS", inferred=inferred)
-    rows_beyond_bits = np.count_nonzero(array.max(axis=tuple(range(1, array.ndim))) > 1)
+    rows_beyond_bits = np.count_nonzero(array.max(axis=_within_rows(array)) > 1)
     return Origin(inferred=bool(rows_beyond_bits <= 1), bounds=(0.0, 1.0) if are_images else None)
 
 
@@ -307,94 +156,106 @@ def _channels_first(array: NDArray[Any]) -> NDArray[Any]:
     return np.moveaxis(array, 3, 1) if last == 3 and first != 3 else array
 
 
-def _white_of(arrays: _Arrays, label: str | None) -> dict[str, float]:
-    """Returns the pixel value that stands for white in each image array, keyed by the array's name."""
-    white: dict[str, float] = {}
+def _binarized(path: Path, arrays: _Arrays, threshold: float) -> dict[str, Any]:
+    """Returns the images among the arrays as bits. Without other images, flat rows of bytes count as images."""
+    check_binarize(threshold)
+    images = {}
+    flat = {}
     for name, array in arrays.items():
-        if array.ndim < _IMAGE or not array.size or _is_binary(array):
-            continue
-        if array.dtype in (np.uint8, np.uint16):
-            white[name] = float(np.iinfo(array.dtype).max)
-        elif array.dtype.kind == "f" and 0 <= array.min() <= array.max() <= 1:
-            white[name] = 1.0
-    flat = (name for name, array in arrays.items() if array.ndim == _IMAGE - 1 and array.dtype == np.uint8)
-    return white or {name: 255.0 for name in flat if name != label and not _is_binary(arrays[name])}
+        are_levels = array.dtype in (np.uint8, np.uint16) and not _is_binary(array)
+        if are_levels and array.ndim >= _IMAGE:
+            images[name] = shades(array, np.iinfo(array.dtype).max, threshold)
+        elif are_levels and array.ndim > 1 and array.dtype == np.uint8:
+            flat[name] = shades(array, np.iinfo(array.dtype).max, threshold)
+        elif array.ndim >= _IMAGE and array.dtype.kind == "f" and 0 <= array.min() <= array.max() <= 1:
+            images[name] = shades(array, 1, threshold)
+    if not (images or flat or any(map(_is_binary, arrays.values()))):
+        raise DatasetOptionError(f"binarize is {threshold}, but {path} holds no images of bytes or of values in [0, 1]")
+    return images or flat
 
 
-def _are_whole_floats(array: NDArray[Any]) -> bool:
-    with np.errstate(invalid="ignore"):
-        return array.dtype.kind == "f" and bool((array == array.astype(np.int32)).all())
-
-
-def _has_negative_integers(array: NDArray[Any]) -> bool:
-    return array.dtype.kind == "i" and array.ndim > 0 and array.min(initial=0) < 0
-
-
-def _is_binary(array: NDArray[Any]) -> bool:
-    return array.dtype.kind == "b" or (array.dtype == np.uint8 and array.size > 0 and array.max() <= 1)
-
-
-def _values(array: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.bool_], tuple[str, ...] | None]:
-    """Converts an array from a `.npz` file to the values of a variable.
-
-    Returns the values with 0 in place of missing ones, a mask of the rows with missing values, and the category labels.
-    The labels are None unless the array contains strings.
-    """
-    missing = np.zeros(array.shape[:1], bool)
-    if array.dtype.kind in "US" and array.ndim == 1:
+def _values(array: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.bool_], tuple[str, ...]]:
+    """Returns the numbers with 0 in place of missing ones, a mask of the rows that lack any, and the sorted strings."""
+    if array.dtype.kind in "US":
         texts = array if array.dtype.kind == "U" else np.char.decode(array, "utf-8", "replace")
-        missing = texts == ""
-        words, rows = np.unique(texts[~missing], return_inverse=True)
-        values = np.zeros(len(texts), np.int32)
-        values[~missing] = rows
-        return values, missing, tuple(words.tolist())
-    if array.dtype.kind == "f" and array.ndim:
-        lacking = np.isnan(array)
-        missing = lacking.any(axis=tuple(range(1, array.ndim)))
-        return np.where(lacking, 0.0, array) if missing.any() else array, missing, None
-    return array, missing, None
+        codes, words = integer_codes(texts, texts == "")
+        return codes, texts == "", tuple(map(str, words))
+    if array.dtype.kind == "f" and (lacking := np.isnan(array)).any():
+        return np.where(lacking, 0.0, array), lacking.any(axis=_within_rows(array)), ()
+    return array, np.zeros(len(array), bool), ()
 
 
-def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) -> Variable:
-    kind, shape = array.dtype.kind, array.shape[1:]
-    if array.ndim == 0 or 0 in array.shape or kind not in "biuf":
-        raise DatasetCorrupt(
-            f"{path}: array {name!r} has shape {array.shape} and dtype {array.dtype}, expected rows of booleans,"
-            " integers or floats"
-        )
-    if categorical:
-        if kind not in "iu" or shape or array.min() < 0 or array.max() > np.iinfo(np.int32).max:
-            raise DatasetCorrupt(f"{path}: array {name!r} cannot be the label, expected integers 0, 1, … of shape (n,)")
-        return Variable(name, "categorical", categories=int(array.max()) + 1)
-    if kind == "f" or _is_binary(array):
-        return Variable(name, "real" if kind == "f" else "binary", shape)
-    if array.max() > np.iinfo(np.int64).max:
-        raise DatasetCorrupt(
-            f"{path}: array {name!r} holds {array.min()} to {array.max()}, expected counts 0, 1, …; save it as floats"
-            " to read it as real values"
-        )
-    return Variable(name, "count", shape)
+def _feature(name: str, values: NDArray[Any], missing: NDArray[np.bool_], *, are_words: bool) -> Values:
+    """Infers the variable of an array that is not the label."""
+    shape = values.shape[1:]
+    if are_words:
+        common = np.flatnonzero(np.bincount(values[~missing]) >= FEWEST_ROWS)
+        variable = Variable(name, "categorical", categories=int(values.max()) + 1, common=tuple(common.tolist()))
+    elif values.dtype.kind == "f":
+        variable = Variable(name, "real", shape)
+    elif _is_binary(values):
+        variable = Variable(name, "binary", shape)
+    elif values.dtype == np.uint8 and values.ndim >= _IMAGE:
+        return Values(Variable(name, "real", shape), Pixels(values), missing)
+    elif values.min() < 0:
+        variable = Variable(name, "real", shape, units=INTEGERS)
+    else:
+        variable = Variable(name, "count", shape)
+    return Values(variable, values, missing)
 
 
-def _meaning(
-    variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]
-) -> str:
+def _label(path: Path, name: str, labels: NDArray[Any], missing: NDArray[np.bool_], classes: int | None) -> Values:
+    if classes is None:
+        require_few_classes(path, name, labels[~missing])
+    if not _are_integers(labels) or labels.min() < 0:
+        raise DatasetCorrupt(f"{path}: array {name!r} cannot be the label, expected strings or integers 0, 1, …")
+    needed = int(labels.max()) + 1
+    if classes is not None and classes < needed:
+        raise DatasetOptionError(f"classes is {classes}, but label {name!r} in {path} needs {needed}; increase classes")
+    return Values(Variable(name, "categorical", categories=classes or needed), labels.astype(np.int32), missing)
+
+
+def _meaning(part: Values, words: tuple[str, ...]) -> str:
     """Describes how an array was interpreted, for its note."""
-    if words is not None:
+    variable, values, missing = part
+    if words:
         return Note(listed(words), alike(words))
+    if isinstance(values, Pixels):
+        return f"images of {'×'.join(map(str, variable.shape))} bytes, scaled to [0, 1]"
     if holds_integers(variable):
-        return f"integers from {values.min():,.0f} to {values.max():,.0f}"
+        return f"integers from {values.min():,} to {values.max():,}"
     if variable.kind == "real":
         return real_values(values[~missing] if missing.any() else values)
     if variable.kind == "count":
-        return f"counts up to {values.max():,}"
+        return Note(f"counts up to {values.max():,}", _PIXEL_ADVICE if variable.shape else "")
     return "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
 
 
-def _meaning_of_bytes(pixels: NDArray[np.uint8]) -> str:
-    """Describes images of bytes. Their moments come from a histogram, which needs no copy as floats."""
-    counts = sum(np.bincount(image.ravel("K"), minlength=WHITE + 1) for image in pixels)
-    levels = np.arange(WHITE + 1) / WHITE
-    mean = np.average(levels, weights=counts)
-    deviation = np.sqrt(np.average((levels - mean) ** 2, weights=counts))
-    return f"real values, {mean:.4g} ± {deviation:.3g}"
+def _scale_of(values: NDArray[Any] | Pixels) -> Scale:
+    return Scale.of_bytes(values.levels) if isinstance(values, Pixels) else Scale.of(values)
+
+
+def _missing_cells(arrays: _Arrays) -> dict[str, NDArray[np.bool_]]:
+    """Returns `Dataset.missing_cells`."""
+    masks = {}
+    for name, array in arrays.items():
+        if array.dtype.kind == "f":
+            mask = np.isnan(array)
+            mask[mask.all(axis=_within_rows(mask))] = False
+            if mask.any():
+                masks[name] = mask
+    return masks
+
+
+def _are_integers(array: NDArray[Any]) -> bool:
+    """Returns whether all values are integers of 32 bits. They may be stored as floats, which can mark a gap."""
+    with np.errstate(invalid="ignore"):
+        return bool((array == array.astype(np.int32)).all())
+
+
+def _is_binary(array: NDArray[Any]) -> bool:
+    return array.dtype.kind == "b" or (array.dtype == np.uint8 and array.max() <= 1)
+
+
+def _within_rows(array: NDArray[Any]) -> tuple[int, ...]:
+    return tuple(range(1, array.ndim))

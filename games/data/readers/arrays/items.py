@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from itertools import islice
+from itertools import count
 from numbers import Integral
 from pathlib import Path
 from typing import Any
@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from .....topology._support.phrases import error_text
 from ...coding import numbered_alike
 from ...dataset import Dataset
-from ...errors import DatasetCorrupt, abridged, warn_misread
+from ...errors import DatasetCorrupt, abridged
 from ...values import as_array
 from ..amounts import has_fractions
 from ..tables.hugging_face import UNLABELLED, class_names, is_hugging_face, unlabelled_columns
@@ -32,10 +32,9 @@ def dataset_of_items(
 
     The label defaults to the variable `label`, if there is one. A label with fractions is a numeric target.
     """
-    arrays = _stacked(items)
-    label = "label" if label is None and "label" in arrays else label
-    if label in arrays and label in _unlabelled_columns(items):
-        arrays[label] = _with_missing_labels(arrays[label])
+    arrays = arrays_of_items(items)
+    if label is None and "label" in arrays:
+        label = "label"
     path = Path(type(items).__name__)
     numeric = label in arrays and classes is None and arrays[label].dtype.kind == "f" and has_fractions(arrays[label])
     dataset = dataset_of_arrays(
@@ -58,9 +57,24 @@ def arrays_of_items(items: Any) -> dict[str, NDArray[Any]]:
     >>> arrays_of_items([([0.5, 1.5], 0), ([2.5, 3.5], 1)])["label"]
     array([0, 1])
     """
-    arrays = _stacked(items)
-    for name in _unlabelled_columns(items).intersection(arrays):
-        arrays[name] = _with_missing_labels(arrays[name])
+    name = type(items).__name__
+    if not hasattr(items, "__len__") or not len(items):
+        raise DatasetCorrupt(f"{name} has no items or no __len__, expected a known number of items, at least one")
+    stream = iter(items) if hasattr(items, "__iter__") else map(items.__getitem__, count())
+    rows = []
+    for k in range(len(items)):
+        try:
+            rows.append({key: _array_of(value) for key, value in _by_name(next(stream)).items()})
+        except Exception as error:  # The user's code may raise anything.
+            raise DatasetCorrupt(f"item {k} of {name} cannot be read ({error_text(error):.200})") from error
+        own, first = ({key: value.shape for key, value in row.items()} for row in (rows[k], rows[0]))
+        if own != first:
+            raise DatasetCorrupt(
+                f"item {k} of {name} has the shapes {own}, and item 0 has {first}; resize or pad the items alike"
+            )
+    arrays = {key: np.stack([row[key] for row in rows]) for key in rows[0]}
+    for key in _unlabelled_columns(items).intersection(arrays):
+        arrays[key] = np.where(arrays[key] == UNLABELLED, np.nan, arrays[key])
     return arrays
 
 
@@ -70,9 +84,8 @@ def class_numbers(items: Any, labels: NDArray[Any]) -> dict[str, int]:
     The result is empty if there are no names, or if they do not describe `labels`, the labels of the items.
     """
     numbering = published_classes(items)
-    if labels.dtype.kind == "f" and _unlabelled_columns(items):
-        labels = labels[~np.isnan(labels)].astype(np.int64)
-    described = labels.dtype.kind in "iu" and np.isin(labels, list(numbering.values())).all()
+    known = labels[~np.isnan(labels)] if labels.dtype.kind == "f" else labels
+    described = known.dtype.kind in "iuf" and np.isin(known, list(numbering.values())).all()
     return numbering if described and numbered_alike([numbering]) else {}
 
 
@@ -89,49 +102,20 @@ def published_classes(items: Any) -> dict[str, int]:
     if isinstance(names, list | tuple | np.ndarray) and all(isinstance(name, str) for name in names):
         return {str(name): label for label, name in enumerate(names)}
     inner = [published_classes(part) for part in _wrapped(items)]
-    warn_of_numberings(f"the parts of a {type(items).__name__}", inner)
-    if not all(inner) or not numbered_alike(inner):
+    require_same_numbers(f"the parts of a {type(items).__name__}", inner)
+    if not all(inner):
         return {}
     return {name: label for part in inner for name, label in part.items()}
 
 
-def warn_of_numberings(
-    holders: str, numberings: Sequence[Mapping[str, int]], remedy: str = "give them the same classes"
-) -> None:
-    """Warns if a label stands for different class names in some data sets, or a name has different labels."""
-    if numbered_alike(numberings):
-        return
-    named = [numbering.items() for numbering in numberings if numbering]
-    differences = []
-    for pairs in named:
-        own = [f"{label} {name}" for name, label in pairs if any((name, label) not in other for other in named)]
-        differences.append(f"({abridged(own, 4)})")
-    warn_misread(
-        f"{holders} number their classes differently: {abridged(differences, 3)}; the numbers are used as they are, so "
-        f"if they mean different classes, {remedy}"
-    )
-
-
-def _stacked(items: Any) -> dict[str, NDArray[Any]]:
-    """Returns the values of all items as they are, with one array for each variable."""
-    name = type(items).__name__
-    if not hasattr(items, "__len__") or not len(items):
-        raise DatasetCorrupt(f"{name} has no items or no __len__, expected a known number of items, at least one")
-    stream = islice(items, len(items)) if hasattr(items, "__iter__") else map(items.__getitem__, range(len(items)))
-    columns: dict[str, list[NDArray[Any]]] = {}
-    for k in range(len(items)):
-        try:
-            row = {key: _array_of(value) for key, value in _by_name(next(stream)).items()}
-        except Exception as error:  # the user's code may raise anything
-            raise DatasetCorrupt(f"item {k} of {name} cannot be read ({error_text(error):.200})") from error
-        shapes = {key: value.shape for key, value in row.items()}
-        if k and shapes != (first := {key: values[0].shape for key, values in columns.items()}):
-            raise DatasetCorrupt(
-                f"item {k} of {name} has the shapes {shapes}, and item 0 has {first}; resize or pad the items alike"
-            )
-        for key, value in row.items():
-            columns.setdefault(key, []).append(value)
-    return {key: np.stack(values) for key, values in columns.items()}
+def require_same_numbers(holders: str, numberings: Sequence[Mapping[str, int]]) -> None:
+    """Raises `DatasetCorrupt` if a label stands for different class names, or a name has different labels."""
+    if not numbered_alike(numberings):
+        found = [abridged([f"{label} {name}" for name, label in numbering.items()], 6) for numbering in numberings]
+        raise DatasetCorrupt(
+            f"{holders} number their classes differently: {'; '.join(dict.fromkeys(found))}; give them the same "
+            "classes and class_to_idx"
+        )
 
 
 def _unlabelled_columns(items: Any) -> set[str]:
@@ -139,11 +123,6 @@ def _unlabelled_columns(items: Any) -> set[str]:
     if is_hugging_face(items):
         return set(unlabelled_columns(items))
     return {name for part in _wrapped(items) for name in _unlabelled_columns(part)}
-
-
-def _with_missing_labels(labels: NDArray[Any]) -> NDArray[Any]:
-    missing = labels == UNLABELLED
-    return np.where(missing, np.nan, labels) if missing.any() else labels
 
 
 def _wrapped(items: Any) -> list[Any]:

@@ -19,11 +19,17 @@ from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
+from ...preprocessing.classes import classes_of, common_classes, with_classes
 from ..parsed_files import parsed
 from .conversion import dataset_of_arrays
 
 _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "validation"), "validation")}
 """Maps each word that marks a part in the name of an array to the name of the part."""
+
+_NAMES_WITH_PARTS = (
+    r"(?P<stem>.+)[_-](?P<part>train|test|val|valid|validation)",
+    r"(?P<part>train|test|val|valid|validation)[_-](?P<stem>.+)",
+)
 
 _Arrays = dict[str, NDArray[Any]]
 
@@ -51,7 +57,8 @@ def load_npz(
     become continuous intensities from 0 to 1. Other integers are counts, unless some are negative. Those arrays and
     floats are real-valued. NaN and empty strings are missing values. `Dataset.notes` describes each array.
 
-    Arrays such as `x_train` and `x_test`, or `train_x` and `test_x`, are parts of one variable `x`.
+    Arrays such as `x_train` and `x_test`, or `train_x` and `test_x`, are parts of one variable `x`. Each part is read
+    like a file of its own, but a held-out part has the classes of the training part too.
 
     Arguments:
         file: a file that `numpy.savez` or `numpy.savez_compressed` wrote. Nothing in it is unpickled.
@@ -80,36 +87,41 @@ def load_npz(
     """
     source = input_file(file)
     path = Path(source)
-    arrays = _selected(path, read_archive(source), columns, drop, [name for name in (label, player) if name])
-    options: dict[str, Any] = {"classes": classes, "binarize": binarize, "channels_first": channels_first}
-    options["signed_labels"] = signed_labels
-    options["numeric_label"] = numeric_label
+    arrays = _selected(path, read_archive(source), columns, drop, list(filter(None, (label, player))))
+    orders = []
     if isinstance(source, Given):
-        options["orders"] = json.loads(source.beside.get(COLUMN_ORDERS, "[]"))
+        orders = json.loads(source.beside.get(COLUMN_ORDERS, "[]"))
     elif path.with_suffix(COLUMN_ORDERS).is_file():
-        options["orders"] = load_json(path.with_suffix(COLUMN_ORDERS), list)
+        orders = load_json(path.with_suffix(COLUMN_ORDERS), list)
+    convert = partial(
+        dataset_of_arrays, path, classes=classes, signed_labels=signed_labels, numeric_label=numeric_label
+    )
+    load = partial(convert, binarize=binarize, channels_first=channels_first, orders=orders)
     parts = parts_in(arrays)
     if not parts:
         if part is not None:
             raise DatasetOptionError(
                 f"part is {part!r}, but {path} holds {', '.join(arrays)}, expected names such as x_train and x_test"
             )
-        return dataset_of_arrays(path, arrays, label, player=player, **options)
+        return load(arrays, label, player=player)
+
     part = require_name(f"part of {path},", _PARTS.get(part or "train", str(part)), parts)
-    label, player = (None if name is None else split_name(name)[0] for name in (label, player))
-    owners = {}
-    if player is not None and require_name(f"array in {path},", player, parts["train"]) != label:
-        owners = {name: own.pop(player) for name, own in parts.items() if player in own}  # test rows need none
-    joined, rows = _joined(path, parts, part)
-    if part in owners:
-        joined[str(player)] = owners[part]
-    dataset = dataset_of_arrays(path, joined, label, player=player if player in joined else None, rows=rows, **options)
-    others = [name for name in parts if name != part]
-    note = Note(
-        f"not trained on: the {' and '.join(others)} arrays, which data.test={{part: {others[-1]}}} can evaluate",
-        kind="unused parts",
-    )
-    return replace(dataset, notes=(*dataset.notes, note)) if part == "train" else dataset
+    label = label and split_name(label)[0]
+    player = player and split_name(player)[0]
+    training = parts.pop("train")
+    if part == "train":
+        dataset = load(training, label, player=player)
+        remedy = f"data.test={{part: {min(parts)}}}"
+        note = Note(
+            f"not trained on: the {' and '.join(parts)} arrays, which {remedy} can evaluate", kind="unused parts"
+        )
+        return replace(dataset, notes=(*dataset.notes, note))
+    dataset = load(parts[part], label, player=player if player in parts[part] else None)
+    if dataset.label not in training:
+        return dataset
+    name = str(label)
+    found = {"train": classes_of(convert({name: training[name]}, name), name), part: classes_of(dataset, name)}
+    return with_classes(dataset, name, common_classes(found))
 
 
 def _selected(
@@ -121,13 +133,11 @@ def _selected(
         require_name(f"array in {path},", name, dict.fromkeys([*stems.values(), *arrays]))
     if needed := sorted(set(drop).intersection(roles)):
         raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player array")
-    kept = [name for name in arrays if name not in drop and stems[name] not in drop]
-    if columns is not None:
-        wanted = {split_name(name)[0] for name in (*columns, *roles)}
-        kept = [name for name in kept if stems[name] in wanted]
+    wanted = {split_name(name)[0] for name in (*(arrays if columns is None else columns), *roles)}.difference(drop)
+    kept = {name: array for name, array in arrays.items() if stems[name] in wanted and name not in drop}
     if not kept:
         raise DatasetOptionError(f"columns and drop leave no array of {path}; keep one of {', '.join(arrays)}")
-    return {name: arrays[name] for name in kept}
+    return kept
 
 
 def split_name(name: str) -> tuple[str, str | None]:
@@ -136,8 +146,7 @@ def split_name(name: str) -> tuple[str, str | None]:
     >>> split_name("x_train"), split_name("val_images"), split_name("testosterone")
     (('x', 'train'), ('images', 'validation'), ('testosterone', None))
     """
-    words = "|".join(_PARTS)
-    for pattern in (rf"(?P<stem>.+)[_-](?P<part>{words})", rf"(?P<part>{words})[_-](?P<stem>.+)"):
+    for pattern in _NAMES_WITH_PARTS:
         if found := re.fullmatch(pattern, name, re.IGNORECASE):
             return found["stem"], _PARTS[found["part"].lower()]
     return name, None
@@ -155,34 +164,6 @@ def parts_in(arrays: Mapping[str, NDArray[Any]]) -> dict[str, _Arrays]:
         parts.setdefault(part or "train", {})[stem] = array
         marked.add((stem, part))
     return parts if any((stem, "train") in marked for stem, part in marked if part not in (None, "train")) else {}
-
-
-def _joined(path: Path, parts: Mapping[str, _Arrays], wanted: str) -> tuple[_Arrays, slice]:
-    """Concatenates the arrays of all parts, and returns them with the rows of the part `wanted`, which come first."""
-    train = parts["train"]
-    for part, own in parts.items():
-        if odd := sorted(own.keys() ^ train.keys()):
-            raise DatasetCorrupt(
-                f"{path}: {', '.join(odd)} is not in both the train and the {part} arrays; add or remove it, or name "
-                "it in the option player if it holds the owners"
-            )
-        shapes = ", ".join(f"{name} {array.shape}" for name, array in own.items())
-        if len({array.shape[:1] for array in own.values()}) > 1 or not all(a.ndim and len(a) for a in own.values()):
-            raise DatasetCorrupt(f"{path}: the {part} arrays are {shapes}, expected equally many rows, at least one")
-        for name, array in own.items():
-            if array.shape[1:] != train[name].shape[1:] or _type_of(array) != _type_of(train[name]):
-                raise DatasetCorrupt(
-                    f"{path}: {name} has shape {array.shape} and dtype {array.dtype} in {part}, but {train[name].shape}"
-                    f" and {train[name].dtype} in train; save the parts alike"
-                )
-    ordered = [parts[wanted], *(own for part, own in parts.items() if part != wanted)]
-    rows = slice(max(map(len, parts[wanted].values()), default=0))
-    return {name: np.concatenate([own[name] for own in ordered]) for name in train}, rows
-
-
-def _type_of(array: NDArray[Any]) -> str:
-    """Returns a key that is equal for arrays that are interpreted alike. Images of bytes are scaled, and others not."""
-    return array.dtype.name if array.ndim > 2 and array.dtype.kind in "iu" else array.dtype.kind.replace("u", "i")
 
 
 def read_archive(path: InputFile) -> dict[str, NDArray[Any]]:

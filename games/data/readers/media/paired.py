@@ -19,8 +19,8 @@ from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values
 from ..arrays.conversion import dataset_of_arrays
-from .images import check_image_options, medium_of_paths
-from .values import Medium, RawValues
+from ..file_types import Medium, media_columns
+from .values import RawValues
 from .variables import converted
 
 _FILLER = "\x01filler"
@@ -36,7 +36,7 @@ def dataset_of_paired(
     size: int | None = None,
     binarize: float | None = None,
     colour: bool | None = None,
-    length: int = 200,
+    length: int | None = None,
     **options: Any,
 ) -> Dataset:
     """Converts a table in which a column may hold texts, or the paths of recordings or images relative to `folder`.
@@ -49,11 +49,12 @@ def dataset_of_paired(
     Arguments:
         encoders: the encoder of each column by name, or None for the default; see `converted`.
         size, binarize, colour: how images are read; see `load_folder`.
-        length: the number of bytes of a text without an encoder.
+        length: the number of bytes of a text without an encoder; see `converted`.
         label, options: see `dataset_of`. A schema may declare columns that this table lacks.
     """
-    check_image_options(size, binarize, colour)
-    require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")
+    require_option(
+        "length", length, length is None or is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000"
+    )
     options.pop("blind", None)
     spelled = {key_of(name): name for name in (*(encoders or {}), *([label] if label else []))}
     table = table.renamed({name: spelled.get(key_of(name), name) for name in table.frame.columns})
@@ -92,19 +93,6 @@ def dataset_of_paired(
     scales = {name: INTENSITIES for name in media if media[name] == "image" and binarize is None}
     coding = replace(dataset.coding, scales=scales if arrays is None else {**scales, **arrays.coding.scales})
     return with_values(dataset, parts, notes=tuple(notes), columns=described, encoders=identities, coding=coding)
-
-
-def media_columns(table: Table, names: Collection[str], encoders: Mapping[str, Encoder | None]) -> dict[str, Medium]:
-    """Returns the medium of each column among `names` that holds paths, or that has an entry in `encoders`."""
-    media: dict[str, Medium] = {}
-    for name in names:
-        column = table.frame[name]
-        if medium := medium_of_paths(column):
-            media[name] = medium
-        elif name in encoders and any(str(cell).strip() for cell in column.dropna()):
-            takes = getattr(encoders[name], "takes", None)
-            media[name] = "audio" if takes == "audio" else "image" if takes == "image" else "text"
-    return media
 
 
 def column_values(table: Table, name: str, medium: Medium, folder: Path) -> tuple[RawValues, NDArray[np.bool_]]:

@@ -1,39 +1,28 @@
-"""Loads images from a Parquet file, as Hugging Face's `datasets` writes them."""
+"""Loads images from a Parquet or Arrow file, as Hugging Face's `datasets` writes them."""
 
 import io
-from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from itertools import islice
-from numbers import Number
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.input_files import Given, InputFile, input_file
-from .....topology._support.notes import Note
 from .....topology._support.phrases import error_text
 from ...dataset import Dataset, label_column, owner_names, values_of, with_values
-from ...errors import (
-    DatasetCorrupt,
-    DatasetOptionError,
-    EmptyLabel,
-    is_whole,
-    require_few_classes,
-    require_option,
-    unreadable,
-)
+from ...errors import DatasetCorrupt, DatasetOptionError, unreadable
 from ...origin import Origin
-from ...preprocessing.classes import integer_codes, with_integer_names, without_label
 from ..arrays.conversion import dataset_of_arrays
 from ..parsed_files import parsed
 from ..strings import array_of_cells
 from ..tables.hugging_face import stored_class_names, with_missing_labels
-from .images import check_image_options, decoded_dataset, image_formats, read_pictures
+from .images import headers_of
+from .values import RawValues
+from .variables import dataset_of_values
 
 _INSPECTED = 9
 """The number of filled cells that decide whether a column of plain bytes holds images."""
@@ -60,60 +49,45 @@ def load_parquet_images(
             An empty cell is a missing label, and so is −1 in a `ClassLabel`. With None, the data set has no label.
         player: the column that names the owner of each row.
         column: the column of images; None if only one holds images.
-        classes: the number of classes, for files in which the last class does not occur.
-        size, binarize: see `load_images`.
-        colour: whether images are read in colour, `[3, rows, columns]`; None for colour if any is stored in colour.
-        signed_labels, numeric_label: see `load_npz`. A numeric target keeps the name of its column.
+        size, binarize, colour: see `read_pictures`.
+        classes, signed_labels, numeric_label: see `load_npz`. A numeric target keeps the name of its column.
 
     Raises:
         DatasetNotFound: the file cannot be opened.
         DatasetCorrupt: the file or an image is damaged, an image or an owner is missing, or the images differ in size.
         DatasetOptionError, UnknownNameError: an option is invalid, or names no column.
     """
-    check_image_options(size, binarize, colour)
     path = Path(file)
     table = read_parquet_table(input_file(file))
     column, images = encoded_images(path, table, column)
-    of_classes = None if numeric_label else label
-    labels, missing, words, integers = _labels(path, table, of_classes, signed=signed_labels and classes is None)
-    needed = len(words) or int(labels.max()) + 1
-    require_option("classes", classes, classes is None or is_whole(classes, needed), f"at least {needed}")
-    owners = None
+    labels = None if label is None else _labels(path, table, label, classes, signed_labels, numeric_label)
+    if colour is None:
+        colour = any(header.in_colour for header in headers_of(images))
+    raw = RawValues("image", images, lambda k: f"the image in row {k} of {path}", size, binarize, colour)
+    dataset = dataset_of_values(path.stem, "x", raw, None)
+    if labels is not None:
+        parts = values_of(labels) + values_of(dataset)
+        dataset = with_values(labels, parts, notes=labels.notes + dataset.notes, coding=dataset.coding)
     if player is not None:
-        owners = owner_names(path, player, array_of_cells(_cells(path, table, player), f"column {player!r} of {path}"))
-    pixels, films = read_pictures(images, lambda k: f"the image in row {k} of {path}", size, binarize, colour=colour)
-    dataset = decoded_dataset(path.stem, pixels, labels, max(classes or needed, 2))
-    columns = (label_column(words, "classes"),) if words else ()
-    notes = [one.note for one in columns]
-    if films:
-        notes.append(Note(f"only the first frame of {len(films):,} animated images", about="x"))
+        dataset = replace(dataset, owners=owner_names(path, player, _array(path, table, player)))
     if others := [name for name in table.column_names if name not in (column, label, player)]:
-        notes.append(f"left out, as not the image, the label or the owner: {', '.join(others)}")
-    origins = {"label": Origin(inferred=classes is None)}
-    gaps = np.column_stack([missing, np.zeros_like(missing)]) if missing.any() else None
-    dataset = replace(dataset, gaps=gaps, owners=owners, notes=tuple(notes), columns=columns, origins=origins)
-    if label is None:
-        return without_label(dataset)
-    if numeric_label:
-        return _with_target(without_label(dataset), path, table, label)
-    return with_integer_names(dataset, integers) if integers else dataset
+        note = f"left out, as not the image, the label or the owner: {', '.join(others)}"
+        dataset = replace(dataset, notes=(*dataset.notes, note))
+    return dataset
 
 
 def encoded_images(path: Path, table: Any, column: str | None) -> tuple[str, list[bytes]]:
     """Returns the name and the cells of a column of images. `column` may be None if the table has only one."""
-    found = image_columns(table.schema)
+    found = image_columns(table)
     if not found:
         raise DatasetCorrupt(f"{path} has no column of encoded images; for a table, set data.source=table")
-    if column is None:
-        found = likely_image_columns(table)
     if column is None and len(found) > 1:
         raise DatasetOptionError(f"{path} has the image columns {', '.join(found)}; name one in the option column")
-    column = found[0] if column is None else require_name(f"image column of {path},", column, found)
-    images = [cell["bytes"] if isinstance(cell, dict) else cell for cell in _cells(path, table, column)]
+    column = require_name(f"image column of {path},", column or found[0], found)
+    images = [cell["bytes"] if isinstance(cell, dict) else cell for cell in table[column].to_pylist()]
     if None in images:
         raise DatasetCorrupt(
-            f"row {images.index(None)} of {path} has only the path of its image, expected its bytes; embed the images, "
-            "or read their folder"
+            f"row {images.index(None)} of {path} has no {column}, or only its path; embed the image, or remove the row"
         )
     return column, images
 
@@ -121,144 +95,80 @@ def encoded_images(path: Path, table: Any, column: str | None) -> tuple[str, lis
 def numeric_column(table: Any, name: str) -> NDArray[np.float64] | None:
     """Returns a column of a pyarrow table with NaN for empty cells, or None if it holds texts or named classes."""
     cells = table[name].to_pylist()
-    if name in stored_class_names(table.schema) or not all(isinstance(cell, Number | None) for cell in cells):
+    if name in stored_class_names(table.schema) or any(isinstance(cell, str) for cell in cells):
         return None
     return np.array(cells, np.float64)
 
 
-def likely_image_columns(table: Any) -> list[str]:
-    """Returns the `image_columns` of a pyarrow table without those of other bytes, unless none would remain."""
-    found = image_columns(table.schema)
-    return [name for name in found if _holds_images(table.schema.field(name), table[name].chunks)] or found
+def image_columns(table: Any) -> list[str]:
+    """Returns the columns of a pyarrow table that have the form `{bytes, path}`, or whose first cells are images."""
+    found = []
+    for name in _byte_columns(table.schema):
+        cells = table[name].drop_null()[:_INSPECTED].to_pylist()
+        if table[name].type.num_fields or 2 * len(headers_of(cells)) > len(cells):
+            found.append(name)
+    return found
+
+
+def _byte_columns(schema: Any) -> list[str]:
+    """Returns the columns of a pyarrow schema that hold bytes, directly or in a field `bytes`."""
+    return [field.name for field in schema if str(field.type).endswith("binary") or "bytes: " in str(field.type)]
 
 
 def has_images(path: Path) -> bool:
-    """Returns whether a file is a readable Parquet file with a column of `{bytes, path}` or of encoded images."""
+    """Returns whether a file is a readable Parquet or Arrow file with a column of images."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    # The loader of tables reports these errors. The buffer avoids reading a whole column for its first cells.
-    with suppress(OSError, pa.ArrowException), pq.ParquetFile(path, buffer_size=1 << 16, pre_buffer=False) as file:
-        for field in file.schema_arrow:
-            if _holds_bytes(field.type):
-                chunks = (batch.column(0) for batch in file.iter_batches(_INSPECTED, columns=[field.name]))
-                if _holds_images(field, chunks):
-                    return True
+    with suppress(OSError, pa.ArrowException):  # The loader of tables reports these errors.
+        schema = pa.ipc.open_stream(str(path)).schema if path.suffix == ".arrow" else pq.read_schema(path)
+        return bool(_byte_columns(schema) and image_columns(read_parquet_table(path)))
     return False
 
 
 def read_parquet_table(path: InputFile) -> Any:
-    """Returns the pyarrow table of a Parquet file that has at least one row."""
-    if isinstance(path, Given):
-        import pyarrow.parquet as pq
+    """Returns the pyarrow table of a Parquet or Arrow file that has at least one row."""
+    import pyarrow.parquet as pq
 
+    if isinstance(path, Given):
         return pq.read_table(io.BytesIO(path.content())) if path.value is None else path.value
     return parsed(("Parquet", path.absolute()), partial(_parsed_table, path))
 
 
 def _parsed_table(path: Path) -> Any:
+    import pyarrow as pa
     import pyarrow.parquet as pq
 
     try:
-        stream = path.open("rb")
-    except OSError as error:
+        with path.open("rb") as stream:
+            table = pa.ipc.open_stream(stream).read_all() if path.suffix == ".arrow" else pq.ParquetFile(stream).read()
+    except (FileNotFoundError, IsADirectoryError, PermissionError) as error:
         raise unreadable(path, error) from error
-    try:
-        with stream:
-            table = pq.ParquetFile(stream).read()
-    except Exception as error:  # pyarrow has many errors for damaged files
-        raise DatasetCorrupt(f"{path} is not valid Parquet ({error_text(error):.200})") from error
+    except Exception as error:  # pyarrow has many errors for damaged files.
+        raise DatasetCorrupt(f"{path} is not a valid table ({error_text(error):.200})") from error
     if not len(table):
         raise DatasetCorrupt(f"{path} holds no row, expected at least one")
     return table
 
 
-def image_columns(schema: Any) -> list[str]:
-    """Returns the names of the columns that hold bytes, directly or in a field `bytes`."""
-    return [field.name for field in schema if _holds_bytes(field.type)]
+def _labels(path: Path, table: Any, label: str, classes: int | None, signed: bool, numeric: bool) -> Dataset:
+    """Reads the column of the label like an array."""
+    labels = _array(path, with_missing_labels(table), label)
+    words = stored_class_names(table.schema).get(label) if labels.dtype.kind != "U" else None
+    if numeric and words:
+        raise DatasetCorrupt(f"column {label!r} of {path} holds classes, expected numbers for a numeric target")
+    name = label if numeric and label != "x" else "label"
+    options: dict[str, Any] = {"signed_labels": signed, "numeric_label": numeric}
+    dataset = dataset_of_arrays(path, {name: labels}, name, classes=len(words) if words else classes, **options)
+    if words:
+        column = label_column(words, "classes")
+        dataset = replace(dataset, columns=(column,), notes=(column.note,))
+    return dataset if numeric else replace(dataset, origins={name: Origin(inferred=classes is None)})
 
 
-def _holds_bytes(kind: Any) -> bool:
-    import pyarrow as pa
-
-    if pa.types.is_struct(kind):
-        return any(field.name == "bytes" for field in kind)
-    return bool(pa.types.is_binary(kind) or pa.types.is_large_binary(kind))
-
-
-def _holds_images(field: Any, chunks: Iterable[Any]) -> bool:
-    """Returns whether a column of bytes has the form `{bytes, path}`, or most of its first cells are images."""
-    import pyarrow as pa
-
-    if pa.types.is_struct(field.type):
-        return True
-    filled = (cell.as_py() for chunk in chunks for cell in chunk if cell.is_valid)
-    cells = list(islice(filled, _INSPECTED))
-    return sum(map(_is_image, cells)) > len(cells) / 2
-
-
-def _is_image(content: bytes) -> bool:
-    from PIL import Image
-
-    try:
-        with Image.open(io.BytesIO(content), formats=image_formats()):
-            return True
-    except Image.DecompressionBombError:
-        return True  # `read_pictures` reports the error
-    except Exception:  # Pillow raises many types of errors for other content
-        return False
-
-
-def _cells(path: Path, table: Any, name: str) -> list[Any]:
-    """Returns the cells of a column, none of which may be empty."""
-    cells: list[Any] = table[require_name(f"column of {path},", name, table.column_names)].to_pylist()
-    if None in cells:
-        raise DatasetCorrupt(f"row {cells.index(None)} of {path} has no {name}; fill the cell, or remove the row")
-    return cells
-
-
-def _with_target(images: Dataset, path: Path, table: Any, column: str) -> Dataset:
-    numbers = numeric_column(table, require_name(f"column of {path},", column, table.column_names))
-    if numbers is None:
-        raise DatasetCorrupt(f"column {column!r} of {path} holds classes, expected numbers for a numeric target")
-    name = "label" if column in images.batch.space else column
-    target = dataset_of_arrays(path, {name: numbers}, name, numeric_label=True)
-    notes = (*target.notes, *images.notes)
-    return with_values(images, values_of(target) + values_of(images), notes=notes, origins=target.origins, target=name)
-
-
-class _Labels(NamedTuple):
-    """The class of each row, `[n]`, a mask of the rows without one, and the words or integers that name the classes."""
-
-    codes: NDArray[Any]
-    missing: NDArray[np.bool_]
-    words: Sequence[str] = ()
-    integers: Sequence[int] = ()
-
-
-def _labels(path: Path, table: Any, name: str | None, *, signed: bool) -> _Labels:
-    """Reads the column of classes. `signed` is whether integers without names may be negative."""
-    codes = np.zeros(len(table), np.int32)
-    if name is None:
-        return _Labels(codes, np.ones(len(table), bool))
-    column = with_missing_labels(table)[require_name(f"column of {path},", name, table.column_names)]
-    missing = np.array(column.is_null(nan_is_null=True).to_pylist())
-    if missing.all():
-        raise EmptyLabel.of(path, name)
-    cells = {row: cell for row, cell in enumerate(column.to_pylist()) if not missing[row]}
-    require_few_classes(path, name, list(map(str, cells.values())))
-    if all(isinstance(cell, str) for cell in cells.values()):
-        distinct, codes[~missing] = np.unique(np.array(list(cells.values()), object), return_inverse=True)
-        return _Labels(codes, missing, distinct.tolist())
-    words = stored_class_names(table.schema).get(name, [])
-    highest = len(words) - 1 if words else np.iinfo(np.int32).max - 1
-    lowest = -highest if signed and not words else 0
-    for row, cell in cells.items():
-        if not isinstance(cell, int | float) or not lowest <= cell <= highest or cell % 1:
-            expected = f"0 to {highest}" if words else "strings or integers 0, 1, …"
-            raise DatasetCorrupt(f"row {row} of {path} has {name} {cell!r:.40}, expected {expected}")
-        codes[row] = cell
-    if codes.min() >= 0:
-        return _Labels(codes, missing, words)
-    positions, integers = integer_codes(codes, missing)
-    return _Labels(positions, missing, integers=integers)
+def _array(path: Path, table: Any, name: str) -> NDArray[Any]:
+    """Returns a column as strings or numbers. Empty cells become empty strings or NaN."""
+    cells = table[require_name(f"column of {path},", name, table.column_names)].to_pylist()
+    if any(isinstance(cell, str) for cell in cells):
+        return array_of_cells([cell or "" for cell in cells], f"column {name!r} of {path}")
+    return np.array(cells, np.float64 if None in cells else None)

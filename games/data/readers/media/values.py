@@ -4,15 +4,14 @@ import hashlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal, TypeAlias
+from typing import Any
 
 import numpy as np
 
-from ...errors import DatasetCorrupt, DatasetNotFound
+from ...errors import DatasetNotFound
+from ..file_types import Medium
 from .audio import read_audio
-from .images import read_pictures
-
-Medium: TypeAlias = Literal["audio", "image", "text", "array"]
+from .images import check_image_options, read_pictures
 
 
 @dataclass(frozen=True)
@@ -24,6 +23,11 @@ class RawValues:
         items: one value per row. A recording or an image is the path or the content of its file.
         place: a function that names the value with an index in errors.
         size, binarize, colour: how images are decoded; see `read_pictures`.
+        public: whether the values belong to a built-in data set, so that their features may be stored.
+
+    Raises:
+        DatasetOptionError: an option for images is invalid.
+        DatasetNotFound: a path is not that of a regular file.
     """
 
     medium: Medium
@@ -32,39 +36,24 @@ class RawValues:
     size: int | None = None
     binarize: float | None = None
     colour: bool | None = None
+    public: bool = False
+
+    def __post_init__(self) -> None:
+        check_image_options(self.size, self.binarize, self.colour)
+        for k, item in enumerate(self.items):
+            if isinstance(item, Path) and not item.is_file():
+                raise DatasetNotFound(f"{self.place(k)} does not exist, or is not a file; correct its path")
 
     def digest(self, k: int) -> bytes:
-        """Returns a checksum of a value and of the settings for decoding it.
-
-        Raises:
-            DatasetNotFound: a file is missing or cannot be opened.
-            DatasetCorrupt: a file is empty.
-        """
-        item = self.items[k]
-        checksum = hashlib.sha256(repr((self.medium, self.size, self.binarize, self.colour)).encode())
-        if isinstance(item, Path):
-            self.require_file(k)
-            try:
-                with item.open("rb") as file:
-                    checksum.update(hashlib.file_digest(file, "sha256").digest())
-            except OSError as error:
-                raise DatasetNotFound(f"{self.place(k)} cannot be read: {error.strerror}") from error
-        elif isinstance(item, str | bytes):
-            checksum.update(item.encode("utf-8", "replace") if isinstance(item, str) else item)
-        else:
-            checksum.update(repr((item.dtype.str, item.shape)).encode() + item.tobytes())
-        return checksum.digest()
-
-    def require_file(self, k: int) -> None:
-        """Raises a `DatasetError` unless a value is the path of a regular file with some content."""
-        path = self.items[k]
-        try:
-            if not path.is_file():
-                raise DatasetNotFound(f"{self.place(k)} does not exist, or is not a file; correct its path")
-            if not path.stat().st_size:
-                raise DatasetCorrupt(f"{self.place(k)} is an empty file; replace or remove it")
-        except OSError as error:
-            raise DatasetNotFound(f"{self.place(k)} cannot be read: {error.strerror}") from error
+        """Returns a checksum of a value and of the settings for decoding it."""
+        content = self.items[k]
+        if isinstance(content, Path):
+            content = content.read_bytes()
+        elif isinstance(content, str):
+            content = content.encode("utf-8", "replace")
+        elif not isinstance(content, bytes):
+            content = repr((content.dtype.str, content.shape)).encode() + content.tobytes()
+        return hashlib.sha256(repr((self.medium, self.size, self.binarize, self.colour)).encode() + content).digest()
 
     def decoded(self, k: int) -> Any:
         """Returns a value as an encoder receives it: a waveform, an array of pixels, a string or an array."""
@@ -72,5 +61,5 @@ class RawValues:
         if self.medium == "audio":
             return read_audio(item, self.place(k))
         if self.medium == "image":
-            return read_pictures([item], lambda _: self.place(k), self.size, self.binarize, colour=self.colour)[0][0]
+            return read_pictures([item], lambda _: self.place(k), self.size, self.binarize, colour=self.colour)[0]
         return item if self.medium == "text" else np.array(item)

@@ -1,23 +1,26 @@
 """Converts recordings, images and texts to variables, and passes the variables of a data set through encoders."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.notes import Note, not_about
+from .....topology._support.notes import Note, Remedy, not_about
 from ....metadata.same_encoders import EncoderError
 from ....metadata.texts import decode_texts, encode_texts, normalised, text_variable
 from ....variables.pixels import Pixels
 from ....variables.variable import Variable, is_text
+from ...coding import INTENSITIES, Coding
 from ...dataset import Dataset, values_by_name, with_values
 from ...preprocessing.columns.columns import missing_count
 from ...preprocessing.encoders.encoder import Encoder, load_encoder
-from ...values import Values
-from .images import read_pictures
+from ...values import Values, batch_with_gaps
+from .images import image_variable, read_pictures
 from .values import RawValues
+
+_TEXT_BYTES = 200
 
 
 class Converted(NamedTuple):
@@ -28,13 +31,20 @@ class Converted(NamedTuple):
     encoders: dict[str, str]
 
 
+def dataset_of_values(title: str, name: str, raw: RawValues, encoder: Encoder | None) -> Dataset:
+    """Returns the data set `title` with one variable, which is `converted`."""
+    part, note, identities = converted(name, raw, encoder)
+    coding = Coding(scales={name: INTENSITIES} if raw.medium == "image" and raw.binarize is None else {})
+    return Dataset(title, batch_with_gaps([part])[0], notes=(note,), encoders=identities, coding=coding)
+
+
 def converted(
     name: str,
     raw: RawValues,
     encoder: Encoder | None,
     missing: NDArray[np.bool_] | None = None,
     *,
-    length: int = 200,
+    length: int | None = None,
     normalises: bool = True,
 ) -> Converted:
     """Converts raw values to a variable.
@@ -43,6 +53,7 @@ def converted(
 
     Arguments:
         missing: a mask of the rows that have no value, `[n]`. `raw` holds the values of the other rows.
+        length: with None, texts get 200 bytes, and longer ones count as discarded.
         normalises: whether texts are `normalised` and stripped first.
     """
     remark = ""
@@ -59,18 +70,13 @@ def converted(
         variable = Variable(name, "real", array.shape[1:])
         note = f"{variable.size} features from {encoder.identity}"
     elif raw.medium == "text":
-        array, variable, note = encode_texts(raw.items, length), text_variable(length, name), f"{length} bytes of text"
-        if longer := sum(len(text.encode(errors="replace")) > length for text in raw.items):
-            note += f"; longer texts that were cut: {longer:,}"
+        variable = text_variable(length or _TEXT_BYTES, name)
+        array = encode_texts(raw.items, variable.size)
+        note = Note(f"{variable.size} bytes of text", _note_on_cuts(raw.items, length))
     else:
-        for k, item in enumerate(raw.items):
-            if not isinstance(item, bytes):
-                raw.require_file(k)
-        array, _ = read_pictures(raw.items, raw.place, raw.size, raw.binarize, colour=bool(raw.colour))
-        shape = array.shape[1:]
-        bits = raw.binarize is not None
-        variable = Variable(name, "binary", shape) if bits else Variable(name, "real", shape, low=0.0, high=1.0)
-        note = f"images of {'×'.join(map(str, shape))} pixels"
+        array = read_pictures(raw.items, raw.place, raw.size, raw.binarize, colour=bool(raw.colour))
+        variable = image_variable(name, array.shape[1:], raw.binarize)
+        note = f"images of {'×'.join(map(str, variable.shape))} pixels"
     missing = np.zeros(len(array), bool) if missing is None else missing
     if missing.any():
         array = Pixels(_padded(array.levels, missing)) if isinstance(array, Pixels) else _padded(array, missing)
@@ -79,8 +85,10 @@ def converted(
     return Converted(Values(variable, array, missing), note, identities)
 
 
-def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> Dataset:
+def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None], *, public: bool = False) -> Dataset:
     """Replaces each variable that has an encoder with its features, unless it is already encoded.
+
+    For `public`, see `RawValues`.
 
     Raises:
         EncoderError: an encoder fails, or is meant for the label.
@@ -91,7 +99,7 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
             continue
         if name == dataset.predicted:
             raise EncoderError(f"{name} is the label of {dataset.name}, which cannot have an encoder; leave it out")
-        raw = _raw(dataset.name, variable, array, missing)
+        raw = replace(_raw(dataset.name, variable, array, missing), public=public)
         parts[name], note, identities = converted(name, raw, encoder, missing, normalises=False)  # Their reader did.
         dataset = with_values(
             dataset,
@@ -102,6 +110,21 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None]) -> D
             origins={**dataset.origins, name: replace(dataset.origin(name), bounds=None)},
         )
     return dataset
+
+
+def _note_on_cuts(texts: Sequence[str], length: int | None) -> str:
+    sizes = [len(text.encode(errors="replace")) for text in texts]
+    longer = sum(size > (length or _TEXT_BYTES) for size in sizes)
+    if not longer:
+        return ""
+    if length is not None:
+        return f"; longer texts that were cut: {longer:,}"
+    remedies = (
+        Remedy("data.options.length", max(sizes)),
+        ", or cut them with ",
+        Remedy("data.options.length", _TEXT_BYTES),
+    )
+    return Note(f"; {longer:,} texts are longer; keep them whole with ", *remedies, kind="discarded")
 
 
 def _padded(present: NDArray[Any], missing: NDArray[np.bool_]) -> NDArray[Any]:

@@ -8,13 +8,14 @@ from typing import Any
 
 import numpy as np
 
+from .....topology._support.notes import Note, Remedy
 from .....topology._support.values.mappings import only, without
 from ...dataset import Dataset, dataset_of, with_lacking_columns
-from ...errors import DatasetCorrupt, DatasetOptionError, warn_misread
+from ...errors import DatasetCorrupt, DatasetOptionError
 from ...origin import Origin
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.schemas.schema import Schema
-from ..media.images import medium_of_paths
+from ..file_types import medium_of_paths
 from .cells import read_cells
 from .column_names import width_options
 
@@ -47,9 +48,7 @@ def cells_of(arguments: Mapping[str, Any]) -> Table:
 def dataset_of_cells(cells: Table, label: str | None = None, **options: Any) -> Dataset:
     """Converts the result of `cells_of`; see `dataset_of` for the options."""
     options.pop("blind", None)
-    dataset = dataset_of(cells, label, **options)
-    _warn_of_paths(cells, dataset)
-    return dataset
+    return _with_notes_on_paths(cells, dataset_of(cells, label, **options))
 
 
 def datasets_of_cells(cells: Sequence[Table], files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
@@ -70,8 +69,7 @@ def datasets_of_cells(cells: Sequence[Table], files: Sequence[Mapping[str, Any]]
         tables.append(_named_alike(table, spellings, _role_names(one, files[0])))
     joined = _joined(tables)
     dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options)
-    _warn_of_paths(joined, dataset)
-    return _by_file(dataset, tables)
+    return _by_file(_with_notes_on_paths(joined, dataset), tables)
 
 
 def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -180,13 +178,18 @@ def _by_file(dataset: Dataset, tables: Sequence[Table]) -> list[Dataset]:
     return datasets
 
 
-def _warn_of_paths(table: Table, dataset: Dataset) -> None:
-    """Warns of each column that names images or recordings, unless the user has dropped or declared it."""
+def _with_notes_on_paths(table: Table, dataset: Dataset) -> Dataset:
+    """Marks the files that a column names as discarded, unless the user has dropped or declared the column."""
+    notes = []
     for column in dataset.columns:
         if column.public or column.name == dataset.label or column.kind not in ("identifier", "categorical"):
             continue
         if medium := medium_of_paths(table.frame[column.name]):
-            warn_misread(
-                f"column {column.name!r} of {table.name} names {medium} files, which are not opened; to learn from "
-                f"them, set data.encoders={{{column.name!r}: null}}, or else list the column in data.drop"
+            found = f"column {column.name!r} of {table.name} names {medium} files, which are not opened; "
+            remedies = (
+                Remedy("data.encoders", {column.name: None}),
+                " opens them, and ",
+                Remedy("data.drop", [column.name]),
             )
+            notes.append(Note(found, *remedies, " leaves them out", kind="discarded"))
+    return replace(dataset, notes=(*dataset.notes, *notes))

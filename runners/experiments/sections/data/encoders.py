@@ -11,7 +11,6 @@ from types import ModuleType
 from typing import Any, ClassVar, final
 
 from .....games.data.errors import is_whole, require_option
-from .....games.data.preprocessing.encoders.feature_cache import last_version, store_version
 from .....games.data.preprocessing.encoders.network_files import folder_state, hub_commit, network_file
 from .....games.metadata.same_encoders import EncoderError
 from .....topology._support.extras import missing_extra
@@ -68,7 +67,7 @@ def _places(key: str, section: Any) -> Iterator[tuple[str, dict[str, Any], str]]
 
 @dataclass(frozen=True, kw_only=True)
 class _Pretrained(ABC):
-    """An encoder whose network is loaded at its first call, so that cached features need neither torch nor a hub."""
+    """An encoder whose network is loaded at its first call, so that cached features do not need torch."""
 
     takes: ClassVar[str]
 
@@ -98,12 +97,7 @@ class _Pretrained(ABC):
         options = asdict(self)
         if Path(self.name).is_dir():
             return repr((options, folder_state(Path(self.name))))
-        if not self.resolved_options:
-            return last_version(repr(options))
-        resolved = repr(options | self.resolved_options)
-        store_version(repr(options), resolved)
-        store_version(resolved, resolved)  # A stored run names the network in this way.
-        return resolved
+        return repr(options | self.resolved_options)
 
     def __call__(self, values: Sequence[Any]) -> Any:
         return self._network(values)

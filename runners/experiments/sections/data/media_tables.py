@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from .....games.data.preprocessing.columns.columns import key_of
-from .....games.data.readers.media.paired import media_columns
+from .....games.data.readers.file_types import media_columns
 from .....games.data.readers.tables.table import cells_of
 from .keys import DataSection
 

@@ -3,6 +3,7 @@
 import io
 import json
 import pickle
+from functools import partial
 
 import numpy as np
 import pyarrow as pa
@@ -12,7 +13,7 @@ from PIL import Image
 
 from nashgossip.games import Dataset, load_dataset, split_dataset
 from nashgossip.games.data import DatasetCorrupt, DatasetError, DatasetOptionError, SplitError, load_npz
-from nashgossip.games.data.readers.media.images import load_images
+from nashgossip.games.data.readers.media.folders import load_folder
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 
 from ....tables import load_table
@@ -110,12 +111,9 @@ def test_parts_are_one_variable_even_if_none_is_requested(tmp_path):
     ("arrays", "options", "message"),
     [
         ({"x": [0.5]}, {"part": "test"}, "expected names such as x_train and x_test"),
-        ({"x_train": [0.5], "x_test": [0.5], "y_train": [0]}, {}, "y is not in both the train and the test arrays"),
-        ({"x_train": PIXELS, "x_test": PIXELS / 255}, {}, "save the parts alike"),
-        ({"x_train": PIXELS, "x_test": PIXELS[:, 1:]}, {}, "save the parts alike"),
-        ({"x_train": [0.5], "x_test": np.zeros(0)}, {}, "expected equally many rows, at least one"),
-        ({"x": [0.5, 1.5], "o": [0]}, {"player": "o"}, "'o' has 1 owners for 2 rows"),
-        ({"x_train": [0.5], "x_test": [0.5], "o": [0, 1]}, {"player": "o"}, "'o' has 2 owners for 1 rows"),
+        ({"x_train": [0.5], "x_test": np.zeros(0)}, {"part": "test"}, "expected rows"),
+        ({"x": [0.5, 1.5], "o": [0]}, {"player": "o"}, "differ in their number of rows"),
+        ({"x_train": [0.5], "x_test": [0.5], "o": [0, 1]}, {"player": "o"}, "differ in their number of rows"),
         ({"x": [0.5], "o": [0.5]}, {"player": "o"}, "expected the owner of each row as an integer or a string"),
         ({"x": [0.5, 1.5], "o": ["a", ""]}, {"player": "o"}, "row 1 of .* has no owner"),
         ({"o": [0]}, {"player": "o"}, "holds only the owners"),
@@ -136,7 +134,9 @@ def test_the_channel_axis_may_come_first_or_last(tmp_path, channels, axis):
     np.testing.assert_array_equal(load_npz(file).batch["x"], stored / 255)
 
 
-@pytest.mark.parametrize("read", [load_npz, load_table, load_images, lambda file: indices_of(file=file)])
+@pytest.mark.parametrize(
+    "read", [load_npz, load_table, partial(load_folder, "image"), lambda file: indices_of(file=file)]
+)
 def test_pickles_are_refused_with_advice(tmp_path, read):
     (tmp_path / "split.pkl").write_bytes(pickle.dumps({0: [1]}, protocol=0))
     (tmp_path / "batch_1").write_bytes(pickle.dumps({0: [1]}))
@@ -250,13 +250,13 @@ def test_parquet_images_are_grey_unless_one_has_colour(tmp_path):
     ("changes", "message"),
     [
         ({"image": [png(PIXELS[0]), {"bytes": b"junk"}]}, "the image in row 1 of .* is not a readable image"),
-        ({"image": [png(PIXELS[0]), {"bytes": png(PIXELS[0])["bytes"][:70]}]}, "row 1 .* remove the row"),
-        ({"image": [png(PIXELS[0]), png(PIXELS[1, 1:])]}, "row 1 .* has 4 x 4 pixels, the first image 5 x 4"),
-        ({"image": [png(PIXELS[0]), {"bytes": None, "path": "a.png"}]}, "row 1 .* only the path of its image"),
+        ({"image": [png(PIXELS[0]), {"bytes": png(PIXELS[0])["bytes"][:70]}]}, "row 1 .* remove it"),
+        ({"image": [png(PIXELS[0]), png(PIXELS[1, 1:])]}, "row 1 .* has the shape .* give options.size"),
+        ({"image": [png(PIXELS[0]), {"bytes": None, "path": "a.png"}]}, "row 1 .* or only its path"),
         ({"image": [png(PIXELS[0]), None]}, "row 1 .* has no image"),
         ({"image": [0.5, 1.5]}, "has no column of encoded images"),
         ({"mask": [png(PIXELS[0])] * 2}, "has the image columns image, mask"),
-        ({"label": [0, -1]}, "row 1 .* has label -1"),
+        ({"label": [0, -1]}, "cannot be the label"),
     ],
 )
 def test_invalid_parquet_images_are_refused(tmp_path, changes, message):

@@ -9,7 +9,7 @@ from PIL import Image, ImageOps
 
 from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.games.data.preprocessing.matching import with_same_words
-from nashgossip.games.data.readers.media.images import load_images
+from nashgossip.games.data.readers.media.folders import load_folder
 
 RAMP = np.linspace(0, 65535, 12).reshape(3, 4).round().astype(np.uint16)
 """A scan of 16 bits."""
@@ -34,7 +34,7 @@ def save(tmp_path):
 
 
 def only(folder, **options):
-    return load_images(folder, **options).batch["x"][0]
+    return load_folder("image", folder, **options).batch["x"][0]
 
 
 @pytest.mark.parametrize(
@@ -54,9 +54,7 @@ def test_fine_scans_are_scaled_and_binarized_like_others(save):
 def test_floats_are_intensities_and_other_numbers_are_refused(save):
     assert only(save("a/1.tif", Image.fromarray((RAMP / 65535).astype(np.float32)))) == pytest.approx(RAMP / 65535)
     for strange in (RAMP.astype(np.int32) - 1000, RAMP.astype(np.float32)):
-        with pytest.raises(
-            DatasetCorrupt, match=r"1.tif has pixel values from .* white level is unknown; save it as PNG"
-        ):
+        with pytest.raises(DatasetCorrupt, match=r"1.tif is not .* its values are from .* expected 8 or 16 bits"):
             only(save("a/1.tif", Image.fromarray(strange)))
 
 
@@ -91,74 +89,74 @@ def test_colours_of_print_and_palettes_become_their_grey(save):
     assert only(save("a/1.tif", colours.quantize(12))) == pytest.approx(grey, abs=2 / 255)
 
 
-def test_of_a_film_the_first_frame_is_taken_and_told(save):
+def test_a_film_is_refused(save):
     frames = [Image.new("L", (4, 3), shade) for shade in (51, 255, 0)]
-    save("a/film.gif", frames[0], save_all=True, append_images=frames[1:])
-    folder = save("b/still.gif", frames[1])
-    found = load_images(folder)
-    assert found.batch["x"].mean(axis=(1, 2)) == pytest.approx([0.2, 1.0])
-    assert "x: only the first frame of a/film.gif" in found.notes
+    with pytest.raises(DatasetCorrupt, match="film.gif .* several frames"):
+        only(save("a/film.gif", frames[0], save_all=True, append_images=frames[1:]))
 
 
-def test_pictures_are_known_without_their_names_and_other_files_are_named(save):
-    save("cats/first", Image.fromarray(BYTES), format="PNG")
-    save("cats/second.jfif", Image.fromarray(BYTES), format="JPEG")
+def test_other_files_are_named_and_many_images_without_a_class_are_refused(save):
+    save("cats/first.jfif", Image.fromarray(BYTES), format="JPEG")
     save("cats/remarks.txt", b"nice")
     save("cats/.hidden", b"")
     folder = save("overview.png", Image.fromarray(BYTES))
-    found = load_images(folder)
-    assert len(found) == 2
-    assert found.notes[-1].endswith("not an image in a class folder: 2 files (overview.png, cats/remarks.txt)")
-    assert found.columns[0].cells(found.labels) == ["cats", "cats"]
+    found = load_folder("image", folder)
+    assert found.notes[-1] == "left out, as not data: 2 files (cats/remarks.txt, overview.png)"
+    assert found.columns[0].cells(found.labels) == ["cats"]
+    for k in range(10):
+        save(f"{k}.png", Image.fromarray(BYTES))
+    with pytest.raises(DatasetCorrupt, match="11 files .* beside its class folders"):
+        load_folder("image", folder)
 
 
 @pytest.mark.parametrize(
     ("name", "content", "message"),
     [
-        ("a/song.mp3", b"ID3", r"song.mp3 is audio, expected only images"),
-        ("walk.MOV", b"", r"walk.MOV is video, expected only images"),
-        ("a/half.png", None, r"half.png is not a readable image, or is damaged .* save it as PNG"),
+        ("a/song.mp3", b"ID3", r"song.mp3 is audio, expected only image files"),
+        ("walk.MOV", b"", r"walk.MOV is video, expected only image files"),
+        ("a/half.png", None, r"half.png is not a readable image .* save it as PNG"),
         ("a/phone.heic", b"\0\0\0\x18ftypheic", r"phone.heic is not a readable image"),
-        ("b/notes.txt", b"none", r"b holds no image, only notes.txt; each folder in .*scans is a class"),
+        ("b/notes.txt", b"none", r"b holds no image file"),
     ],
 )
 def test_what_is_no_picture_is_refused_by_name(save, name, content, message):
     folder = save("a/1.png", Image.effect_noise((40, 40), 50))
     save(name, content if content is not None else (folder / "a" / "1.png").read_bytes()[:400])
     with pytest.raises(DatasetCorrupt, match=message):
-        load_images(folder)
+        load_folder("image", folder)
 
 
 def test_pictures_of_several_sizes_need_one(save):
     save("a/1.png", Image.new("L", (4, 3)))
     folder = save("a/2.png", Image.new("L", (5, 3)))
-    with pytest.raises(DatasetCorrupt, match=r"2.png has 3 x 5 pixels, the first image 3 x 4; give options.size"):
-        load_images(folder)
-    found = load_images(folder, size=3, binarize=0.5)
+    with pytest.raises(
+        DatasetCorrupt, match=r"2.png has the shape \(3, 5\), and the first image \(3, 4\); give options.size"
+    ):
+        load_folder("image", folder)
+    found = load_folder("image", folder, size=3, binarize=0.5)
     assert found.batch["x"].shape == (2, 3, 3)
-    assert found.notes[-1] == "x: every pixel is 0; choose another options.binarize"
 
 
 def test_a_gigantic_picture_is_refused_before_it_is_read(save):
     header = struct.pack(">IIBBBBB", 20_000, 20_000, 8, 0, 0, 0, 0)
     chunk = struct.pack(">I", len(header)) + b"IHDR" + header + struct.pack(">I", zlib.crc32(b"IHDR" + header))
-    with pytest.raises(DatasetCorrupt, match=r"map.png is too large an image; make it smaller"):
-        load_images(save("a/map.png", b"\x89PNG\r\n\x1a\n" + chunk + bytes(4) + b"IDAT"), size=8)
+    with pytest.raises(DatasetCorrupt, match=r"map.png is not a readable image .*exceeds limit"):
+        load_folder("image", save("a/map.png", b"\x89PNG\r\n\x1a\n" + chunk + bytes(4) + b"IDAT"), size=8)
 
 
 def test_more_pixels_than_memory_holds_are_refused(save):
     folder = save("a/0.png", Image.new("1", (9_000, 9_000)))
     for k in range(1, 13):
         (folder / "a" / f"{k}.png").hardlink_to(folder / "a" / "0.png")
-    with pytest.raises(DatasetCorrupt, match="13 images of 9000 x 9000 pixels are more than 1,000,000,000 pixels"):
-        load_images(folder)
+    with pytest.raises(DatasetCorrupt, match="13 images of the shape .* more than 1,000,000,000 pixels"):
+        load_folder("image", folder)
 
 
 def test_players_with_other_classes_number_them_alike(save):
     for name in ("north/cat", "north/dog", "south/dog", "south/owl"):
         folder = save(f"{name}/1.png", Image.fromarray(BYTES))
-    north, south = with_same_words([load_images(folder / "north"), load_images(folder / "south")])
+    north, south = with_same_words([load_folder("image", folder / "north"), load_folder("image", folder / "south")])
     assert (north.labels.tolist(), south.labels.tolist()) == ([0, 1], [1, 2])
     assert north.batch.space == south.batch.space
     assert north.classes == 3
-    assert south.notes == ("label: 3 categories of all players (cat as 0, dog as 1, owl as 2)",)
+    assert "label: 3 categories of all players (cat as 0, dog as 1, owl as 2)" in south.notes

@@ -504,14 +504,14 @@ def test_npz_variables_follow_the_types(tmp_path: Path) -> None:
         ({"x": np.array(3.0)}, None, r"'x' has shape \(\) and dtype float64, expected rows of booleans"),
         ({"x": np.empty((0, 2))}, None, r"'x' has shape \(0, 2\)"),
         ({"x": np.array([1j])}, None, "dtype complex128"),
-        ({"x": np.array([np.nan])}, None, "'x' holds no number but NaN; leave it out"),
-        ({"x": np.zeros(2), "y": np.zeros(3)}, None, "variables differ in their number of rows"),
+        ({"x": np.array([np.nan])}, None, "'x' holds only NaN or empty strings; leave it out"),
+        ({"x": np.zeros(2), "y": np.zeros(3)}, None, "arrays differ in their number of rows"),
         (
             {"x": np.array([0.0, 1.5])},
             "x",
-            r"'x' cannot be the label, expected integers 0, 1, … of shape \(n,\)",
+            r"'x' cannot be the label, expected strings or integers 0, 1, …",
         ),
-        ({"x": np.array([[0, 1]])}, "x", "'x' cannot be the label"),
+        ({"x": np.array([[0, 1]])}, "x", "expected one value in each row"),
         ({"x": np.array([0, -1])}, "x", "'x' cannot be the label"),
         ({}, None, "holds no array, expected at least one"),
         ({"x": np.array([object()])}, None, "is not an archive of plain arrays from numpy.savez"),
@@ -532,7 +532,7 @@ def test_negative_integers_are_read_and_huge_ones_refused(tmp_path: Path) -> Non
     np.savez(path, x=np.array([1, -3]))
     assert load_npz(path).notes == ("x: integers from -3 to 1",)
     np.savez(path, x=np.array([1, 2**63], np.uint64))
-    with pytest.raises(DatasetCorrupt, match=r"'x' holds 1 to \d+, expected counts 0, 1, …; save it as floats"):
+    with pytest.raises(DatasetCorrupt, match=r"'x' holds numbers beyond 2\^63, expected counts; save it as floats"):
         load_npz(path)
 
 

@@ -12,7 +12,6 @@ import pandas as pd
 import pytest
 from PIL import Image
 
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
@@ -76,9 +75,9 @@ def counts(draft):
         ("cat dog README.md .DS_Store __MACOSX/cat/._0.png cat/Thumbs.db info.json notes.csv", (3, 32, 8)),
         ("unzipped/cat unzipped/dog", (3, 32, 8)),
         ("bus train", (3, 32, 8)),
-        ("train/cat train/dog Test/cat val/cat val/dog", (3, 40, 20)),
+        ("train/cat train/dog Test/cat Test/dog val/cat val/dog", (3, 40, 40)),
         ("train/cat train/dog test", (3, 32, 8)),
-        ("seg_train/seg_train/cat seg_train/seg_train/dog seg_test/seg_test/cat", (3, 40, 20)),
+        ("seg_train/seg_train/cat seg_train/seg_train/dog seg_test/seg_test/cat seg_test/seg_test/dog", (3, 40, 40)),
         ("a/cat a/dog b/dog b/fox", (2, 64, 16)),
         ("a/cat a/dog b/dog test/cat test/dog", (2, 60, 40)),
         ("a/train/cat a/train/dog a/test/cat b/train/dog b/test/dog", (2, 60, 20)),
@@ -92,6 +91,8 @@ def counts(draft):
         ("train.npz valid.npz", (3, 40, 40)),
         ("cardTrain.npz cardTest.npz", (3, 40, 40)),
         ("card.npz cardTest.npz", (3, 40, 40)),
+        ("cardtrain.npz cardtest.npz", (3, 40, 40)),
+        ("train.csv test.csv baseline_submission.csv", (3, 40, 40)),
         ("KDDTrain+.npz KDDTest+.npz", (3, 40, 40)),
         ("aTrainSet.npz aTestSet.npz bTrainSet.npz bTestSet.npz", (2, 80, 40)),
         ("TrainData/cat TrainData/dog TestData/cat TestData/dog", (3, 40, 40)),
@@ -107,7 +108,6 @@ def counts(draft):
         ("data/train-00000-of-00001.parquet data/test-00000-of-00001.parquet", (3, 40, 40)),
     ],
 )
-@pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
 def test_layout(names, expected):
     write(names)
     draft = draft_experiment(ROOT)
@@ -176,24 +176,12 @@ def test_separate_test_tables_are_used_if_the_sites_differ_only_in_their_ranges(
     assert counts(draft_experiment(ROOT)) == (2, 80, 40)
 
 
-@pytest.mark.slow
-def test_separate_test_tables_need_a_schema_if_the_kinds_of_the_sites_differ():
-    write("a_train.csv a_test.csv", label=[0, 1], visits=range(20))
-    write("b_train.csv b_test.csv", label=[0, 1], visits=["few", "many"])
-    draft = draft_experiment(ROOT)
-    assert counts(draft) == (2, 64, 16)
-    assert "not used: the sites' test tables" in " ".join(draft.notes)
-    visits = {"kind": "categorical", "categories": [*map(str, range(20)), "few", "many"]}
-    schema = f"data.schema={{columns: {{visits: {visits}}}}}"
-    assert counts(draft_experiment(ROOT, [schema])) == (2, 80, 40)
-
-
 def test_unlabelled_test_file_is_not_used():
     write("train.csv")
     write("test.csv", label=[""])
     draft = draft_experiment(ROOT)
     assert counts(draft) == (3, 32, 8)
-    assert "test.csv has no 'label'" in " ".join(draft.notes)
+    assert "the test rows have no 'label'" in " ".join(draft.notes)
 
 
 def passed_over(draft):
@@ -201,48 +189,41 @@ def passed_over(draft):
     return {Path(name).name for name in note.removeprefix("passed over: ").split(", ")}
 
 
-@pytest.mark.parametrize(
-    ("names", "doubt"),
-    [
-        ("cardtrain.npz cardtest.npz", "trains on my data/cardtest.npz"),
-        ("card.npz cardtest.npz", "trains on my data/cardtest.npz"),
-        ("train.npz holdout.npz", "trains on my data/holdout.npz"),
-        ("crack/Imgs dent/Imgs intact/Images", 'label="folder"'),
-    ],
-)
-def test_doubtful_site_causes_a_warning(names, doubt):
-    write(names)
-    with pytest.warns(DatasetWarning, match=doubt) as caught:
-        assert len(draft_experiment(ROOT).layout.sites) == len(names.split())
-    assert len(caught) == 1
+def test_settings_confirm_a_site_without_a_part():
+    write("a_train.csv b.csv")
+    assert len(draft_experiment(ROOT, ["data.players.b.label=label"]).layout.sites) == 2
 
 
-@pytest.mark.parametrize("parts", ["train.csv test.csv", "card_train.csv card_test.csv", "train.csv"])
-def test_files_without_the_features_of_the_training_part_are_no_sites(parts):
-    write(parts, label=[0, 1], id=range(ROWS))
-    pd.DataFrame({"id": range(ROWS), "label": 0}).to_csv(ROOT / "baseline.csv", index=False)
-    draft = draft_experiment(ROOT)
-    assert [site.train.name for site in draft.layout.sites] == parts.split()[:1]
-    assert passed_over(draft) == {"baseline.csv"}
-
-
-@pytest.mark.filterwarnings("ignore::nashgossip.games.data.errors.DatasetWarning")
-def test_site_with_features_of_its_own_is_kept():
-    write("a_train.csv", label=[0, 1], age=range(7))
-    write("b.csv", label=[0, 1], weight=range(7))
-    assert len(draft_experiment(ROOT).layout.sites) == 2
-
-
-def test_submission_beside_sites_and_their_test_part_causes_a_warning():
+def test_a_table_with_only_a_key_and_the_label_is_no_site():
     write("a.csv b.csv test.csv", label=[0, 1], age=range(7))
     pd.DataFrame({"id": range(ROWS), "label": 0}).to_csv(ROOT / "baseline.csv", index=False)
-    with pytest.warns(DatasetWarning, match="trains on my data/baseline.csv"):
+    with pytest.raises(ValueError, match="baseline.csv has only the columns id, label"):
         draft_experiment(ROOT)
+
+
+@pytest.mark.parametrize("name", ["unsup", "Unlabeled"])
+def test_files_in_a_folder_named_unlabelled_have_no_class(name):
+    write(f"train/cat train/dog train/{name} test/cat test/dog")
+    (dataset,) = view_data(draft_experiment(ROOT).experiment()).datasets
+    assert (dataset.columns[0].words, len(dataset), dataset.classed.sum()) == (("cat", "dog"), 60, 40)
+
+
+def test_a_class_that_the_test_part_lacks_must_be_confirmed():
+    write("train/cat train/dog train/more test/cat test/dog")
+    with pytest.raises(ValueError, match="has no folder more, .* rename it to `unlabelled`"):
+        draft_experiment(ROOT)
+    assert counts(draft_experiment(ROOT, ["data.classes=[cat, dog, more]"])) == (3, 60, 40)
 
 
 def test_draft_names_all_that_it_passes_over():
     write("train.npz test.npz val.npz sample_submission.csv old/more.zip old/less.zip README.md")
-    assert passed_over(draft_experiment(ROOT)) == {"val.npz", "sample_submission.csv", "old"}
+    assert passed_over(draft_experiment(ROOT)) == {
+        "val.npz",
+        "sample_submission.csv",
+        "more.zip",
+        "less.zip",
+        "README.md",
+    }
     assert {"test.npz", "val.npz"} <= passed_over(draft_experiment(ROOT, ["data.test_share=0.1"]))
 
 
@@ -259,11 +240,11 @@ def test_withheld_test_labels_are_passed_over(suffix, placeholder):
     assert draft_experiment(ROOT).content["data"]["test"] == {"file": str(ROOT / f"validation.{suffix}")}
 
 
-def test_test_rows_of_one_known_class_are_scored_with_a_warning():
-    write("train.csv", label=[-1, 1])
-    write("test.csv", label=[-1.0])
-    with pytest.warns(DatasetWarning, match="data.test_share"):
-        assert counts(draft_experiment(ROOT)) == (3, 40, 40)
+def test_test_rows_of_one_class_are_used_only_on_request():
+    write("train.csv")
+    write("test.csv", label=[0])
+    assert counts(draft_experiment(ROOT)) == (3, 32, 8)
+    assert counts(draft_experiment(ROOT, [f"data.test.file={ROOT}/test.csv"])) == (3, 40, 40)
 
 
 @pytest.mark.parametrize("settings", [[], ["data.label=y"], ["data.label=y_train"]])
@@ -306,7 +287,7 @@ def test_settings_replace_assumptions(settings, expected):
         ("train test", [], 3),
         ("train/Imgs test/Imgs", [], 3),
         ("north south", ["data.player=folder"], 2),
-        ("a/train a/test b/train b/test", [], 2),
+        ("a/train a/test b/train b/test", ["data.player=folder"], 2),
         ("a.csv b.csv", [], 2),
         ("rows.npz", [], 3),
         ("rows.parquet", [], 3),
@@ -336,21 +317,26 @@ def test_many_sites_get_a_sparse_graph():
 @pytest.mark.parametrize(
     ("names", "settings", "message"),
     [
-        ("a/notes.md", [], "found no data in my data, which holds a"),
+        ("a/notes.pdf", [], "found no data in my data, which holds a"),
         ("about.json experiment.yaml", [], "holds results, expected data"),
-        ("photos photos/small", [], "have no labels; move them"),
+        ("photos photos/small", [], "beside the folders with its other images"),
         ("cat dog/young dog/old", [], "add --label folder if the outer folders are classes"),
-        ("a/p b/q", [], "add --player folder if they are sites"),
+        ("a/p b/q", [], "or --player folder if they are sites"),
+        ("a/train a/test b/train b/test", [], "may be sites or classes"),
+        ("crack/Imgs dent/Imgs intact/Images", [], "may be sites or classes"),
+        ("train.npz holdout.npz", [], "holdout.npz names no part"),
+        ("train test labels.csv", [], "tables in labels.csv and images in"),
+        ("photos", ["data.label=folder"], "has no such folders"),
         ("cat dog", ["data.label=kind"], "folders of images have no columns"),
         ("photos", ["data.player=folder"], "arrange the files as SITE/FILE"),
-        ("cat dog dog/bark.wav", [], "recordings in dog/bark.wav, expected one kind"),
-        ("a.csv b.csv", ["data.label=ill"], "a.csv has no column 'ill', only level, label"),
+        ("cat dog dog/bark.wav", [], "bark.wav is audio, expected only image files"),
+        ("a.csv b.csv", ["data.label=ill"], "a.csv has only the columns level, label, expected 'ill'"),
         ("a.csv b.csv", ["data.player=level"], "each of the 2 files is a site already"),
         ("a.csv", ["data.drop=3"], "data.drop: Input should be a valid list"),
         ("test.csv val.csv", [], "has only test and validation parts"),
-        ("a_train.csv a_test.csv b_train.csv", [], "but none for b"),
-        ("train.csv test.csv more.csv", [], "move my data/more.csv away if it is not a site"),
-        ("a/Imgs b/Imgs test/cat", [], "the only class would be Imgs; add --label folder"),
+        ("a_train.csv a_test.csv b_train.csv", [], "but none for my data/b_train.csv"),
+        ("train.csv test.csv more.csv", [], "more.csv names no part; move it away if it is not a site"),
+        ("a/Imgs b/Imgs test/cat", [], "may be sites or classes; add --label folder"),
         ("train-00000-of-00002.csv train-00001-of-00002.csv", [], "pieces or copies of the same data"),
     ],
 )
@@ -363,8 +349,7 @@ def test_unclear_layout(names, settings, message):
 @pytest.mark.parametrize(
     ("columns", "settings", "message"),
     [
-        ({"y": [0, 1], "target": [0, 1]}, [], "add --label with one of: y (2 values), target (2 values)"),
-        ({"y": [0]}, [], "has no column or array with 2 to 100 distinct values"),
+        ({"y": [0, 1], "target": [0, 1]}, [], "add --label with one of: y, target"),
         ({"y": [0, 1], "site": [0, 1], "clinic": [0, 1]}, [], "could each name the sites"),
         ({"y": [0, 1], "site": [0]}, ["data.player=site"], "names only one site"),
     ],

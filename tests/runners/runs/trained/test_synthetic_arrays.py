@@ -1,13 +1,14 @@
 """Every output format of generated rows holds all variables."""
 
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import pytest
 
 from nashgossip.games import Space, Variable
 from nashgossip.games.data.readers.arrays.npz import load_npz
-from nashgossip.games.data.readers.media.images import load_images
+from nashgossip.games.data.readers.media.folders import load_folder
 from nashgossip.games.data.readers.texts import load_texts
 from nashgossip.games.metadata.columns import Column
 from nashgossip.runners import generate, run_experiment
@@ -92,7 +93,7 @@ def test_folder_holds_all_images_and_texts_and_the_other_variables(tmp_path, cap
     np.testing.assert_equal(np.load(out / "others.npz")["sound"], VALUES["sound"])
 
 
-@pytest.mark.parametrize(("name", "load"), [("image", load_images), ("text", load_texts)])
+@pytest.mark.parametrize(("name", "load"), [("image", partial(load_folder, "image")), ("text", load_texts)])
 def test_folder_with_other_variables_is_read_back(tmp_path, name, load):
     read = load(Synthetic({"a": rows(name, "sound", "label")}, ANIMALS).write(tmp_path / "out"))
     assert (len(read), read.classes) == (4, 2)

@@ -11,11 +11,10 @@ from PIL import Image
 from nashgossip.games import Space, Variable
 from nashgossip.games.data.dataset import renamed, values_of
 from nashgossip.games.data.preprocessing.classes import with_classes, without_label
-from nashgossip.games.data.preprocessing.encoders.encoder import Encoder, load_encoder
+from nashgossip.games.data.preprocessing.encoders.encoder import Encoder, _known_features, load_encoder
 from nashgossip.games.data.preprocessing.matching import with_same_words
 from nashgossip.games.data.readers.arrays.npz import load_npz
 from nashgossip.games.data.readers.media.folders import load_folder
-from nashgossip.games.data.readers.media.images import load_images
 from nashgossip.games.data.readers.media.paired import dataset_of_paired
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.media.variables import with_encoders
@@ -32,6 +31,7 @@ LABELS = np.repeat(["a", "b"], 6)
 @pytest.fixture(autouse=True)
 def _own_cache(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    _known_features.cache_clear()
 
 
 def png(pixels):
@@ -62,7 +62,7 @@ def loaded(container, folder):
     if container == "paths":
         pd.DataFrame({"x": paths, "label": LABELS}).to_csv(folder / "d.csv", index=False)
         return dataset_of_paired(read_cells(folder / "d.csv"), folder, "label")
-    return load_images(folder / "images") if container == "classes" else load_folder("image", folder / "images")
+    return load_folder("image", folder / "images")
 
 
 def peak_bytes(work):
@@ -74,7 +74,7 @@ def peak_bytes(work):
         tracemalloc.stop()
 
 
-@pytest.mark.parametrize("container", ["npz", "parquet", "paths", "classes", "folder"])
+@pytest.mark.parametrize("container", ["npz", "parquet", "paths", "folder"])
 def test_bytes_pass_through_preprocessing(tmp_path, container):
     data = loaded(container, tmp_path)
     wider = with_classes(data, "label", ["a", "b", "c"])
@@ -98,6 +98,17 @@ def test_bytes_and_floats_share_their_cached_features(tmp_path, capsys):
     assert "encoding x" not in capsys.readouterr().err
 
 
+@pytest.mark.parametrize("public", [False, True])
+def test_only_public_features_outlast_the_process(tmp_path, capsys, public):
+    encoders = {"x": load_encoder("patches")}
+    first = with_encoders(archive(tmp_path), encoders, public=public)
+    assert (tmp_path / "cache").exists() == public
+    capsys.readouterr()
+    _known_features.cache_clear()
+    assert with_encoders(archive(tmp_path), encoders, public=public).batch == first.batch
+    assert ("encoding x" in capsys.readouterr().err) != public
+
+
 def test_encoding_and_binarising_need_less_memory_than_the_floats(tmp_path):
     images = np.random.default_rng(1).integers(256, size=(400, 64, 64), dtype=np.uint8)
     labels = np.arange(400) % 2
@@ -113,7 +124,7 @@ def test_one_image_with_16_bits_keeps_its_precision_among_bytes(tmp_path):
     write_folder(tmp_path / "images", [*IMAGES[:5], deep, *IMAGES[6:]])
     expected = IMAGES / 255
     expected[5] = deep / 65535
-    np.testing.assert_array_equal(load_images(tmp_path / "images").batch["x"], expected)
+    np.testing.assert_array_equal(load_folder("image", tmp_path / "images").batch["x"], expected)
 
 
 def test_a_missing_path_leaves_the_other_images_as_bytes(tmp_path):

@@ -11,7 +11,7 @@ from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 from nashgossip.games.data.partition.owners import split_by_owner
 from nashgossip.games.data.partition.splits import SplitError
-from nashgossip.games.data.readers.media.images import load_images
+from nashgossip.games.data.readers.media.folders import load_folder
 from nashgossip.topology import UnknownNameError
 
 from .....tables import load_table
@@ -102,13 +102,13 @@ def test_a_folder_of_pictures_for_each_class(tmp_path: Path) -> None:
     for name, value in (("cats", 255), ("dogs", 51)):
         (tmp_path / name).mkdir()
         Image.new("RGB", (4, 6), (value,) * 3).save(tmp_path / name / "one.png")
-    found = load_images(tmp_path)
+    found = load_folder("image", tmp_path)
     assert found.batch["x"][:, 0, 0].tolist() == pytest.approx([1.0, 0.2])
     assert found.batch["x"].shape == (2, 6, 4)
-    assert load_images(tmp_path, size=3, binarize=0.5).batch["x"][:, 0, 0].tolist() == [1, 0]
+    assert load_folder("image", tmp_path, size=3, binarize=0.5).batch["x"][:, 0, 0].tolist() == [1, 0]
     (tmp_path / "dogs" / "two.png").write_text("no picture")
     with pytest.raises(DatasetCorrupt, match=r"two.png is not a readable image"):
-        load_images(tmp_path)
+        load_folder("image", tmp_path)
 
 
 @pytest.mark.parametrize("suffix", ["jsonl", "parquet", "xlsx"])

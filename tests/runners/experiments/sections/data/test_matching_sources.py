@@ -12,7 +12,6 @@ from PIL import Image
 
 from nashgossip import run_experiment
 from nashgossip.games import Dataset, load_dataset
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import classify
 from nashgossip.runners.experiments.files.data_objects import with_data_objects
 from nashgossip.runners.experiments.files.loading import experiment_of
@@ -26,7 +25,6 @@ from nashgossip.runners.experiments.sections.data.loading import (
 )
 from nashgossip.topology import trust
 
-pytestmark = pytest.mark.filterwarnings("error::nashgossip.games.data.errors.DatasetWarning")
 
 LABELS = np.repeat([0, 1, 2], 10)
 PIXELS = (80 * LABELS[:, None, None] + np.random.default_rng(0).integers(2, 60, (30, 4, 4))).astype(np.uint8)
@@ -225,8 +223,8 @@ def test_classes_that_must_not_be_renumbered_are_a_finding():
     assert "different numbers" in finding(two_sets(TREES, ["ash", "oak"]), **BUDGET)
 
 
-def test_an_unknown_class_of_the_test_rows_gives_a_warning():
-    with pytest.warns(DatasetWarning, match=r"data\.test number their classes differently: \(1 elm\), \(1 oak\)"):
+def test_an_unknown_class_of_the_test_rows_is_refused():
+    with pytest.raises(ValueError, match="elm.*oak|oak.*elm"):
         plan({"source": Trees(["ash", "elm"]), "test": Trees(["ash", "oak"])})
 
 
@@ -241,7 +239,7 @@ def test_class_names_are_found_inside_the_wrappers_of_torch():
     data = pytest.importorskip("torch.utils.data")
     tests = data.Subset(Trees(["ash", "oak"]), [1])
     assert evaluation_set({"source": data.ConcatDataset([Trees(), Trees()]), "test": tests}).labels.tolist() == [3]
-    with pytest.warns(DatasetWarning, match="the parts of a ConcatDataset number their classes differently"):
+    with pytest.raises(ValueError, match="the parts of a ConcatDataset number their classes differently"):
         load_dataset(data.ConcatDataset([Trees(), tests]))
 
 
@@ -262,34 +260,32 @@ def fill(root, source, folders):
 def test_only_the_training_part_of_a_folder_is_read(tmp_path, source, train, test):
     entry = fill(tmp_path, source, [f"{train}/ash", f"{train}/elm", f"{test}/ash", f"{test}/elm"])
     for data in (entry, {"players": {"default": entry}}):
-        with pytest.warns(DatasetWarning, match=rf"so only .*{train} is read; .* data\.test={{file: .*{test}}}"):
-            [dataset] = private_sets(data)
+        [dataset] = private_sets(data)
+        assert f"only {tmp_path / train} is read" in " ".join(dataset.notes)
         assert (len(dataset), dataset.columns[0].words) == (2, ("ash", "elm"))
     advised = {"source": source, "file": str(tmp_path / train), "test": {"file": str(tmp_path / test)}}
     assert evaluation_set({"players": {"default": advised}}).labels.tolist() == [0, 1]
 
 
 @pytest.mark.parametrize("source", ["images", "audio", "text"])
-def test_parts_without_classes_are_read_as_classes_with_a_warning(tmp_path, source):
-    entry = fill(tmp_path, source, ["train", "test"])
-    with pytest.warns(DatasetWarning, match="are all read, like folders of classes"):
-        [dataset] = private_sets({"players": {"default": entry}})
-    assert dataset.columns[0].words == ("test", "train")
+def test_parts_without_classes_are_not_read_as_classes(tmp_path, source):
+    [dataset] = private_sets({"players": {"default": fill(tmp_path, source, ["train", "test"])}})
+    assert (len(dataset), dataset.label) == (1, None)
 
 
 @pytest.mark.parametrize("source", ["images", "audio", "text"])
 def test_a_class_may_be_called_train(tmp_path, source):
     assert load_data(plan(fill(tmp_path, source, ["bus", "train"]))).classes == 2
-    with pytest.warns(DatasetWarning, match="the subfolders train, test of .* are all read"):
-        assert load_data(plan(fill(tmp_path, source, ["test"]))).classes == 3
+    with pytest.raises(ValueError, match="some are named like the parts of a data set"):
+        load_data(plan(fill(tmp_path, source, ["test"])))
 
 
 @pytest.mark.slow
-def test_a_table_of_paths_gives_a_warning_whose_advice_works():
+def test_a_table_of_paths_is_refused_with_advice_that_works():
     data = {"source": "table", "file": "paths.csv", "label": "label"}
     for tables in (data, data | {"players": {"0": {"file": "./paths.csv"}}}):
-        with pytest.warns(DatasetWarning, match=r"names image files, .* set data\.encoders={'x': null}"):
-            private_sets(tables)
+        with pytest.raises(ValueError, match=r"names image files, .*data\.encoders"):
+            run_experiment(plan(tables), out="refused")
     assert load_data(plan(data | {"drop": ["x"]})).batch.space.names == ("label",)
     public = {"options": {"faithful": True}}  # A class has too few rows to be protected.
     run = run_experiment(plan(data | {"encoders": {"x": None}, "test_share": 0.2}, model=public), out="run")

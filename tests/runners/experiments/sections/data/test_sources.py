@@ -209,7 +209,7 @@ def test_features_are_cached_by_content_and_encoder(capsys):
         return sum(CALLS)
 
     assert [encoded(), encoded(), encoded(power=2)] == [48, 0, 48]
-    assert "encoding image: 24 of 24" in capsys.readouterr().err
+    assert "encoding image: 24 values" in capsys.readouterr().err
     picture("images/low/0.png", "low", np.random.default_rng(1))
     assert encoded() == 1
 

@@ -18,13 +18,12 @@ from ..variables.variable import Variable, is_numeric_scalar
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_option
 from .origin import Origin
-from .preprocessing.columns.columns import Table, alike
+from .preprocessing.columns.columns import Table, alike, distinct
 from .preprocessing.columns.conversion import Conversion
 from .preprocessing.columns.frames import table_of
 from .preprocessing.columns.gap_variables import lacking_cells
 from .preprocessing.columns.selection import select_columns
-from .preprocessing.columns.stored_types import with_types
-from .readers.tables.column_names import distinct
+from .preprocessing.columns.typed_tables import with_types
 from .readers.tables.hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
 from .values import Values, batch_with_gaps
 

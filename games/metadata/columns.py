@@ -15,7 +15,7 @@ from .dates import date_text, is_in_utc
 
 _EXACT_DIGITS = 15  # float64 represents every whole number of this length
 _LARGEST_LOGARITHM = 700.0  # keeps exp() within the range of float64
-_OPTIONAL = ("dtype", "constant", "capitals", "source_dtype")  # stored only if they are set
+_OPTIONAL = ("dtype", "constant", "capitals", "source_dtype", "placeholder")  # stored only if they are set
 
 
 @dataclass(frozen=True)
@@ -46,7 +46,8 @@ class Column:
         constant: the value of a constant numeric column, as text; empty if the column has several values.
         capitals: whether the names of months are written in capital letters.
         source_dtype: the pandas data type of the column in a frame or a Parquet file. It affects no variable;
-            see `source_types`.
+            see `stored_types`.
+        placeholder: the number that stands for a missing value in the table, such as -999; None if there is none.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
     >>> fever.cells([0.0, 1.23, 2.0], missing=[False, False, True])
@@ -77,6 +78,7 @@ class Column:
     constant: str = ""
     capitals: bool = False
     source_dtype: str = field(default="", kw_only=True, repr=False, compare=False)
+    placeholder: float | None = field(default=None, kw_only=True, repr=False)
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Converts values of a numeric variable to the table's scale, bounds and decimal places, `[n]`."""

@@ -24,19 +24,13 @@ _RARE = 5
 
 _HEADER = """\
 # This draft was derived from private rows and must be reviewed: privacy.epsilon does not cover it.
-# Replace categories, bounds and decimals by what is known without the rows, such as a code book or a plausible range.
+# Replace categories, {}.
 # Set gaps by whether a cell may be empty. Then delete the line `draft: true`, and name this file in data.schema.
 draft: true
 columns:
 """
-
-_HEADER_WITHOUT_BOUNDS = """\
-# This draft was derived from private rows and must be reviewed: privacy.epsilon does not cover it.
-# Replace categories, decimals and formats by what is known without the rows, such as a code book. Bounds are optional.
-# Set gaps by whether a cell may be empty. Then delete the line `draft: true`, and name this file in data.schema.
-draft: true
-columns:
-"""
+_WITH_BOUNDS = "bounds and decimals by what is known without the rows, such as a code book or a plausible range"
+_WITHOUT_BOUNDS = "decimals and formats by what is known without the rows, such as a code book. Bounds are optional"
 
 _RULES = """\
 # Rules that are known without the rows cost no budget, and generated rows keep them. They look like this:
@@ -71,7 +65,9 @@ def draft_schema(view: DataView) -> str:
             )
         if column.kind not in ("player", "dropped"):
             lines += _column_lines(column, view.datasets, bounded=bounded)
-    return _HEADER + "\n".join([*lines, _RULES]) if bounded else _HEADER_WITHOUT_BOUNDS + "\n".join(lines)
+    if bounded:
+        return _HEADER.format(_WITH_BOUNDS) + "\n".join([*lines, _RULES])
+    return _HEADER.format(_WITHOUT_BOUNDS) + "\n".join(lines)
 
 
 def draft_for_review(data: PreparedData) -> SchemaDraft | None:
@@ -97,7 +93,7 @@ def draft_for_review(data: PreparedData) -> SchemaDraft | None:
     lines = [line for name, entry in declared.items() for line in _entry_lines(name, entry)]
     for column in columns.values():
         lines += _column_lines(column, datasets, bounded=False)
-    text = _HEADER_WITHOUT_BOUNDS + "\n".join(lines) + "\n"
+    text = _HEADER.format(_WITHOUT_BOUNDS) + "\n".join(lines) + "\n"
     if rules := list(dict.fromkeys(rule for schema in schemas for rule in schema.get("rules") or ())):
         text += dump_yaml({"rules": rules}, default_flow_style=False, width=120)
     return SchemaDraft(text)
@@ -107,7 +103,7 @@ def _column_lines(column: Column, datasets: Sequence[Dataset], *, bounded: bool)
     if column.variable is None:
         return [_comment(column.note), *_entry_lines(column.name, {"kind": "identifier"})]
     having = [dataset for dataset in datasets if column.variable in dataset.batch.space]
-    values = np.concatenate([_present(dataset, column.variable) for dataset in having])
+    values = np.concatenate([one.batch[column.variable][one._having(column.variable)] for one in having])
     entry = _entry(column, values, bounded=bounded)
     if column.gaps or len(values) < sum(map(len, having)):
         entry["gaps"] = True
@@ -127,38 +123,30 @@ def _comment(text: str) -> str:
     return f"  # {yaml.reader.Reader.NON_PRINTABLE.sub('', ' '.join(text.split()))}"
 
 
-def _present(dataset: Dataset, name: str) -> Any:
-    return dataset.batch[name][dataset._having(name)]
-
-
 def _entry(column: Column, values: Any, *, bounded: bool) -> dict[str, Any]:
     if column.kind == "categorical":
         return {"kind": "categorical", "categories": list(column.words)}
     if column.kind == "binary":
         return {"kind": "binary"}
-    if not bounded:
-        return _entry_without_bounds(column)
-    numbers = column.numbers(values)
+    kind = "date" if column.date else "log" if column.offset is not None else column.kind
+    entry: dict[str, Any] = {"kind": kind}
+    if bounded:
+        entry["bounds"] = _bounds(column, column.numbers(values))
+    if kind in ("log", "real") and column.decimals is not None:
+        entry["decimals"] = column.decimals
+    if column.date or column.pattern != "{}":
+        entry["format"] = column.date or column.pattern
+    return entry
+
+
+def _bounds(column: Column, numbers: Any) -> list[Any]:
     low, high = float(numbers.min()), float(numbers.max())
-    if column.date is not None:
-        first, last = ((EPOCH + timedelta(days=days)).year for days in (low, high))
-        dated = "%y" in column.date.lower()
-        bounds = [f"{first:04}-01-01", f"{last:04}-12-31 23:59:59"] if dated else ["00:00", "23:59:59"]
-        return {"kind": "date", "bounds": bounds, "format": column.date}
-    kind = "log" if column.offset is not None else column.kind
-    entry: dict[str, Any] = {"kind": kind, "bounds": _rounded_outwards(low, high, column.decimals or 0)}
-    if kind != "count":
-        entry["decimals"] = column.decimals
-    return entry | ({} if column.pattern == "{}" else {"format": column.pattern})
-
-
-def _entry_without_bounds(column: Column) -> dict[str, Any]:
-    if column.date is not None:
-        return {"kind": "date", "format": column.date}
-    entry: dict[str, Any] = {"kind": column.kind}
-    if column.kind == "real" and column.decimals is not None:
-        entry["decimals"] = column.decimals
-    return entry | ({} if column.pattern == "{}" else {"format": column.pattern})
+    if column.date is None:
+        return _rounded_outwards(low, high, column.decimals or 0)
+    if "%y" not in column.date.lower():
+        return ["00:00", "23:59:59"]
+    first, last = ((EPOCH + timedelta(days=days)).year for days in (low, high))
+    return [f"{first:04}-01-01", f"{last:04}-12-31 23:59:59"]
 
 
 def _rounded_outwards(low: float, high: float, decimals: int) -> list[float]:

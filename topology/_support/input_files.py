@@ -28,16 +28,9 @@ MOST_VALUES = 1_000_000
 
 _CHUNK = 1 << 22
 
-_ENCODINGS = {
-    rb"": ("cp1252", "cp1250", "cp1254"),
-    rb"[\x80-\x9f]": ("mac-roman",),
-    rb"(?<![^ ])[\x80-\xff]{2}(?![a-z])": (
-        *("cp1251", "cp1253", "cp1255", "cp1256", "cp874"),
-        *("cp932", "euc-jp", "gb18030", "cp949", "big5"),
-    ),
-}
-"""The encodings in which programs save text other than Unicode, by a pattern that words in them contain."""
-
+_LATIN_ENCODINGS = ("cp1252", "cp1250", "cp1254", "mac-roman")
+_OTHER_ENCODINGS = ("cp1251", "cp1253", "cp1255", "cp1256", "cp874", "cp932", "euc-jp", "gb18030", "cp949", "big5")
+_WORD_OF_OTHER_SCRIPT = re.compile(rb"(?<![^ ])[\x80-\xff]{2}(?![A-Za-z]{2}|[a-z])")
 _WORD_BEYOND_ASCII = re.compile(rb"(?<![A-Za-z])(?=[@-\xff]{2})[A-Za-z]*+[\x80-\xff][@-\xff]*")
 
 
@@ -134,11 +127,11 @@ def read_input(file: InputFile, most_bytes: int = MOST_BYTES) -> bytes:
         return file.content()
     chunks = []
     try:
-        size = 0
+        size = file.stat().st_size
         with gzip.open(file) if file.suffix.lower() == ".gz" else file.open("rb") as stream:
             while size <= most_bytes and (chunk := stream.read(_CHUNK)):
                 chunks.append(chunk)
-                size += len(chunk)
+                size = max(size, sum(map(len, chunks)))
     except (gzip.BadGzipFile, EOFError, zlib.error) as reason:
         raise InputError(f"{file} is not a whole gzip file, expected one by its name: {reason}") from None
     except (OSError, ValueError) as reason:  # A name with NUL is a ValueError.
@@ -164,11 +157,14 @@ def encoding_of(data: bytes, name: str = "the file") -> str:
         return "utf-8-sig"
     import chardet
 
-    candidates = None
+    candidates: tuple[str, ...] | None = None
     if b"\0" not in start:
         # The digits and the English names of a table would outweigh the few words that reveal its encoding.
         start = b" ".join(word[0] for word in islice(_WORD_BEYOND_ASCII.finditer(data), 5000))
-        candidates = [one for pattern, group in _ENCODINGS.items() if re.search(pattern, start) for one in group]
+        candidates = _LATIN_ENCODINGS + _OTHER_ENCODINGS
+        if not _WORD_OF_OTHER_SCRIPT.search(start):
+            candidates = _LATIN_ENCODINGS
+            start = start.decode("latin-1").lower().encode("latin-1")  # chardet knows few words in capitals.
     result = chardet.detect(start, include_encodings=candidates, compat_names=False, empty_input_encoding="cp1252")
     found = result["encoding"]
     if found is None:

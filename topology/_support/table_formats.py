@@ -127,10 +127,10 @@ def json_frame(name: str, text: str, suffix: str) -> tuple[Any, NDArray[np.int64
     text = _ESCAPES.sub(lambda match: "\ufffd" if match[1] else match[0], text)
     lines = None
     if text.lstrip().startswith("[") or (suffix == ".json" and not re.match(r"\s*\{.*\}\s*\n\{", text)):
-        records = _records(parse_json(text))
+        records = _records(_json_value(name, text))
     else:
         numbered = {number: line for number, line in enumerate(text.split("\n"), 1) if line.strip()}
-        records = [_json_line(name, *one) for one in numbered.items()]
+        records = [_json_value(f"line {number} of {name}", line) for number, line in numbered.items()]
         lines = np.array(list(numbered), np.int64)
     for number, record in enumerate(records, 1):
         if not isinstance(record, dict):
@@ -171,11 +171,11 @@ def _joins_rows(row: Sequence[str], separator: str, *, is_spaced: bool) -> bool:
     return not is_prose and all(line.count(separator) == len(row) - 1 for line in lines if line)
 
 
-def _json_line(name: str, number: int, line: str) -> Any:
+def _json_value(place: str, text: str) -> Any:
     try:
-        return parse_json(line)
+        return parse_json(text)
     except ValueError as error:
-        raise InputError(f"line {number} of {name} is not valid JSON: {error}") from None
+        raise InputError(f"{place} is not valid JSON: {error}") from None
 
 
 def _records(content: Any) -> list[Any]:

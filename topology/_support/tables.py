@@ -201,7 +201,8 @@ def _cells_of_rows(
         width = max([width, *(len(row) for _, row in start)])
     least = 0 if ragged else _extent(names) or width
 
-    body = (row for row in chain(start, rows) if row[0] >= first_line)
+    repeated = dict(start)[first_line - 1] if is_named else None  # Joined files have their header several times.
+    body = (row for row in chain(start, rows) if row[0] >= first_line and row[1] != repeated)
     frame, lines = _frame(_aligned(name, body, names, least, width), width, are_texts=separator is not None)
     is_kept = frame.notna().any(axis=1).to_numpy()
     if keep_empty:

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from ....games import Batch, Space
-from ....games.data.preprocessing.columns.source_types import categories_of, source_cells, with_number_type
+from ....games.data.preprocessing.columns.stored_types import categories_of, source_cells, with_number_type
 from ....games.metadata.columns import Column, column_of, has_plain_numbers
 from ....games.metadata.grid import PRESENT
 from ....topology._support.phrases import abridged

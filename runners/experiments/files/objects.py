@@ -20,9 +20,9 @@ import networkx as nx
 import numpy as np
 
 from ....games.data.coding import ColumnOrders
+from ....games.data.preprocessing.columns.typed_tables import with_array_columns
 from ....games.data.python_data import frame_of, has_columns, has_rows, person_levels, table_of_parts, with_levels
 from ....games.data.readers.arrays.npz import COLUMN_ORDERS
-from ....games.data.readers.tables.array_columns import with_array_columns
 from ....topology import write_graph
 from ....topology._support.extras import is_instance
 from ....topology._support.input_files import Given

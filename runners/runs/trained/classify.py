@@ -20,7 +20,7 @@ from ....agents.models.seeding import seeded_globals
 from ....games import Batch, Dataset, Space, Variable
 from ....games.data.coding import Scale
 from ....games.data.new_rows import NewRows, Rows
-from ....games.data.preprocessing.columns.source_types import categories_of, source_cells
+from ....games.data.preprocessing.columns.stored_types import categories_of, source_cells
 from ....games.data.preprocessing.encoders.encoder import load_encoder
 from ....games.data.preprocessing.imputation import (
     with_medians,

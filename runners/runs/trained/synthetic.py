@@ -18,8 +18,7 @@ from numpy.typing import NDArray
 from ....games import Batch, Space, Variable
 from ....games.data.preprocessing.classes import is_number
 from ....games.data.preprocessing.columns.frames import table_of
-from ....games.data.preprocessing.columns.source_types import source_frame
-from ....games.data.preprocessing.columns.stored_types import typed_frame
+from ....games.data.preprocessing.columns.stored_types import source_frame, typed_frame
 from ....games.data.sets.words import Alphabet
 from ....games.metadata.columns import Column, column_of
 from ....games.metadata.texts import readable_texts

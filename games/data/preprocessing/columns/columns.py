@@ -18,11 +18,13 @@ from .....topology._support.notes import Note
 from .....topology._support.phrases import counted
 from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column
-from ...errors import numbered
+from ...errors import DatasetOptionError, numbered
 from .number_cells import PLAIN_NUMBER, decimals_of
 
 OTHER = "other"
 """The category that stands for those that are too rare to be chosen within a privacy budget."""
+
+_MOST_COLUMNS = 5000
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,11 +39,11 @@ class Table:
         units: the unit of each column by name, if a line below the header gives units.
         codes: the columns that look numeric but are stored as text or as categories in a typed source.
         types: the data type of each column by name, if the source is a typed file or a pandas frame; see
-            `stored_types`.
+            `typed_tables`.
         index: the columns that contain the index of a pandas frame.
         source_dtypes: the `Column.source_dtype` of each column by name, if it is known.
         sheet: the name of the sheet, if the file is a workbook.
-        arrays: further variables with several values in each row, `[n, *shape]` each; see `array_columns`.
+        arrays: further variables with several values in each row, `[n, *shape]` each; see `with_array_columns`.
     """
 
     name: str
@@ -76,6 +78,31 @@ class Table:
     def place(self, row: int) -> str:
         """Returns the location of a row for error messages, such as `line 7 of patients.csv`."""
         return f"row {row + 1} of {self.name}" if self.lines is None else f"line {self.lines[row]} of {self.name}"
+
+
+def distinct(names: Sequence[str]) -> list[str]:
+    """Makes column names unique by appending a number to repeated ones.
+
+    >>> distinct(["level", "level", "ill"])
+    ['level', 'level.1', 'ill']
+    """
+    unique: dict[str, None] = {}
+    given = set(names)
+    for name in names:
+        if name in unique:
+            candidates = (f"{name}.{k}" for k in range(1, len(names) + 1))
+            name = next(other for other in candidates if other not in given and other not in unique)
+        unique[name] = None
+    return list(unique)
+
+
+def require_few_columns(table: str, count: int, dropped: int = 0) -> None:
+    """Raises `DatasetOptionError` if a table has more than 5,000 columns beside those that are dropped."""
+    if count - dropped > _MOST_COLUMNS:
+        raise DatasetOptionError(
+            f"{table} has {count:,} columns, expected at most {_MOST_COLUMNS:,}; name those to keep in the option "
+            "columns, or put them into one array of an .npz file"
+        )
 
 
 # --- categorical columns ----------------------------------------------------------------------------------------------

@@ -6,10 +6,10 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.notes import Note
+from .....topology._support.notes import Note, Remedy
 from ....metadata.columns import Column, with_units
 from ....variables.variable import FEWEST_ROWS
-from ...errors import DatasetCorrupt, EmptyLabel, require_few_classes, warn_misread
+from ...errors import DatasetCorrupt, EmptyLabel, abridged, require_few_classes
 from ...readers.strings import array_of_cells
 from ...values import Values
 from ..schemas.rule_check import add_rules
@@ -17,10 +17,10 @@ from .columns import Table, key_of, left_out, words_of
 from .encoding import as_declared, with_constant
 from .gap_variables import gap_variable
 from .identifiers import MOST_CATEGORIES, how_to_keep, is_saved_index
-from .inference import UndeclaredColumn
+from .inference import UNUSUAL, UndeclaredColumn
 from .number_reader import Conventions, NumberReader, conventions_of
 from .selection import Selection
-from .stored_types import typed_column
+from .typed_tables import has_lists, typed_column
 
 _REQUESTED = Note("requested", kind="not selected")
 """The description of a column that the option `columns` or `drop` excludes."""
@@ -66,24 +66,26 @@ class Conversion:
         declared = self._selection.declared
         self._require_few_classes()
         self._require_some_target()
-        self._warn_of_filled_labels()
-        omitted = self._omitted_columns()
+        self._require_labels()
+        self._require_plain_cells()
         readers = {
             name: NumberReader(cells, self._table.place, decimal, detailed_kinds=self._detailed_kinds)
             for name, cells in self._cells.items()
-            if name not in declared and name not in omitted
+            if name not in declared and not self._is_index(name)
         }
         self.conventions = conventions_of(readers.values(), day_first)
         for name in self._cells:
             if name in declared:
                 self._add_declared(name, decimal)
-            elif name in omitted:
-                self._add(omitted[name], None)
-            else:
+            elif name in readers:
                 self._add_inferred(name, readers[name], self.conventions)
+            else:
+                keep = how_to_keep(name, "real" if self._cells[name].dtype.kind in "iuf" else "categorical")
+                self._add(left_out(name, "identifier", "it is the index of a pandas frame", keep), None)
         if not self.variables:
-            why = "; ".join(self._column_notes) or "it has only the player column"
-            raise DatasetCorrupt(f"{self._table.name} has no column to learn from: {why}")
+            reasons = [part for note in self._column_notes for part in ("; ", note)][1:]
+            why = Note(*reasons) or "it has only the player column"
+            raise DatasetCorrupt(Note(f"{self._table.name} has no column to learn from: ", why))
         if self._selection.schema.clauses:
             self._schema_notes += add_rules(self.variables, self._selection.schema, self._table)
 
@@ -124,45 +126,41 @@ class Conversion:
         if target not in self._cells or self._cells[target].isna().all():
             raise EmptyLabel.of(self._table.name, target)
 
-    def _warn_of_filled_labels(self) -> None:
-        """Warns if unlabelled rows get the first class, which is the default of a schema."""
+    def _require_labels(self) -> None:
+        """Refuses unlabelled rows that would get the first class, which is the default of a schema.
+
+        A few are filled like any bad cell, so that a single private row does not decide whether the run starts.
+        """
         label = self._selection.label
         if label is None or label not in self._selection.declared:
             return
         declared = self._selection.declared[label]
-        if declared.fill == 0 and self._cells[label].isna().any():
-            warn_misread(
-                f"the empty cells of the label {label!r} are read as {declared.column.words[0]!r}; if these rows have "
-                "no label, declare `gaps: true` for it in the schema"
+        if declared.has_default_fill and self._cells[label].isna().sum() > UNUSUAL:
+            raise DatasetCorrupt(
+                f"the label {label!r} has empty cells, which would become the class {declared.column.words[0]!r}; "
+                "declare `gaps: true` for it in the schema if these rows have no label, or else their class as `fill`"
             )
 
-    def _omitted_columns(self) -> dict[str, Column]:
-        """Returns the metadata of nested columns and saved indices, unless the user has named them."""
+    def _require_plain_cells(self) -> None:
         named = self._selection.asked.union(self._selection.declared)
-        candidates = [name for name in self._cells if name not in named]
-        omitted = {}
-        for name in filter(self._is_nested, candidates):
-            reason = "it holds lists or objects; images need data.source=images, and arrays npz"
-            omitted[name] = left_out(name, "dropped", reason)
-        if omitted and len(omitted) == len(self._cells):
+        nested = [name for name, cells in self._cells.items() if name not in named and has_lists(cells)]
+        if nested and len(nested) == len(self._cells):
             raise DatasetCorrupt(
                 f"{self._table.name} is nested: its cells hold lists or objects, as in LEAF files, expected one value "
                 "in each; save the rows of all users with numpy.savez('data.npz', x=x, y=y, owner=owner), and set "
                 "data.source=npz and data.player=owner"
             )
-        for name in filter(self._is_index, candidates):
-            kind = "real" if self._table.frame[name].dtype.kind in "iuf" else "categorical"
-            omitted[name] = left_out(name, "identifier", "it is the index of a pandas frame", how_to_keep(name, kind))
-        return omitted
-
-    def _is_nested(self, name: str) -> bool:
-        cells = self._cells[name]
-        if cells.dtype != object:
-            return False
-        return any(isinstance(cell, list | dict | np.ndarray) for cell in cells)
+        if nested:
+            raise DatasetCorrupt(
+                Note(
+                    f"{self._table.name} holds lists or objects in {abridged(list(map(repr, nested)), 6)}, expected "
+                    "one value in each cell; images need data.source=images, and arrays npz; or else add ",
+                    Remedy("data.drop", nested),
+                )
+            )
 
     def _is_index(self, name: str) -> bool:
-        if not self._detailed_kinds:
+        if not self._detailed_kinds or name in self._selection.asked:
             return False
         return name in self._table.index or is_saved_index(name, self._cells[name])
 

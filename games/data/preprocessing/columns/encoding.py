@@ -82,6 +82,7 @@ def as_numbers(
         date=numbers.date,
         pattern=numbers.pattern,
         capitals=numbers.capitals,
+        placeholder=numbers.placeholder,
     )
     values = numbers.values
     missing = np.isnan(values)

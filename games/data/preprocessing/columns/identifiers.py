@@ -8,7 +8,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .....topology._support.notes import Note, Remedy
-from ...free_texts import is_texts
 from .columns import Words, words_of
 
 MOST_CATEGORIES = 1000
@@ -153,14 +152,9 @@ def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int
 def why_texts_identify(name: str, words: Words) -> str:
     """Returns the reason why a text column is an identifier, or an empty string if it is data."""
     filled, different = int((words.rows >= 0).sum()), len(words.words)
-    are_names = _nearly_all([_is_name(word) for word in words.words])
     keep = how_to_keep(name)
-    if is_texts(list(words.words)) and not are_names:
-        keep = Note("; give it an encoder, or select it alone with ", Remedy("data.columns", [name]))
-    elif different > MOST_CATEGORIES:
-        keep = f"; to keep it, merge them into {MOST_CATEGORIES:,} or fewer"
     if different > MOST_CATEGORIES:
-        return Note(f"it has {different:,} different texts", keep)
+        return f"it has {different:,} different texts; to keep it, merge them into {MOST_CATEGORIES:,} or fewer"
     if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
         return Note(f"its {different:,} texts nearly all differ", keep)
     if _nearly_all([_CONTACT.fullmatch(word) for word in words.words]):
@@ -169,7 +163,7 @@ def why_texts_identify(name: str, words: Words) -> str:
     named_so = _PERHAPS_PEOPLE.fullmatch(title) is not None and different > 2
     things = _ABOUT_THINGS.search(title) and not _ENDS_IN_PERSON.fullmatch(title)
     if named_so or (different > _FEW and filled <= _ROWS_OF_ONE * different and not things):
-        if are_names:
+        if _nearly_all([_is_name(word) for word in words.words]):
             return Note(f"its {different:,} texts look like names of people", keep)
         if _are_serial(words.words) or _nearly_all([_HASH.fullmatch(word) for word in words.words]):
             return Note(f"its {different:,} texts look like codes of people", keep)

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from dataclasses import dataclass, replace
+from statistics import mode
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -9,6 +10,7 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import Column
 from ...errors import DatasetCorrupt
+from ...free_texts import unused_texts
 from ...values import Values
 from .columns import Table, Words, left_out, word_of, words_of
 from .dates import coarsest_form, compact_dates
@@ -20,8 +22,11 @@ from .number_reader import Conventions, NumberReader, Numbers
 FEW_INTEGERS = 10
 """The largest number of distinct integers for which a column is read as categorical."""
 
-_UNUSUAL = 4
+UNUSUAL = 4
 """The largest number of cells that a robust inference disregards."""
+
+_PLACEHOLDERS = [1 - 10**digits for digits in range(2, 10)]
+"""The numbers with which surveys and instruments mark missing values."""
 
 _STEADY = 2.0
 """An integer column is inferred to hold counts only if its variance and its mean differ by at most this factor.
@@ -43,7 +48,7 @@ class UndeclaredColumn:
         kind: the kind that the user specified; None to infer it.
         asked: whether the user named the column, in which case it is never omitted as an identifier.
         standardise: whether real values are standardised.
-        robust: whether up to `_UNUSUAL` numbers must not change the kind or the decimal places.
+        robust: whether up to `UNUSUAL` numbers must not change the kind or the decimal places.
     """
 
     table: Table
@@ -71,8 +76,10 @@ class UndeclaredColumn:
             numbers = self._with_date_format(numbers)
         if np.isinf(numbers.present).any():
             raise DatasetCorrupt(f"column {self.name!r} of {self.table.name} holds an infinite number")
-        if self.kind is None and not numbers.date and numbers.are_whole:
-            return self._from_integers(numbers)
+        if self.kind is None and not numbers.date:
+            numbers = _without_placeholder(numbers, unusual=UNUSUAL if self.robust else 0)
+            if numbers.are_whole:
+                return self._from_integers(numbers)
         return as_numbers(self.table, self.name, self.kind or "real", numbers, standardise=self.standardise)
 
     def _numbers(self, conventions: Conventions) -> Numbers | None:
@@ -119,7 +126,7 @@ class UndeclaredColumn:
         different, counts = np.unique(numbers.present, return_counts=True)
         if why := self._why_integers_identify(numbers, len(different)):
             return self._as_identifier(why)
-        unusual = _UNUSUAL if self.robust and len(numbers.present) > FEW_INTEGERS * _UNUSUAL else 0
+        unusual = UNUSUAL if self.robust and len(numbers.present) > FEW_INTEGERS * UNUSUAL else 0
         if np.sort(counts)[:-FEW_INTEGERS].sum() > unusual:
             has_unit = numbers.unit or self.name in self.table.units
             usual = np.sort(numbers.present)[unusual : len(numbers.present) - unusual]
@@ -147,7 +154,7 @@ class UndeclaredColumn:
         if not words.words:
             return left_out(self.name, "empty", "it is empty"), None
         if not self.asked and (why := why_texts_identify(self.name, words)):
-            return self._as_identifier(why)
+            return self._as_identifier(unused_texts(self.name, words.words) or why)
         return as_words(self.table, self.name, words, {})
 
     def _as_identifier(self, why: str) -> Inferred:
@@ -155,13 +162,27 @@ class UndeclaredColumn:
 
 
 def _with_usual_decimals(numbers: Numbers) -> Numbers:
-    """Rounds to the fewest decimal places that change at most `_UNUSUAL` numbers. Times can only become whole days."""
+    """Rounds to the fewest decimal places that change at most `UNUSUAL` numbers. Times can only become whole days."""
     for decimals in range(1 if numbers.date else numbers.decimals):
         rounded = np.floor(numbers.values) if numbers.date else numbers.values.round(decimals)
         changed = np.count_nonzero(~np.isclose(rounded, numbers.values, rtol=1e-14, atol=0.0, equal_nan=True))
-        if changed <= _UNUSUAL < len(numbers.present) / 2:
+        if changed <= UNUSUAL < len(numbers.present) / 2:
             return replace(numbers, values=rounded, decimals=decimals)
     return numbers
+
+
+def _without_placeholder(numbers: Numbers, *, unusual: int) -> Numbers:
+    """Reads -99, -999 and so on as missing, if all but `unusual` other numbers are above a tenth of it."""
+    codes = numbers.present[np.isin(numbers.present, _PLACEHOLDERS)]
+    if not len(codes):
+        return numbers
+    code = float(mode(codes))
+    others = numbers.present[numbers.present != code]
+    if np.count_nonzero(others <= code / 10) > unusual or len(np.unique(others)) <= FEW_INTEGERS:
+        return numbers
+    is_code = numbers.values == code
+    strange = {**numbers.strange, word_of(code): int(is_code.sum())}
+    return replace(numbers, values=np.where(is_code, np.nan, numbers.values), strange=strange, placeholder=code)
 
 
 def _resembles_poisson(integers: NDArray[np.float64]) -> bool:

@@ -7,21 +7,17 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from .....topology._support.tables import MISSING_MARKS
+
 BOUND_SIGNS = tuple("<>≤≥~")
 
 PLAIN_NUMBER = r"^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$"
-_NO_NUMBERS = {
-    *("?", "??", "-", "--", "---", "–", "—", ".", "..", "...", "*", "**", "/", "\\n", "error"),
-    *("n/a", "na", "n.a.", "n.a", "#n/a", "#na", "nan", "<na>", "none", "null", "nil", "nul", "(null)"),
-    *("missing", "unknown", "nd", "n.d.", "k.a.", "inf", "-inf", "infinity", "-infinity"),
-    *("#div/0!", "#value!", "#ref!", "#name?", "#num!", "#null!"),
-}
-"""The texts that mark a missing number, in lower case."""
 
 _MONEY = r"[€$£¥₹₽₩₺₴₪]|US\$|EUR|USD|GBP|CHF|JPY|CNY|INR|AUD|CAD|SEK|NOK|DKK|PLN|CZK|BRL|Fr\.|kr\.?|R\$"
 _SPELLED = re.compile(
     rf"(?P<open>\()?(?P<before>(?:{_MONEY})\ ?)?(?P<sign>[-+])?\ ?(?P<money>(?:{_MONEY})\ ?)?"
     r"(?P<number>\d[\d., '_]*\d|\d|[.,]\d+)(?P<exponent>[eE][-+]?\d+)?"
+    r"(?!\ [A-Z][a-z]+\ [A-Z]|.*,\ \D)"  # A street is no unit.
     r"(?P<after>\ ?(?:[^\W\d_]|[%‰°µ€$£¥₹₽₩₺₴₪\"])[^\r\n]{0,19}?)?(?P<minus>\ ?-)?(?P<close>\))?"
 )
 _GROUPED = re.compile(r"\d{1,3}(?:([.,' _])\d{2,3})*[.,' _]\d{3}")
@@ -94,9 +90,7 @@ def number_in_cell(cell: Any) -> Spelled | None:
 def is_gap(text: Any) -> bool:
     """Returns whether a cell of a numeric column is empty, marks a missing value, or is a bound such as `<5`."""
     return isinstance(text, str) and (
-        not text
-        or text.lower() in _NO_NUMBERS
-        or (text[0] in BOUND_SIGNS and number_in(text.lstrip("<>≤≥=~ ")) is not None)
+        text.lower() in MISSING_MARKS or (text[0] in BOUND_SIGNS and number_in(text.lstrip("<>≤≥=~ ")) is not None)
     )
 
 

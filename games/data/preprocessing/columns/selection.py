@@ -7,9 +7,8 @@ from typing import Any
 from .....topology import require_name
 from .....topology._support.notes import as_note
 from ...errors import DatasetOptionError
-from ...readers.tables.column_names import require_few_columns
 from ..schemas.schema import DeclaredColumn, Schema
-from .columns import Table
+from .columns import Table, require_few_columns
 
 _KINDS = ("binary", "categorical", "count", "log", "real")
 
@@ -78,7 +77,9 @@ def select_columns(
     dropped = set(map(table.find, drop))
     if needed := dropped & {label, player}:
         raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player column")
-    cells = _cells_of(table, wanted - dropped)
+    kept = wanted - dropped
+    require_few_columns(table.name, len(kept))
+    cells = {str(name): one.rename(str(name)) for name, one in table.frame.items() if str(name) in kept}
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
     return Selection(cells, None if target else label, target, player, parsed, declared, kinds, frozenset(asked))
 
@@ -97,12 +98,6 @@ def _kind_of_label(label: str, kind: str, declared: DeclaredColumn | None) -> st
             "unit; to predict logarithms, save them as a column"
         )
     return kind
-
-
-def _cells_of(table: Table, kept: set[str]) -> dict[str, Any]:
-    require_few_columns(table.name, len(kept))
-    names = map(str, table.frame.columns)
-    return {name: table.frame.iloc[:, k].rename(name) for k, name in enumerate(names) if name in kept}
 
 
 def _declared_columns(

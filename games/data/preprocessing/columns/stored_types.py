@@ -1,8 +1,8 @@
-"""Records the data types of a table's columns when it is read, and restores them when generated rows are written.
+"""Gives generated rows the data types that `typed_tables` recorded, in a file or in a pandas frame.
 
-Models see only categories and numbers. `Column.dtype` records the type that a column had in a typed file or a pandas
-frame. The type is `boolean`, `integer`, `float32`, `text`, `date`, `time`, `datetime`, `datetime[ZONE]` or
-`duration[RESOLUTION]`.
+A frame has the types of a generated Parquet file, refined by `Column.source_dtype`. The columns of a CSV file get the
+types with which pandas reads it, so its dates remain strings. Categories are sorted and unordered, and the bins of
+`pandas.cut` are strings.
 """
 
 from collections.abc import Sequence
@@ -13,89 +13,11 @@ from typing import Any
 
 import numpy as np
 
-from ....metadata.columns import Column, has_plain_numbers
-from .columns import Table, word_of
-from .identifiers import MOST_CATEGORIES
-
-_INFERRED = {
-    **{name: name for name in ("boolean", "integer", "date", "time", "datetime")},
-    "timedelta64": "duration",
-    "datetime64": "datetime",
-}
-"""Maps the results of `pandas.api.types.infer_dtype` to the type names that `Column.dtype` uses."""
+from ....metadata.columns import Column
+from ....named.codecs import holds_booleans
+from .columns import word_of
 
 _EXCEL_LIMIT = 10**15
-
-
-def with_types(table: Table, *, from_file: bool) -> Table:
-    """Returns the table with the data type of each column recorded in `Table.types`.
-
-    Float32 values and very large integers are converted so that a later conversion to float64 does not change their
-    digits. Repeated numbers in a column of the pandas type `category` are marked as codes.
-
-    Arguments:
-        table: the table, whose cells still have the data types of their source. Existing entries of its `types` are
-            kept.
-        from_file: whether the table comes from a typed file. The strings of such a file are kept as text even if they
-            look like numbers.
-    """
-    declared = [name for name, dtype in table.source_dtypes.items() if dtype == "category"]
-    table = replace(table, codes=table.codes | {name for name in declared if _are_repeated(table.frame[name])})
-    frame, types = table.frame.copy(deep=False), {}
-    for name, cells in table.frame.items():
-        types[name] = _type_of(cells, from_file=from_file)
-        if types[name] == "float32":  # the shortest decimal form of a float32 is the number that was entered
-            distinct, rows = np.unique(cells.to_numpy(np.float32, na_value=np.nan), return_inverse=True)
-            frame[name] = distinct.astype(str).astype(np.float64)[rows]
-        elif cells.dtype.kind in "iu" and ((cells >= 2**53) | (cells <= -(2**53))).any():
-            frame[name] = cells.astype(object)
-    return replace(table, frame=frame, types={**types, **table.types})
-
-
-def _are_repeated(cells: Any) -> bool:
-    """Returns whether values are few enough for categories. Others would be omitted as identifiers."""
-    return bool(cells.dtype.kind not in "mM" and cells.nunique() <= min(cells.count() / 2, MOST_CATEGORIES))
-
-
-def _type_of(cells: Any, *, from_file: bool) -> str:
-    import pandas as pd
-    import pyarrow as pa
-
-    if isinstance(cells.dtype, pd.DatetimeTZDtype):
-        return f"datetime[{pa.timestamp('us', cells.dtype.tz).tz}]"
-    if str(cells.dtype).lower() == "float32":
-        return "float32"
-    if cells.dtype.kind == "O":
-        values = [cell for cell in cells.dropna().tolist() if not isinstance(cell, str)]
-        if not values:
-            return "text" if from_file else ""
-        if any(getattr(cell, "tzinfo", None) for cell in values):
-            return "datetime[UTC]" if isinstance(values[0], datetime) else ""
-        cells = values
-    return _INFERRED.get(pd.api.types.infer_dtype(cells), "")
-
-
-def typed_column(column: Column, cells: Any, dtype: str) -> Column:
-    """Returns the column's metadata with the original data type of its cells recorded in `Column.dtype`.
-
-    The metadata is unchanged if that data type cannot represent the values that are generated for the column.
-    """
-    numeric = column.decimals is not None and has_plain_numbers(column)
-    fits = {
-        "boolean": bool(column.words) and set(column.words) <= {"False", "True"},
-        "integer": column.date is not None,
-        "float32": numeric,
-        "text": numeric and bool(column.words),
-        "duration": numeric and cells.dtype.kind == "m",
-        **dict.fromkeys(("date", "time", "datetime"), column.date is not None),
-    }
-    if not fits.get(dtype.partition("[")[0]):
-        return column
-    if dtype == "duration":
-        present = cells.dropna()
-        unit = next((u for u in ("D", "h", "min", "s", "ms") if (present.dt.round(u) == present).all()), "us")
-        dtype = f"duration[{unit}]"
-    return replace(column, dtype=dtype)
 
 
 def typed_frame(frame: Any, columns: Sequence[Column], suffix: str) -> Any:
@@ -137,6 +59,52 @@ def typed_cells(cells: Any, column: Column, suffix: str) -> Any:
         microseconds = (cells.to_numpy(np.float64, na_value=np.nan) * 86_400e6).round()
         return type(cells)(microseconds.astype("m8[us]"), cells.index).dt.round(detail)
     return _dates(cells, column, kind, detail, excel=suffix == ".xlsx")
+
+
+def source_frame(frame: Any, columns: Sequence[Column]) -> Any:
+    """Converts the result of `table_of`. A column of a reviewed schema gets its type from the schema alone."""
+    typed = {}
+    for column in columns:
+        if column.variable is not None and column.name in frame:
+            cells = source_cells(frame[column.name], replace(column, source_dtype="") if column.public else column)
+            is_category = cells.dtype == "category"  # It also has the categories that these rows lack.
+            typed[column.name] = cells.astype(categories_of(column).dtype) if is_category else cells
+    return frame.assign(**typed)
+
+
+def categories_of(column: Column) -> Any:
+    """Returns a pandas series of a column's categories, as strings, numbers or Booleans."""
+    return source_cells(column.cells(range(len(column.words))), replace(column, gap_variable=None, gap_texts=()))
+
+
+def source_cells(cells: Any, column: Column) -> Any:
+    """Converts the result of `Column.cells` to a pandas series."""
+    import pandas as pd
+
+    if holds_booleans(column):
+        column = replace(column, dtype="boolean")
+    cells = typed_cells(pd.Series(cells), column, ".parquet")
+    if cells.dtype == "string":  # The usual type of texts depends on the version of pandas.
+        cells = cells.astype(pd.Series([""]).dtype)
+    if column.words and column.source_dtype in ("category", "object", "string"):
+        return cells.astype(column.source_dtype)
+    return with_number_type(cells, column) if cells.dtype.kind in "biuf" else cells
+
+
+def with_number_type(cells: Any, column: Column) -> Any:
+    """Converts numbers to the data type of their source, if that is a type of numbers that can hold them."""
+    import pandas as pd
+
+    if not column.source_dtype.lower().startswith(("bool", "float", "int", "uint")):
+        return cells
+    dtype = pd.api.types.pandas_dtype(column.source_dtype)
+    if dtype.kind != "f" and (cells.dropna() % 1).any():  # Another player's file has fractions in this column.
+        return cells
+    if dtype.kind in "iu":
+        limits = np.iinfo(getattr(dtype, "numpy_dtype", dtype))  # Generated numbers may exceed those of the source.
+        cells = cells.clip(limits.min, limits.max) if limits.bits < 64 else cells
+    holds_missing = dtype.kind == "f" or not isinstance(dtype, np.dtype)
+    return cells.astype(dtype) if holds_missing or not cells.isna().any() else cells
 
 
 def _dates(cells: Any, column: Column, kind: str, zone: str, *, excel: bool) -> Any:

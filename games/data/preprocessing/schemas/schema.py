@@ -11,12 +11,12 @@ from numpy.typing import NDArray
 
 from .....topology import require_name
 from .....topology._support.notes import Note
-from .....topology._support.time_zones import split_zone, utc_offset
 from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column, on_scale
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, require_option
 from ..columns.columns import clean, key_of, left_out, listed, word_of, words_of
+from ..columns.dates import split_zone, utc_offset
 from ..columns.identifiers import MOST_CATEGORIES
 from ..columns.number_cells import number_in
 from .rule_syntax import Clause, parse_rules
@@ -46,10 +46,12 @@ class DeclaredColumn:
         column: the metadata that converts values back to cells. It depends only on the declaration.
         fill: the category index or the number that replaces empty and invalid cells; None if such cells stay missing
             values.
+        has_default_fill: whether the declaration names no `fill`, although there is one.
     """
 
     column: Column
     fill: float | None = None
+    has_default_fill: bool = False
 
     @property
     def is_unbounded(self) -> bool:
@@ -179,7 +181,7 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
             raise DatasetOptionError(f"{where} has both `gaps` and `fill`, expected one of them; leave one out")
         return DeclaredColumn(column)
     if "fill" not in entry:
-        return DeclaredColumn(column, float(column.numbers([0.0])[0]))
+        return DeclaredColumn(column, float(column.numbers([0.0])[0]), has_default_fill=True)
     fill = _days_of(entry["fill"]) if column.date else _reader(column, ".")(_typed_text(entry["fill"]))
     inside = column.least is None or column.most is None or column.least <= fill <= column.most
     if is_unbounded:

@@ -16,8 +16,7 @@ from ...origin import Origin
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.schemas.schema import Schema
 from ..file_types import medium_of_paths
-from .cells import read_cells
-from .column_names import width_options
+from .cells import read_cells, width_options
 
 OF_FILES = ("file", "header", "encoding", "sheet")
 """The arguments of `cells_of` that find the cells in a file. The others interpret the cells."""

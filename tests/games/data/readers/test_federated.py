@@ -165,9 +165,10 @@ def test_a_federated_file_is_not_taken_for_a_table(tmp_path, content):
     assert "0.125" not in str(caught.value)
 
 
-def test_a_column_of_lists_is_left_out_unless_named():
+def test_a_column_of_lists_is_refused_unless_named():
     rows = {"tags": [["a"], ["b"]] * 5, "level": np.arange(10) / 3}
-    assert Dataset.of(rows).notes[0].startswith("tags: left out, as it holds lists")
+    with pytest.raises(DatasetCorrupt, match="lists or objects in 'tags'"):
+        Dataset.of(rows)
     assert "tags" in Dataset.of(rows, columns=list(rows)).batch.space
 
 

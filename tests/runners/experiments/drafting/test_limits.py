@@ -8,7 +8,7 @@ import pytest
 from PIL import Image
 
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetOptionError
-from nashgossip.games.data.readers.tables import column_names
+from nashgossip.games.data.preprocessing.columns import columns
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 
@@ -19,7 +19,7 @@ def png(side):
 
 
 def test_a_wide_table_is_drafted_only_if_few_columns_are_kept(tmp_path, monkeypatch):
-    monkeypatch.setattr(column_names, "_MOST_COLUMNS", 3)
+    monkeypatch.setattr(columns, "_MOST_COLUMNS", 3)
     frame = pd.DataFrame(np.random.default_rng(0).normal(size=(20, 4)), columns=list("abcd"))
     frame.assign(label=[0, 1] * 10).to_csv(file := tmp_path / "d.csv", index=False)
     for settings in ([], ["data.drop=[a]"]):

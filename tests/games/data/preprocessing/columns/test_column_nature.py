@@ -5,6 +5,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
+from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.games.data.preprocessing.columns.stored_types import typed_frame
 from nashgossip.games.metadata.columns import Column
 
@@ -102,3 +103,35 @@ def test_a_constant_is_exact_whatever_a_model_generates(value, generated):
 def test_some_kinds_are_recognised_only_with_detailed_kinds(tmp_path, name, cells, kind):
     assert read(tmp_path, cells, name, detailed_kinds=False).views[0].kind == kind
     assert read(tmp_path, cells, name).views[0].kind != kind
+
+
+WEIGHTS = [50.5 + k for k in range(20)]
+
+
+@pytest.mark.parametrize(
+    ("others", "options", "gaps"),
+    [
+        (WEIGHTS, {}, 3),
+        ([-20.5, *WEIGHTS], {}, 3),
+        ([-700.0, *WEIGHTS], {}, 0),
+        ([-700.0, *WEIGHTS], {"robust_kinds": True}, 3),
+        (WEIGHTS, {"kinds": {"x": "real"}}, 0),
+    ],
+)
+def test_a_code_far_below_all_numbers_is_a_missing_value(others, options, gaps):
+    (column,) = Dataset.of({"x": [*others, *[-999] * 3]}, **options).columns
+    assert column.gaps == gaps
+    assert Column.from_json(column.as_json()).placeholder == (-999 if gaps else None)
+    assert ("-999" in column.note) == bool(gaps)
+
+
+def test_a_street_is_no_unit():
+    addresses = [f"{k} {('High', 'Mill')[k % 2]} Road, Leeds" for k in range(1, 60)]
+    assert Dataset.of({"home": addresses, "ward": "a"}).columns[0].kind == "identifier"
+
+
+def test_a_column_of_lists_is_refused_unless_it_is_dropped():
+    rows = {"tags": [["a"], ["b", "c"]], "x": [1.5, 2.5]}
+    with pytest.raises(DatasetCorrupt, match="--drop tags"):
+        Dataset.of(rows)
+    assert Dataset.of(rows, drop=["tags"]).batch.space.names == ("x",)

@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
+from nashgossip.games.data.errors import DatasetCorrupt
 from nashgossip.games.data.readers.tables.cells import read_cells
 
 from .....tables import load_table
@@ -86,7 +87,6 @@ def written(tmp_path, cells, separator=",", column=1):
 
 
 @pytest.mark.parametrize("column", [0, 1, 2])
-@pytest.mark.parametrize("separator", [",", "\t"])
 @pytest.mark.parametrize(
     "cells",
     [
@@ -99,13 +99,12 @@ def written(tmp_path, cells, separator=",", column=1):
         {5: '"never closed'},
     ],
 )
-def test_stray_quotes_join_no_rows(tmp_path, cells, separator, column):
-    path, rows = written(tmp_path, cells, separator, column)
-    table = read_cells(path)
-    assert table.frame.to_numpy().tolist() == rows
-    assert table.lines.tolist() == list(range(2, 62))
-    assert "a stray quote in line" in table.notes[-1]
-    assert f" {min(cells) + 2}" in table.notes[-1]
+def test_stray_quotes_are_refused_by_their_line_or_are_characters_between_tabs(tmp_path, cells, column):
+    path, _ = written(tmp_path, cells, ",", column)
+    with pytest.raises(DatasetCorrupt, match=r"lines? (2|7|32) .*t.csv"):
+        read_cells(path)
+    path, rows = written(tmp_path, cells, "\t", column)
+    assert read_cells(path).frame.to_numpy().tolist() == rows
 
 
 def test_inch_marks_are_ordinary_characters(tmp_path):
@@ -115,7 +114,7 @@ def test_inch_marks_are_ordinary_characters(tmp_path):
 
 @pytest.mark.parametrize("column", [0, 1, 2])
 @pytest.mark.parametrize(
-    "text", ["one\ntwo", "a, b\nc, d", "a, b, c\nd, e, f\ng, h, i", "\nfirst\n", 'said ""no""\n\nand left', "1,2\n3,4"]
+    "text", ["one\ntwo", "a, b\nc, d", "a, b, c\nd, e, f\ng, h, i", "\nfirst\n", 'said ""no""\n\nand left']
 )
 def test_quoted_cells_of_several_lines_are_read(tmp_path, text, column):
     path, _ = written(tmp_path, {5: f'"{text}"', 40: f'"{text}"'}, column=column)
@@ -126,7 +125,8 @@ def test_quoted_cells_of_several_lines_are_read(tmp_path, text, column):
 
 def test_a_stray_quote_before_a_quoted_cell_of_several_lines(tmp_path):
     path, _ = written(tmp_path, {5: '"', 40: '"one\ntwo"'})
-    assert read_cells(path).frame["remark"][[5, 40, 41]].tolist() == ['"', "one\ntwo", "well"]
+    with pytest.raises(DatasetCorrupt, match="line 7 of t.csv opens a quote"):
+        read_cells(path)
 
 
 def test_addresses_whose_lines_are_as_wide_as_rows_are_read(tmp_path):

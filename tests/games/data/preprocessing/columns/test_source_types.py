@@ -6,7 +6,7 @@ from datetime import date, time
 import numpy as np
 import pandas as pd
 
-from nashgossip.games.data.preprocessing.columns.source_types import source_frame
+from nashgossip.games.data.preprocessing.columns.stored_types import source_frame
 from nashgossip.games.metadata.columns import Column
 
 from .....tables import load_table

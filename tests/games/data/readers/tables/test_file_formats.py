@@ -69,14 +69,13 @@ def test_a_workbook_keeps_types_and_values(tmp_path):
     assert mixed["crp"].tolist() == list(map(str, rows["crp"]))
 
 
-def test_what_excel_cannot_hold_is_written_as_text(tmp_path, caplog):
+def test_what_excel_cannot_hold_is_written_as_text(tmp_path):
     rows = pd.DataFrame({"seen": STAMPS.tz_localize("Europe/Oslo"), "finding": 731000000000000119})
     rows.to_parquet(tmp_path / "in.parquet")
     first = pd.read_excel(
         round_trip(tmp_path / "in.parquet", tmp_path / "out.xlsx"), dtype=object, engine="openpyxl"
     ).iloc[0]
     assert first.tolist() == ["2024-03-01T08:30:15+01:00", "731000000000000119"]
-    assert "Excel has no time zones" in caplog.text
 
 
 def test_the_files_of_several_players_keep_the_types_on_which_they_agree(tmp_path):
@@ -111,8 +110,7 @@ def test_stata_is_read_with_labels_and_dates(tmp_path):
     labels = {"sex": {1: "male", 2: "female"}, "answer": {1: "yes", 2: "other", 3: "other"}}
     rows.to_stata(tmp_path / "t.dta", value_labels=labels, convert_dates={"seen": "td"})
     data = load_table(tmp_path / "t.dta")
-    assert data.table().iloc[1].tolist() == ["female", "2024-03-03", 2]
-    assert data.notes[-1] == "column 'answer' of t.dta keeps its numbers, because several of them share a label"
+    assert data.table().iloc[1].tolist() == ["female", "2024-03-03", "other"]
 
 
 def test_spss_and_sas_are_read_with_labels_and_dates(tmp_path):

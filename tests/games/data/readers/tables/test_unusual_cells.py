@@ -54,23 +54,27 @@ def test_labelled_amounts_under_a_schema(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("header", "options", "row", "noted"),
+    ("header", "options", "row"),
     [
-        ("age,visits", {}, [34, 2], False),
-        ("age, visits", {}, [34, 2], False),
-        ('"age","visits"', {}, [34, 2], False),
-        ("", {"decimal": "."}, [34, 2], False),
-        ("", {}, [34.2], True),
-        ("weight, kg", {}, [34.2], True),
-        ("weight", {}, [34.2], False),
-        ("weight,net", {"decimal": ","}, [34.2], False),
+        ("age,visits", {}, [34, 2]),
+        ("age, visits", {}, [34, 2]),
+        ('"age","visits"', {}, [34, 2]),
+        ("", {"decimal": "."}, [34, 2]),
+        ("", {"decimal": ","}, [34.2]),
+        ("weight", {}, [34.2]),
+        ("weight,net", {"decimal": ","}, [34.2]),
     ],
 )
-def test_the_header_decides_between_two_columns_and_a_decimal_comma(tmp_path, header, options, row, noted):
+def test_the_header_decides_between_two_columns_and_a_decimal_comma(tmp_path, header, options, row):
     (tmp_path / "t.csv").write_text(f"{header}\n34,2\n51,0\n27,11\n")
-    data = load_table(tmp_path / "t.csv", **options)
-    assert data.table().iloc[0].tolist() == row
-    assert any("if it has two, set the option decimal to '.'" in note for note in data.notes) == noted
+    assert load_table(tmp_path / "t.csv", **options).table().iloc[0].tolist() == row
+
+
+@pytest.mark.parametrize("header", ["", "weight, kg"])
+def test_a_comma_that_no_header_explains_is_refused(tmp_path, header):
+    (tmp_path / "t.csv").write_text(f"{header}\n34,2\n51,0\n27,11\n")
+    with pytest.raises(DatasetCorrupt, match="set the option decimal"):
+        load_table(tmp_path / "t.csv")
 
 
 def test_identifiers_are_recognised_by_name_or_by_their_lack_of_ties():

@@ -110,8 +110,8 @@ def test_a_line_with_cells_is_a_row_whatever_they_hold(line, position, rows):
         assert sum(spec.rows for spec in game.specs.values()) == expected
 
 
-def test_empty_labels_that_a_schema_fills_cause_a_warning():
+def test_empty_labels_that_a_schema_would_fill_are_refused():
     pd.DataFrame({"illness": ["flu", None] * 100, "smoker": 1}).to_csv("rows.csv", index=False)
     columns = {"illness": {"kind": "categorical", "categories": ["cold", "flu"]}, "smoker": {"kind": "binary"}}
-    with pytest.warns(UserWarning, match="the empty cells of the label 'illness' are read as 'cold'"):
+    with pytest.raises(ValueError, match="the label 'illness' has empty cells, .* `gaps: true`"):
         prepared({**TABLE, "schema": {"columns": columns}})

@@ -21,7 +21,7 @@ def measure(name: str, lora: int | None, length: int) -> str:
     from nashgossip.agents import Source
     from nashgossip.agents.models.neural import LanguageModel
     from nashgossip.games import Space
-    from nashgossip.games.data.readers.texts import load_python_texts
+    from nashgossip.games.data.sets.python_texts import load_python_texts
 
     batch = load_python_texts(length=length).batch
     batch = batch.restrict(Space((batch.space["text"],)))

@@ -20,7 +20,7 @@ from nashgossip.agents import Source
 from nashgossip.agents.models.neural import LanguageModel
 from nashgossip.agents.models.neural.language_models.language import tiny_language_model
 from nashgossip.games import Batch, Space
-from nashgossip.games.data.readers.texts import load_python_texts
+from nashgossip.games.data.sets.python_texts import load_python_texts
 from nashgossip.games.metadata.texts import decode_texts, text_variable
 
 STEPS, BATCH, TEXTS, LENGTH = 5, 32, 100, 64

@@ -31,12 +31,8 @@ def is_texts(value: Any) -> bool:
     (True, False)
     """
     strings = list(filter(str.strip, strings_in(value)))
-    different = len(set(strings))
-    if different <= max(_FEW, len(strings) / 20):
-        return False
-    if 2 * different <= len(strings):
-        return holds_phrases(strings)
-    return not _most(_identifies, strings)
+    most_rows = 20 if holds_phrases(strings) else 2
+    return len(set(strings)) > max(_FEW, len(strings) / most_rows) and not _most(_identifies, strings)
 
 
 def holds_phrases(value: Any) -> bool:
@@ -44,16 +40,15 @@ def holds_phrases(value: Any) -> bool:
 
     Beside other features, texts that are no phrases only identify their rows.
     """
-    return _most(_is_phrase, filter(str.strip, strings_in(value)))
+    return _most(_is_phrase, strings_in(value))
 
 
 def unused_texts(column: str, strings: Iterable[str]) -> str:
-    """Returns the finding on a column that a table leaves out although it holds texts, or else an empty string."""
-    strings = list(strings)
-    if not (is_texts(strings) and holds_phrases(strings)):
+    """Returns the finding on a column that a table cannot model although it holds phrases, or else an empty string."""
+    if not holds_phrases(list(strings)):
         return ""
     return Note(
-        f"it holds texts ({TEXT_RULE}), which play only as the sole feature or with an encoder; play them alone with ",
+        f"it holds phrases, which play as texts only if they are the sole feature ({TEXT_RULE}); play them alone with ",
         Remedy("data.columns", [column]),
         " and ",
         Remedy("data.encoders", {column: None}),
@@ -87,7 +82,7 @@ def dialogue_text(cell: Any) -> Any:
 
 def _most(holds: Callable[[str], bool], strings: Iterable[str]) -> bool:
     """Returns whether a condition holds for most of the different strings, of which it tries an even sample."""
-    different = list(dict.fromkeys(strings))
+    different = list(filter(str.strip, dict.fromkeys(strings)))
     sample = different[:: len(different) // _SAMPLE + 1]
     return 2 * sum(map(holds, sample)) > len(sample)
 

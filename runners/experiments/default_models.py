@@ -1,7 +1,14 @@
 """The table of default generators, and the choice among them when an experiment is loaded."""
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...topology._support.values.mappings import only
+
+if TYPE_CHECKING:
+    from ...games.data.preprocessing.columns.columns import Table
 
 
 class Default(NamedTuple):
@@ -31,53 +38,36 @@ DATA_ONLY = {"name": "data", "topology": {"generator": "complete"}, "model": {"k
 """The required keys of an experiment whose section `data` is only checked or read, and that is never played."""
 
 _SOURCES_OF_ARRAYS = (
-    "npz",
-    "images",
-    "digits",
-    "mnist",
-    "fashion-mnist",
-    "medmnist",
-    "mfeat",
-    "audio",
-    "fsdd",
-    "sib200",
-    "spoken-mnist",
-    "polymnist",
-    "polymnist-built",
+    "npz images digits mnist fashion-mnist medmnist mfeat audio fsdd sib200 spoken-mnist polymnist polymnist-built"
 )
 
 
 def default_kind(content: dict[str, Any]) -> str | None:
     """Returns the generator for the mapping of an experiment that names none, or None if its data has no default."""
-    form = _form_of(content)
-    if form == "table" and exchanges_models(content):
+    forms = set(_forms(content).values())
+    if not forms:
+        return None
+    if forms == {"table"} and exchanges_models(content):
         return AVERAGED_TABLE
-    return DEFAULTS[form].name if form in DEFAULTS else None
+    return DEFAULTS[forms.pop() if len(forms) == 1 else "arrays"].name
 
 
-def with_table_models(content: dict[str, Any], *, drafted: bool = False) -> dict[str, Any]:
-    """Gives players with only a table, or only texts, their own default if the common default is that of arrays.
-
-    The options and the privacy budget of an experiment file may be meant for the common default. Players that have
-    these therefore change only if the experiment is `drafted`.
-    """
+def with_table_models(content: dict[str, Any]) -> dict[str, Any]:
+    """Gives players with only a table, or only texts, their own default if the common default is that of arrays."""
     model = content.get("model", {})
     entries = model.get("players", {}) if isinstance(model, dict) else None
     if not isinstance(entries, dict) or model.get("kind", "default") != "default" or model.get("family") is not None:
         return content
-    if exchanges_models(content) or "table" not in _data_values(content, "source") or _form_of(content) != "arrays":
-        return content
-    if not drafted and (content.get("privacy") or model.get("options")):
+    forms = _forms(content)
+    if len(set(forms.values())) < 2 or exchanges_models(content):
         return content
     entries = {str(name): entry for name, entry in entries.items()}
-    for name, form in _table_forms(content).items():
+    for name, form in forms.items():
         entry = entries.get(name, {})
-        if name == "default" or form not in DEFAULTS or not isinstance(entry, dict) or "kind" in entry:
-            continue
-        if drafted or "options" not in entry:
+        if name != "default" and form != "arrays" and isinstance(entry, dict) and "kind" not in entry:
             options = {} if content.get("privacy") else dict(DEFAULTS[form].beside_others)
             entries[name] = {**entry, "kind": DEFAULTS[form].name, "options": options | entry.get("options", {})}
-    return {**content, "model": {**model, "players": entries}} if entries else content
+    return {**content, "model": {**model, "players": entries}}
 
 
 def default_names() -> list[str]:
@@ -97,32 +87,50 @@ def exchange_of(content: Any) -> Any:
     return exchange.get("kind") if isinstance(exchange, dict) else exchange
 
 
-def _form_of(content: dict[str, Any]) -> str | None:
-    """Returns the form of the variables in the mapping of an experiment, which is not validated yet, if it is known.
+def feature_cells(keys: Mapping[str, Any]) -> "Table":
+    """Reads a table without its label, its sites, its groups and the columns that are left out.
 
-    The data counts as arrays if any player has arrays, media or encoded features.
+    `keys` has the keys of the section `data` together with its options.
     """
-    sources = _data_values(content, "source")
-    if any(source in _SOURCES_OF_ARRAYS for source in sources):
+    from ...games.data.preprocessing.columns.columns import key_of  # Other experiments load without the readers.
+    from ...games.data.readers.tables.table import cells_of
+
+    table = cells_of({**keys, "schema": None})
+    names = [*table.frame, *table.arrays]
+    excluded = filter(None, [keys.get("label", "label"), keys.get("player"), keys.get("group"), *keys.get("drop", ())])
+    kept = set(map(key_of, keys.get("columns") or names)).difference(map(key_of, excluded))
+    features = [name for name in names if key_of(name) in kept]
+    return replace(table, frame=table.frame.filter(features), arrays=only(table.arrays, features))
+
+
+def _forms(content: dict[str, Any]) -> dict[str, str]:
+    """Returns the known forms of the entries of `data.players`, where `default` stands for the common source."""
+    forms = {}
+    with suppress(AttributeError, KeyError, TypeError, ValueError):  # Validation reports these with their context.
+        data = content["data"]
+        players = data.get("players", {})
+        has_own_rows = not players or "file" in data or data.get("source") not in (None, "mixed", "table")
+        for name, own in ({"default": {}} | players if has_own_rows else players).items():
+            encoders = data.get("encoders", {}) | own.get("encoders", {})
+            if form := _form(data | data.get("options", {}) | own | own.get("options", {}), encoders):
+                forms[str(name)] = form
+    return forms
+
+
+def _form(keys: dict[str, Any], encoders: Mapping[str, Any]) -> str | None:
+    """Returns the form of one source. Media, encoded features and any mixture of forms count as arrays."""
+    source = keys.get("source")
+    may_have_media = encoders or keys.keys() & {"players", "classes"}
+    if source == "table" and may_have_media and keys.get("where") != "players":
+        from ...games.data.readers.file_types import media_columns
+
+        with suppress(KeyError, TypeError, ValueError):  # The loader reports a file that cannot be read.
+            table = feature_cells(keys)
+            media = media_columns(table, table.frame.columns, dict.fromkeys(encoders))
+            if not media and not table.arrays:
+                return "table"
+            is_text = [*table.frame, *table.arrays] == list(media) and list(media.values()) == ["text"]
+            return "texts" if is_text and encoders[min(media)] is None else "arrays"
+    if encoders or source in _SOURCES_OF_ARRAYS.split():
         return "arrays"
-    if any(_data_values(content, "encoders")):
-        return "texts" if set(_table_forms(content).values()) == {"texts"} else "arrays"
-    if "table" not in sources:
-        return "texts" if "text" in sources else None
-    may_list_files = content["data"].keys() & {"players", "classes"}  # Otherwise paths need `data.encoders`.
-    if not may_list_files or exchanges_models(content) or content.get("model", {}).get("options"):
-        return "table"
-    return "arrays" if set(_table_forms(content).values()) == {"files"} else "table"
-
-
-def _table_forms(content: dict[str, Any]) -> dict[str, str]:
-    from .sections.data.media_tables import table_forms  # Other experiments load without the table readers.
-
-    return table_forms(content["data"])
-
-
-def _data_values(content: dict[str, Any], key: str) -> list[Any]:
-    """Returns the values of a key in the section `data`, and in the entries of its players."""
-    data = content["data"] if isinstance(content.get("data"), dict) else {}
-    players = data["players"].values() if isinstance(data.get("players"), dict) else ()
-    return [own.get(key) for own in (data, *players) if isinstance(own, dict)]
+    return {"table": "table", "text": "texts"}.get(str(source))

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from nashgossip.games.data.readers.texts import load_python_texts
+from nashgossip.games.data.sets.python_texts import load_python_texts
 
 from ..browsers import CHROMIUM
 

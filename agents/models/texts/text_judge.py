@@ -40,7 +40,7 @@ class TextJudge:
 
     `accuracy` is the classification accuracy on the 10 % of the texts that were held out from training.
 
-    >>> from nashgossip.games.data.readers.texts import load_python_texts
+    >>> from nashgossip.games.data.sets.python_texts import load_python_texts
     >>> texts = load_python_texts(rows=300)
     >>> judge = TextJudge.train(texts.batch["text"], texts.labels, classes=3, seed=0)
     >>> bool(judge.accuracy > 0.9)

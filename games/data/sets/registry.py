@@ -10,7 +10,6 @@ from ....topology._support.plugins import has_kwargs
 from ..dataset import Dataset, has_items
 from ..errors import DatasetOptionError
 from ..readers.arrays.items import dataset_of_items
-from ..readers.texts import load_python_texts
 from .adult import load_adult
 from .bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
 from .census import load_census
@@ -20,6 +19,7 @@ from .medmnist import load_medmnist
 from .mfeat import load_mfeat
 from .mnist import load_mnist_format
 from .polymnist import load_built_polymnist, load_published_polymnist
+from .python_texts import load_python_texts
 from .sib200 import load_sib200
 from .spoken_mnist import load_spoken_mnist
 from .words import load_words

@@ -152,7 +152,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         content["data"].setdefault("players", {site: {} for site in sites})  # They name the numbered nodes.
     content.setdefault("after_play", ["plots", "leak", "report"])
     if layout.separate:
-        content = with_table_models(content, drafted=True)
+        content = with_table_models(content)
     content, assumptions = with_checked_data(content)
     return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
 

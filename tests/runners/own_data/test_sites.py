@@ -101,14 +101,10 @@ def test_an_experiment_gives_a_frame_of_words_the_table_model_and_shares_its_num
     data = {"label": "label", "players": {site: {"source": source} for site, source in sources.items()}}
     plan = {"topology": nx.path_graph(list(sources)), "data": data, "play": {"runner": "rounds", "moves": 1}}
     assert ng.run_experiment(plan, progress=False).experiment.model.players["clerk"]["kind"] == "trees"
-    # Under a budget no cell may choose the model, and listed variables belong to the shared model.
-    for keys in (
-        {"privacy": {"epsilon": 4, "secret": False}},
-        {"model": {"players": {"clerk": {"options": {"variables": ["ink"]}}}}},
-    ):
-        assert "kind" not in experiment_of(
-            with_data_objects(plan | keys | {"topology": RING, "name": "two"})
-        ).model.players.get("clerk", {})
+    # As in `run_data`, neither a budget nor the kinds of the columns change the choice, so no cell does.
+    data["players"]["clerk"]["source"] = own[["ink"]].assign(label=label)
+    private = plan | {"privacy": {"epsilon": 4, "secret": False}, "topology": RING, "name": "two"}
+    assert experiment_of(with_data_objects(private)).model.players["clerk"] == {"kind": "trees", "options": {}}
 
 
 def test_all_sites_get_the_predictor_if_one_generator_does_not_classify():

@@ -85,8 +85,23 @@ def test_bare_texts_get_simulated_sites(data, names):
     assert models(data) == [("TextNgramModel", *names)] * 3
 
 
-def test_a_table_with_another_feature_leaves_its_text_out():
-    assert set(models(FRAME.assign(age=RNG.normal(size=80)))) == {("TreeModel", "age", "label")}
+@pytest.mark.parametrize("other", [RNG.normal(size=80), PARK + COAST])
+def test_texts_beside_another_feature_are_refused_with_settings_that_work(other):
+    frame = FRAME.assign(other=other)
+    with pytest.raises(ValueError, match="note: .*holds phrases.*data.columns.*--drop note"):
+        prepared(frame)
+    alone = {"data.columns": ["note"], "data.encoders": {"note": None}}
+    assert models(frame, settings=alone)[0] == ("TextNgramModel", "label", "note")
+    assert models(frame, settings={"data.drop": ["note"]})[0][1:] == ("label", "other")
+
+
+def test_repeated_phrases_and_names_beside_another_feature_are_no_texts():
+    frame = FRAME.assign(note=COAST[:16] * 5, who=BESIDE_TEXTS["author"], age=RNG.normal(size=80))
+    assert models(frame)[0] == ("TreeModel", "age", "label", "note")
+
+
+def test_strings_without_spaces_are_texts_if_they_are_alone():
+    assert models({"a": WORDS[:30], "b": WORDS[10:]}) == [("TextNgramModel", "text")] * 2
 
 
 def test_texts_are_one_of_several_modalities():
@@ -186,7 +201,7 @@ def test_a_row_fits_the_longest_test_text():
 
 def test_a_very_long_cell_is_cut_only_on_request():
     texts = [*COAST, "tide " * 999 + "end"]
-    with pytest.raises(ExperimentError, match=r"1 of 41 texts .*length=\d+.*length=4998"):
+    with pytest.raises(ExperimentError, match=r"4,998 bytes.*length=\d+.*length=4998"):
         prepared(texts)
     assert max(map(len, texts_of(prepared(texts, settings={**ALL_ROWS, "data.options.length": 100})))) == 100
 
@@ -203,7 +218,7 @@ BESIDE_TEXTS = {
     "author": [
         f"Anna {first}{last} Smith" for first in "BCDFGHKLMN" for last in ("a", "e", "i", "o", "u", "y", "au", "ei")
     ],
-    "where": [f"{k} {street} Road, Leeds" for k in range(20) for street in ("High", "Mill", "Park", "York")],
+    "where": [f"{street} Road {k}, Leeds" for k in range(20) for street in ("High", "Mill", "Park", "York")],
     "language": "en",
 }
 
@@ -223,7 +238,7 @@ def test_the_name_of_a_column_does_not_hide_its_texts(name):
 def test_listed_texts_do_not_become_categories_unasked():
     frame = FRAME.assign(age=RNG.normal(size=80))
     settings = {"data.columns": ["note", "age"]}
-    with pytest.raises(ExperimentError, match="'note' would become categories"):
+    with pytest.raises(ExperimentError, match="note: it holds phrases"):
         prepared(frame, settings=settings)
     assert models(frame, settings=settings | {"data.options.kinds": {"note": "categorical"}})[0][0] == "TreeModel"
 
@@ -238,9 +253,3 @@ def test_a_few_texts_play_if_they_are_declared():
 def test_notes_count_the_rows_of_each_folder():
     files = {f"site{k % 2}/{kind}/{k}.txt": text for k, text, kind in FRAME.itertuples()}
     assert sum("40 rows" in note for note in prepared(written(files)).notes) == 2
-
-
-def test_the_remedy_for_an_omitted_text_selects_it():
-    frame = FRAME.assign(age=np.linspace(0, 1, 80) ** 2)
-    assert any("data.columns" in note for note in prepared(frame).notes)
-    assert models(frame, settings={"data.columns": ["note"]}) == [("TextNgramModel", "label", "note")] * 3

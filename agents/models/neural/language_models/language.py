@@ -20,7 +20,7 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from .....games import Batch, PlayerSpec, Space, SpaceError
-from .....games.data.readers.texts import load_python_texts
+from .....games.data.sets.python_texts import load_python_texts
 from .....games.metadata.texts import decode_texts, encode_texts, text_variable
 from .....games.model_traits import BUILDING_ON_CPU, ModelFactory, ModelTags
 from .....games.variables.variable import is_text

@@ -7,7 +7,7 @@ import pytest
 
 from nashgossip.agents.models.texts.text_judge import TextJudge, distinct_ngrams, self_similarity
 from nashgossip.games import Dataset
-from nashgossip.games.data.readers.texts import load_python_texts
+from nashgossip.games.data.sets.python_texts import load_python_texts
 from nashgossip.games.metadata.texts import encode_texts
 
 

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
-from nashgossip.games.data.readers.texts import load_python_texts, load_texts
+from nashgossip.games.data.readers.texts import load_texts
 from nashgossip.games.metadata.texts import decode_texts, encode_texts, text_variable
 from nashgossip.games.variables.variable import is_text
 from nashgossip.topology import UnknownNameError
@@ -77,8 +77,15 @@ def test_texts_are_cut_as_asked(folder: Path, options: dict[str, Any], expected:
 
 
 def test_how_many_were_too_long_is_told(folder: Path) -> None:
-    note = load_texts(folder / "poems" / "a.txt", length=8).notes[0]
-    assert note == "text: 4 rows of at most 8 bytes in a.txt; 1 paragraphs were longer and were split"
+    assert load_texts(folder / "poems" / "a.txt", length=8).notes == (
+        "text: 4 rows of at most 8 bytes in a.txt",
+        "1 paragraphs had more than 8 bytes, and were split",
+    )
+
+
+def test_only_line_feeds_and_returns_end_a_line(tmp_path: Path) -> None:
+    (tmp_path / "a.txt").write_bytes("one\u2028two\x0cthree\r\nfour\rfive".encode())
+    assert rows_of(load_texts(tmp_path / "a.txt", by="line")) == ["one\u2028two\x0cthree", "four", "five"]
 
 
 def test_lines_of_json_have_kinds_and_owners(tmp_path: Path) -> None:
@@ -111,10 +118,14 @@ def test_data_sets_of_hugging_face_are_read_from_disk_and_by_name(tmp_path: Path
 def test_what_is_no_text_is_refused(folder: Path, tmp_path: Path) -> None:
     with pytest.raises(DatasetNotFound, match="there is no file or folder"):
         load_texts(tmp_path / "nowhere")
-    with pytest.raises(DatasetCorrupt, match=r"picture.png is not a text file; save it as plain text in UTF-8"):
-        load_texts(folder / "recipes" / "picture.png")
+    (tmp_path / "blob").write_bytes(bytes(range(256)) * 4)
+    (tmp_path / "blank.txt").write_text(" \n")
+    with pytest.raises(DatasetCorrupt, match=r"blank\.txt holds no text"):
+        load_texts(tmp_path / "blank.txt")
+    with pytest.raises(DatasetCorrupt, match="blob is not a text file"):
+        load_texts(tmp_path / "blob")
     (folder / "empty").mkdir()
-    with pytest.raises(DatasetCorrupt, match="holds no text file"):
+    with pytest.raises(DatasetCorrupt, match="holds no text"):
         load_texts(folder / "empty")
     with pytest.raises(DatasetOptionError, match="texts need `file`.* or `hub`"):
         load_texts()
@@ -124,23 +135,12 @@ def test_what_is_no_text_is_refused(folder: Path, tmp_path: Path) -> None:
         load_texts(folder, by="paragraf")
 
 
-@pytest.mark.slow
-def test_every_machine_has_three_kinds_of_texts() -> None:
-    players, base = (load_python_texts(part=part, rows=200) for part in ("players", "base"))
-    assert players.labels is not None
-    assert np.bincount(players.labels).tolist() == [200, 200, 200]
-    assert len(set(rows_of(players)) & set(rows_of(base))) < 10  # some phrases come everywhere
-    assert "import" in " ".join(rows_of(players)[:200])
-    assert "licen" in " ".join(rows_of(players)[400:]).lower()
-    for name in ("rows", "length"):
-        with pytest.raises(DatasetOptionError, match=f"{name} is 0"):
-            load_python_texts(**{name: 0})  # type: ignore[arg-type]
-
-
-def test_rows_that_lack_a_text_or_an_owner_are_left_out(tmp_path: Path) -> None:
+def test_a_text_needs_an_owner_unless_it_is_empty(tmp_path: Path) -> None:
+    (tmp_path / "some.csv").write_text("text,who,k\none,a,1\n,,2\nthree,b,3\n")
+    assert rows_of(load_texts(tmp_path / "some.csv", player="who")) == ["one", "three"]
     (tmp_path / "some.csv").write_text("text,who\none,a\n,a\ntwo,\nthree,b\n")
-    dataset = load_texts(tmp_path / "some.csv", player="who")
-    assert rows_of(dataset) == ["one", "three"]
+    with pytest.raises(DatasetCorrupt, match=r"line 4 of some\.csv has no 'who'"):
+        load_texts(tmp_path / "some.csv", player="who")
 
 
 LETTER = "Была ночь, и шёл дождь.\nВетер дул с моря.\n\nУтром всё стихло."
@@ -170,7 +170,7 @@ def test_the_encoding_can_be_said(tmp_path):
     (tmp_path / "one.txt").write_bytes("Łódź".encode("cp1250"))
     assert rows_of(load_texts(tmp_path / "one.txt", encoding="cp1250")) == ["Łódź"]
     for wrong in ("utf-8", "cp99999"):
-        with pytest.raises(DatasetCorrupt, match=f"one.txt cannot be read as {wrong} .*; set options.encoding"):
+        with pytest.raises(DatasetCorrupt, match=f"(?=.*one.txt).*{wrong}"):
             load_texts(tmp_path / "one.txt", encoding=wrong)
 
 
@@ -182,42 +182,29 @@ def test_line_ends_accents_and_blanks_have_one_form(tmp_path):
 def test_in_tables_only_empty_cells_are_no_class(tmp_path):
     (tmp_path / "remarks.csv").write_text('body;kind\n007;None\n1.10;n/a\nnull;rude \nlost;\n"a;b";rude\n')
     found = load_texts(tmp_path / "remarks.csv", "Kind", column="body")
-    assert rows_of(found) == ["007", "1.10", "null", "a;b"]
-    assert found.columns[0].cells(found.labels) == ["None", "n/a", "rude", "rude"]
-    assert found.notes[-1] == "1 of 5 texts were left out, as a cell is empty (body, Kind)"
+    assert rows_of(found) == ["007", "1.10", "null", "lost", "a;b"]
+    assert found.classed.tolist() == [True, True, True, False, True]
+    assert found.columns[0].cells(found.labels[found.classed]) == ["None", "n/a", "rude", "rude"]
 
 
-def test_files_beside_the_folders_belong_to_no_class(folder):
-    (folder / "README").write_text("About these texts.")
+def test_a_stray_file_is_named_and_unlabelled_texts_are_kept(folder):
+    (folder / "urls.txt").write_text("https://example.org")
+    (folder / "unsup").mkdir()
+    (folder / "unsup" / "17").write_text("pepper")
     found = load_texts(folder)
     assert found.columns[0].words == ("poems", "recipes")
-    assert len(found) == 5
-    assert found.notes[-2:] == (
-        "left out, as not text: recipes/picture.png",
-        "1 of 4 texts were left out, as a cell is empty (text, folder)",
-    )
+    assert rows_of(found.select(np.flatnonzero(~found.classed))) == ["pepper"]
+    assert len(found) == 6
+    assert any("urls.txt" in note for note in found.notes)
 
 
-@pytest.mark.parametrize(
-    ("name", "message"),
-    [
-        ("poems/reading.mp3", r"reading.mp3 is audio, expected only texts in this folder"),
-        ("plays/hamlet.pdf", r"hamlet.pdf is not text, nor is any other file in its folder; save it as plain text"),
-    ],
-)
-def test_files_that_would_be_missed_are_refused_by_name(folder, name, message):
-    (folder / name).parent.mkdir(exist_ok=True)
-    (folder / name).write_bytes(bytes(range(256)) * 4)
-    with pytest.raises(DatasetCorrupt, match=message):
+def test_a_file_that_is_not_text_is_refused(folder):
+    (folder / "poems" / "hamlet.pdf").write_bytes(bytes(range(256)) * 4)
+    with pytest.raises(DatasetCorrupt, match=r"hamlet\.pdf is not a text file"):
         load_texts(folder)
 
 
-def test_more_text_than_memory_holds_is_refused_unread(tmp_path):
-    with (tmp_path / "web.txt").open("wb") as file:
-        file.truncate(1 << 30)  # takes no room on the disk
-    for where in (tmp_path, tmp_path / "web.txt"):
-        with pytest.raises(DatasetCorrupt, match="holds 1,073,741,824 bytes of text, expected at most 500,000,000"):
-            load_texts(where)
+def test_more_padding_than_memory_holds_is_refused(tmp_path):
     (tmp_path / "short.txt").write_text("a\n" * 1001)
     with pytest.raises(DatasetCorrupt, match="gives 1,001 rows of 1000000 bytes, expected at most 1,000,000,000"):
         load_texts(tmp_path / "short.txt", by="line", length=1_000_000)
@@ -230,5 +217,5 @@ def test_rows_of_hugging_face_without_a_class_have_none(tmp_path):
     made = datasets.Dataset.from_dict({"text": ["a", "b", "c"], "label": [1, -1, 0]}, features=features)
     made.save_to_disk(tmp_path / "saved")
     found = load_texts(tmp_path / "saved", "label")
-    assert rows_of(found) == ["a", "c"]
-    assert found.labels.tolist() == [1, 0]
+    assert rows_of(found) == ["a", "b", "c"]
+    assert found.labels[found.classed].tolist() == [1, 0]

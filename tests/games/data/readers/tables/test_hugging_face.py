@@ -58,10 +58,10 @@ def test_minus_one_is_a_missing_label(tmp_path, container):
     assert data.strata.tolist() == LABELS
 
 
-def test_texts_without_a_class_are_left_out(tmp_path):
+def test_texts_without_a_class_have_no_label(tmp_path):
     data = load_texts(saved(rows(text=list("abcdef")), tmp_path), "label")
     assert data.columns[0].words == ("0", "1", "2")
-    assert data.labels.tolist() == [2, 0, 1, 2]
+    assert data.strata.tolist() == LABELS
 
 
 def test_minus_one_stays_a_class_without_the_metadata(tmp_path):

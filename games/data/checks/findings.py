@@ -11,7 +11,7 @@ import numpy as np
 
 from ....topology._support.notes import Note, Remedy, has_kind
 from ....topology._support.values.mappings import by_key
-from ...variables.variable import Variable
+from ...variables.variable import Variable, holds_integers
 from ..coding import INTENSITIES, numbered_alike
 from ..dataset import Dataset
 from ..errors import DataSpecError, abridged
@@ -209,7 +209,7 @@ def _of_features(
 
     for name, (variable, source, has_several) in origins.items():
         first = holders[name][0]
-        if variable.kind != "real" and site_values(sites, name):
+        if (variable.kind != "real" or holds_integers(variable)) and site_values(sites, name):
             problem = Note("has one value at each site, so it gives the site of each row away", kind="site column")
         elif source.kind == "npz" and spec.finds_repeats(source) and _identifies(first, name):
             problem = Note("looks like identifiers, which players would learn and send", kind="identifier")

@@ -128,7 +128,7 @@ def current_code_entry(entry: Any) -> dict[str, Any]:
     if not isinstance(entry, dict):
         entry = {"digest": entry}
     source = None if entry.get("source") == sha256().hexdigest()[:32] else entry.get("source")
-    return {"environment": [], **entry, "source": source}
+    return {"environment": {"python": None}, **entry, "source": source}
 
 
 def version_of(folder: RunPath) -> str | None:

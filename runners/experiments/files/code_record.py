@@ -148,7 +148,7 @@ def _has_changed(name: str, code: CodeIdentity, stored: Any) -> bool:
     """
     entry = current_code_entry(stored)
     if entry.get("digest") != code.lasting:
-        if set(code.environment) <= set(entry["environment"]):
+        if all(entry["environment"].get(package, now) == now for package, now in code.environment.items()):
             return True
     elif code.doubt is None:
         return False

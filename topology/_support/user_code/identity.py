@@ -40,7 +40,7 @@ class CodeIdentity:
     lasting: str
     source: str
     weights: list[str]
-    environment: list[str]
+    environment: dict[str, str]
     doubt: str | None
 
 
@@ -157,9 +157,9 @@ def _current_identity(code: Any, is_trained: bool) -> CodeIdentity:
     )
 
 
-def _versions(packages: set[str]) -> list[str]:
-    versions = [f"{name} {getattr(sys.modules.get(name), '__version__', '')}".strip() for name in sorted(packages)]
-    return [sys.implementation.cache_tag, *(one for one in versions if " " in one)]
+def _versions(packages: set[str]) -> dict[str, str]:
+    versions = {name: str(getattr(sys.modules.get(name), "__version__", "")) for name in sorted(packages)}
+    return {"python": sys.implementation.cache_tag, **versions}
 
 
 def _origin(value: Any) -> tuple[str, str | None]:

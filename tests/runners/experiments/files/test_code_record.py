@@ -101,7 +101,7 @@ def edit_json(file, change):
 
 def as_of_python_2():
     """Gives the run the record that another version of Python, with other bytecode, would have written."""
-    other = {"digest": "0" * 32, "environment": ["cpython-27"]}
+    other = {"digest": "0" * 32, "environment": {"python": "cpython-27"}}
     edit_json("run/code.json", lambda record: {name: entry | other for name, entry in record.items()})
 
 
@@ -138,6 +138,13 @@ def test_a_repaired_run_belongs_to_the_new_code(notebook, caplog):
     assert "cells:Counting has changed" in caplog.text
     execute(CELL)
     assert len(rows("run")) == 50
+
+
+def test_a_constant_from_another_library_is_an_edit(notebook):
+    run = played(notebook.Normal)
+    execute("from fractions import Fraction\nSCALE = Fraction(1, 10)")
+    with changed("cells:Normal"):
+        rows(run)
 
 
 def test_only_the_needed_code_is_checked(notebook):

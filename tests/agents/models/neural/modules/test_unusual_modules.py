@@ -165,9 +165,9 @@ def test_memory_that_runs_out_names_only_options_of_a_module():
     assert "chunk" not in str(caught.value)
 
 
-def test_an_object_with_a_view_of_a_parameter_causes_a_warning(tmp_path, monkeypatch):
+def test_an_object_with_a_view_of_a_parameter_is_refused(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     module = nn.Linear(2, 2)
     module.first = module.bias.data[:1]
-    with pytest.warns(UserWarning, match="parameter bias"):
+    with pytest.raises(ValueError, match="parameter bias"):
         model_cache.cache_model(module, "Linear")

@@ -16,7 +16,7 @@ from .readers.parsed_files import parsed, parsing_once
 from .readers.separation import with_separation
 from .readers.sources import read
 from .readers.task import with_task
-from .spec import DataSpec
+from .spec import DataSpec, Source
 
 
 @dataclass(frozen=True, eq=False)
@@ -80,11 +80,17 @@ def _prepared(spec: DataSpec, wanted: Collection[int]) -> PreparedData:
     return PreparedData(spec, preprocessors, datasets, test_shares, parts, unrestricted)
 
 
+def completed(spec: DataSpec, sources: Sequence[Source] = ()) -> DataSpec:
+    """Returns the specification with what the content of these sources decides, by default that of all."""
+    sources = sources or spec.sources
+    return with_task(with_separation(spec, sources), sources)
+
+
 def preprocess(spec: DataSpec, numbers: Sequence[int]) -> tuple[DataSpec, list[Preprocessor], list[Dataset]]:
     """Reads the sources with these numbers, and returns the completed specification, their preprocessors and rows."""
     sources = [spec.sources[number] for number in numbers]
     with parsing_once():
-        spec = with_task(with_separation(spec, sources), sources)
+        spec = completed(spec, sources)
         raw = [read(source, spec) for source in sources]
         preprocessors, datasets = fit_transform(raw, spec)
     return spec, preprocessors, datasets

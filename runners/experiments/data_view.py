@@ -26,7 +26,8 @@ from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
-from ...topology._support.notes import Note, as_note, has_kind
+from ...games.specs.classes import label_of
+from ...topology._support.notes import Note, Remedy, as_note, has_kind
 from ...topology._support.phrases import Detail, counted
 from .conditions import require_game
 from .default_models import DATA_ONLY
@@ -257,8 +258,11 @@ def _is_users_file(source: Source) -> bool:
 
 
 def _label_notes(dataset: Dataset) -> list[str]:
-    """Returns the note that describes the classes or the target, or nothing if the data set has neither."""
+    """Returns the note that describes the classes or the target, or the variable that stands in for classes."""
     notes = [note for note in dataset.notes if dataset.predicted and as_note(note).about == dataset.predicted]
+    if dataset.predicted is None and (name := label_of(dataset.batch.space)):
+        found = f"{name!r} is the only categorical variable, so the results call its values classes; "
+        return [Note(found, Remedy("data.label", name), " makes it the label")]
     if notes or dataset.label is None:
         return notes
     names = classes_of(dataset, dataset.label)

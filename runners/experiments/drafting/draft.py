@@ -1,7 +1,7 @@
 """Drafts the experiment that plays a data file or folder.
 
 `find_layout` finds the files of each site, and `DataDraft` chooses the keys that read them. This module adds the
-players and the graph, and `with_checked_data` examines the result. The draft has the default model, and no moves or
+players, the graph and the task. The draft has the default model, and no moves or
 message size, so these are derived. Its engine is `rounds`, which the command may replace; see `with_chosen_engine`.
 """
 
@@ -15,6 +15,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from ....agents.garbage import allocating_in_bulk
+from ....games.data.pipeline import completed
 from ....games.data.readers.parsed_files import parsing_once
 from ....games.data.spec import FOLDER
 from ....topology._support.notes import Note, Remedy
@@ -27,8 +28,9 @@ from ..files.overrides import Override, with_settings
 from ..files.plain_yaml import dump_yaml
 from ..files.written_file import HEADER
 from ..sections.data.loading import load_data
+from ..sections.data.spec import spec_of_groups
+from ..sections.data.task import keys_declaring, task_notes
 from ..sections.privacy.keys import PrivacySection
-from .checked import with_checked_data
 from .contents import Inspect, contents_of
 from .data_section import DataDraft
 from .file_kinds import MEDIA, stem_of
@@ -153,7 +155,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
     content.setdefault("after_play", ["plots", "leak", "report"])
     if layout.separate:
         content = with_table_models(content)
-    content, assumptions = with_checked_data(content)
+    content, assumptions = _with_task(content)
     return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
 
 
@@ -221,6 +223,25 @@ def _real_sites(content: Mapping[str, Any]) -> list[str]:
             Note(f"{data['player']!r} names only one site; leave ", Remedy("data.player"), " out to simulate several")
         )
     return sites
+
+
+def _with_task(content: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
+    """Writes the task that the labels suggest into the keys, so that further rows cannot change it, with a note."""
+    try:
+        experiment = experiment_of(content, content["name"])
+        if experiment.data.where == "players" or experiment.privacy.has_budget:  # It would count as declared.
+            return content, []
+        entries = [own for own in experiment.data.players.values() if own] or [{}]
+        spec = completed(spec_of_groups(experiment, [(own, ()) for own in entries]))
+    except ValueError:  # The run reports the error, after the notes of the draft have explained its keys.
+        return content, []
+
+    how = spec.preprocessing
+    follows_from_settings = how.task == "classification" and how.inferred_targets != "likely"
+    if how.task is None or not how.task_is_assumed or follows_from_settings:
+        return content, []
+    data = content["data"] | keys_declaring(content["data"], spec.label, how.task)
+    return {**content, "data": data}, task_notes(spec)
 
 
 def _topology(sites: int, given: Any) -> Any:

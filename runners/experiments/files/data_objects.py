@@ -107,7 +107,7 @@ def given_rows(data: Any, training: Training, *, as_table: bool) -> tuple[dict[s
 
 
 def in_numbering(labels: Any, own: Mapping[str, int], classes: Mapping[str, int]) -> Any:
-    """Translates labels from their `own` numbering to the `classes` of the training rows, or warns that they differ."""
+    """Translates labels from their `own` numbering to the `classes` of the training rows, if these have all."""
     if own.keys() <= classes.keys() and not numbered_alike([classes, own]):
         return renumbered(labels, own, classes)
     require_same_numbers("data.source and data.test", [classes, own])

@@ -43,10 +43,10 @@ def test_arrays_need_no_label(data, rows):
 
 def test_the_only_categorical_column_is_named():
     frame = pd.DataFrame({"level": IMAGES[:, 0, 0], "colour": np.resize(["red", "blue"], 300)})
-    draft = drafted(frame)
-    assert draft.experiment().data.label is None
-    assert Remedy("data.label", "colour") in remedies(draft)
-    assert Remedy("data.label", "colour") not in remedies(drafted(frame.assign(y=SITE)))
+    without_label, with_label = (view_data(drafted(rows).experiment()) for rows in (frame, frame.assign(y=SITE)))
+    assert without_label.datasets[0].label is None
+    assert Remedy("data.label", "colour") in remedies(without_label)
+    assert Remedy("data.label", "colour") not in remedies(with_label)
 
 
 @pytest.mark.parametrize(

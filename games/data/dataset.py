@@ -19,9 +19,10 @@ from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_option
 from .origin import Origin
 from .preprocessing.columns.columns import Table, alike, distinct
-from .preprocessing.columns.conversion import Conversion
+from .preprocessing.columns.conversion import add_gap_variables, convert_columns
 from .preprocessing.columns.frames import table_of
 from .preprocessing.columns.gap_variables import lacking_cells
+from .preprocessing.columns.inference import Inference
 from .preprocessing.columns.selection import select_columns
 from .preprocessing.columns.typed_tables import with_types
 from .readers.tables.hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
@@ -271,7 +272,7 @@ def dataset_of(
       in days.
     - Other texts and booleans become categories in alphabetical order. In such columns, only empty cells are missing
       values.
-    - A column is omitted if it identifies rows or people, is empty, is a saved pandas index, or holds lists or objects.
+    - A column is omitted if it identifies rows or people, is empty, or is a saved pandas index.
     - None of these rules applies to a column that `schema` declares.
 
     `Dataset.notes` describes how each column was interpreted, and `Dataset.columns` converts values back to cells.
@@ -327,14 +328,12 @@ def dataset_of(
         schema=schema,
         numeric_label=numeric_label,
     )
-    conversion = Conversion(
-        table, selection, standardise=standardise, detailed_kinds=detailed_kinds, robust_kinds=robust_kinds
-    )
-    conversion.read_columns(decimal, day_first)
+    how = Inference(standardise, detailed_kinds, robust_kinds)
+    conversion = convert_columns(table, selection, how, decimal, day_first)
     if selection.label is not None and conversion.columns[selection.label].variable is None:
         raise EmptyLabel.of(table.name, selection.label)
     if model_gaps:
-        conversion.add_gap_variables()
+        add_gap_variables(conversion, selection)
     batch, gaps = batch_with_gaps(conversion.variables)
     owners = conversion.owners
     described = tuple(conversion.columns.values())

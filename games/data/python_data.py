@@ -17,9 +17,9 @@ from .coding import ColumnOrders
 from .dataset import has_items
 from .errors import DataSpecError, abridged
 from .free_texts import TEXT_RULE, is_texts, strings_in
+from .preprocessing.columns.columns import array_of_cells
 from .readers.arrays.items import arrays_of_items
 from .readers.groups import is_omitted_person, keys_of
-from .readers.strings import array_of_cells
 from .readers.tables import hugging_face
 from .values import as_array
 

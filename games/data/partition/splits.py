@@ -13,9 +13,8 @@ from ....topology import require_name
 from ....topology._support.json_text import parse_json
 from ....topology.graph import name_some
 from ..errors import DatasetCorrupt, refuse_pickle, unreadable
-from ..preprocessing.columns.columns import key_of
+from ..preprocessing.columns.columns import array_of_cells, key_of
 from ..readers.arrays.npz import read_archive
-from ..readers.strings import array_of_cells
 from .shards import Rows as Rows
 from .shards import SplitError as SplitError
 from .shards import largest_remainders

@@ -38,14 +38,13 @@ from ..errors import (
     require_few_classes,
     require_option,
 )
-from ..preprocessing.columns.columns import Table
+from ..preprocessing.columns.columns import Table, array_of_cells
 from ..spec import DOCUMENT, FOLDER
 from ..values import Values, batch_with_gaps
 from .file_types import name_files
 from .folder_parts import folder_files
 from .groups import keys_of, person_keys
 from .parsed_files import parsed
-from .strings import array_of_cells
 from .tables.cells import TABLE_SUFFIXES, read_cells
 
 _MOST_BYTES = 1_000_000_000

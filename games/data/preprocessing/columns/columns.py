@@ -18,13 +18,19 @@ from .....topology._support.notes import Note
 from .....topology._support.phrases import counted
 from .....topology._support.values.mappings import by_position
 from ....metadata.columns import Column
-from ...errors import DatasetOptionError, numbered
+from ...errors import DatasetCorrupt, DatasetOptionError, numbered
 from .number_cells import PLAIN_NUMBER, decimals_of
 
 OTHER = "other"
 """The category that stands for those that are too rare to be chosen within a privacy budget."""
 
 _MOST_COLUMNS = 5000
+
+_LONG = 1_000
+"""The number of characters up to which a text is accepted in an array of any size."""
+
+_MOST_PADDING = 100_000_000
+"""The number of characters by which a longer text may pad the others. Each takes four bytes."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -103,6 +109,24 @@ def require_few_columns(table: str, count: int, dropped: int = 0) -> None:
             f"{table} has {count:,} columns, expected at most {_MOST_COLUMNS:,}; name those to keep in the option "
             "columns, or put them into one array of an .npz file"
         )
+
+
+def array_of_cells(cells: Sequence[Any], place: str) -> NDArray[Any]:
+    """Returns `numpy.array(cells)`, which pads every string to the length of the longest.
+
+    Arguments:
+        place: the origin of the cells, for the error message.
+
+    Raises:
+        DatasetCorrupt: a text is so much longer than the others that the padding would take more than 400 MB.
+    """
+    lengths = [len(cell) for cell in cells if isinstance(cell, str | bytes)]
+    longest = max(lengths, default=0)
+    if longest > _LONG and longest * len(cells) - sum(lengths) > _MOST_PADDING:
+        raise DatasetCorrupt(
+            f"{place} has a text of {longest:,} characters, expected names of at most {_LONG:,}; shorten or remove it"
+        )
+    return np.array(cells)
 
 
 # --- categorical columns ----------------------------------------------------------------------------------------------

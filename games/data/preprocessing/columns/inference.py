@@ -1,12 +1,11 @@
 """Infers the kind of a column from its cells. `dataset_of` lists the rules."""
 
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from statistics import mode
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....metadata.columns import Column
 from ...errors import DatasetCorrupt
@@ -39,126 +38,89 @@ Inferred: TypeAlias = tuple[Column, Values | None]
 """The metadata and the values of a column. The values are None if the column is omitted."""
 
 
-@dataclass(frozen=True)
-class UndeclaredColumn:
-    """A column of `table` that no schema declares.
+class Inference(NamedTuple):
+    """The options of `dataset_of` that apply to the columns that no schema declares."""
+
+    standardise: bool
+    detailed_kinds: bool
+    robust_kinds: bool
+
+
+def infer_column(
+    table: Table, reader: NumberReader, conventions: Conventions, kind: str | None, *, asked: bool, how: Inference
+) -> Inferred:
+    """Encodes a column of `table` that no schema declares.
 
     Arguments:
         reader: the parser of the column's cells.
+        conventions: the table's decimal separator and its order of day and month.
         kind: the kind that the user specified; None to infer it.
         asked: whether the user named the column, in which case it is never omitted as an identifier.
-        standardise: whether real values are standardised.
-        robust: whether up to `UNUSUAL` numbers must not change the kind or the decimal places.
     """
+    cells = reader.column
+    name = cells.name
+    numbers = None if kind == "categorical" else reader.numbers(conventions, asked=kind is not None)
+    if numbers is None:
+        if kind in (None, "categorical"):
+            return _from_words(table, name, words_of(cells), asked=asked)
+        example = next(filter(None, reader.texts), None)
+        raise DatasetCorrupt(f"column {name!r} of {table.name} holds {example!r}, expected numbers for kind {kind}")
+    numbers = replace(numbers, unit=numbers.unit or table.units.get(name, ""))
+    is_bare = how.detailed_kinds and not (kind or numbers.unit or numbers.date)
+    if is_bare and _holds_codes(reader, numbers):
+        return _from_words(table, name, _code_words(cells), asked=asked)
+    if how.robust_kinds:
+        numbers = _with_usual_decimals(numbers)
+    if how.detailed_kinds and numbers.date:
+        numbers = replace(numbers, date=coarsest_form(numbers.date, numbers.values))
+    if is_bare and not names_codes(name):
+        numbers = _with_compact_dates(numbers, cells)
+    if np.isinf(numbers.present).any():
+        raise DatasetCorrupt(f"column {name!r} of {table.name} holds an infinite number")
+    if kind is None and not numbers.date:
+        numbers = _without_placeholder(numbers, unusual=UNUSUAL if how.robust_kinds else 0)
+        if numbers.are_whole:
+            return _from_integers(table, cells, numbers, asked=asked, how=how)
+    return as_numbers(table, name, kind or "real", numbers, standardise=how.standardise)
 
-    table: Table
-    reader: NumberReader
-    kind: str | None
-    asked: bool
-    standardise: bool = True
-    robust: bool = False
 
-    @property
-    def name(self) -> str:
-        """The name of the column."""
-        return str(self.reader.column.name)
+def _from_integers(table: Table, cells: Any, numbers: Numbers, *, asked: bool, how: Inference) -> Inferred:
+    """Decides whether integers are identifiers, counts, real values or categories."""
+    name = cells.name
+    present = numbers.present
+    different, counts = np.unique(present, return_counts=True)
+    may_identify = not (asked or (numbers.unit and how.detailed_kinds))
+    if may_identify and (why := why_numbers_identify(name, present, len(different), name == table.frame.columns[0])):
+        return left_out(name, "identifier", why), None
+    unusual = UNUSUAL if how.robust_kinds and len(present) > FEW_INTEGERS * UNUSUAL else 0
+    if np.sort(counts)[:-FEW_INTEGERS].sum() > unusual:
+        usual = np.sort(present)[unusual : len(present) - unusual]
+        if numbers.unit or usual[0] < 0 or not 1 / _STEADY <= usual.var() / usual.mean() <= _STEADY:
+            return as_numbers(table, name, "real", numbers, standardise=how.standardise)
+        numbers = replace(numbers, values=np.maximum(numbers.values, 0.0))
+        return as_numbers(table, name, "count", numbers, standardise=how.standardise)
+    if not all(map(is_gap, numbers.strange)):  # The non-numeric cells are categories too.
+        return _from_words(table, name, words_of(cells), asked=asked)
+    rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
+    column, data = as_words(table, name, Words(rows, tuple(map(word_of, different.tolist())), 0), numbers.strange)
+    if how.detailed_kinds:
+        column = replace(column, unit=numbers.unit, pattern=numbers.pattern)
+    return column, data
 
-    def convert(self, conventions: Conventions) -> Inferred:
-        """Encodes the column, given the table's decimal separator and its order of day and month."""
-        numbers = self._numbers(conventions)
-        if numbers is None:
-            return self._from_words(words_of(self.reader.column))
-        if self._holds_codes(numbers):
-            return self._from_words(_code_words(self.reader.column))
-        if self.robust:
-            numbers = _with_usual_decimals(numbers)
-        if self.reader.detailed_kinds:
-            numbers = self._with_date_format(numbers)
-        if np.isinf(numbers.present).any():
-            raise DatasetCorrupt(f"column {self.name!r} of {self.table.name} holds an infinite number")
-        if self.kind is None and not numbers.date:
-            numbers = _without_placeholder(numbers, unusual=UNUSUAL if self.robust else 0)
-            if numbers.are_whole:
-                return self._from_integers(numbers)
-        return as_numbers(self.table, self.name, self.kind or "real", numbers, standardise=self.standardise)
 
-    def _numbers(self, conventions: Conventions) -> Numbers | None:
-        """Parses the cells as numbers or dates. Returns None if they are categories or other texts."""
-        if self.kind == "categorical":
-            return None
-        numbers = self.reader.numbers(conventions, asked=self.kind is not None)
-        if numbers is not None:
-            return replace(numbers, unit=numbers.unit or self.table.units.get(self.name, ""))
-        if self.kind is not None:
-            example = next((text for text in self.reader.texts if text != ""), None)
-            raise DatasetCorrupt(
-                f"column {self.name!r} of {self.table.name} holds {example!r}, expected numbers for kind {self.kind}"
-            )
-        return None
+def _from_words(table: Table, name: str, words: Words, *, asked: bool) -> Inferred:
+    if not words.words:
+        return left_out(name, "empty", "it is empty"), None
+    if not asked and (why := why_texts_identify(name, words)):
+        return left_out(name, "identifier", unused_texts(name, words.words) or why), None
+    return as_words(table, name, words, {})
 
-    def _are_bare(self, numbers: Numbers) -> bool:
-        """Returns whether no kind, unit or date format indicates what the numbers mean."""
-        return not (self.kind or numbers.unit or numbers.date)
 
-    def _holds_codes(self, numbers: Numbers) -> bool:
-        """Returns whether the numbers are codes, such as postcodes, that must be read as texts.
-
-        A few distinct integers need not be read as texts, because they become categories anyway.
-        """
-        if not self.reader.detailed_kinds or not self._are_bare(numbers):
-            return False
-        different = len(np.unique(numbers.present))
-        if different > MOST_CATEGORIES:
-            return False
-        named = names_codes(self.name) and (different > FEW_INTEGERS or numbers.decimals > 0)
-        return named or self.reader.has_long_codes()
-
-    def _with_date_format(self, numbers: Numbers) -> Numbers:
-        """Gives dates the coarsest format that fits them, and recognises dates that are written as numbers."""
-        if numbers.date:
-            return replace(numbers, date=coarsest_form(numbers.date, numbers.values))
-        if self._are_bare(numbers) and not names_codes(self.name):
-            return _with_compact_dates(numbers, self.reader.column)
-        return numbers
-
-    def _from_integers(self, numbers: Numbers) -> Inferred:
-        """Decides whether integers are identifiers, counts, real values or categories."""
-        different, counts = np.unique(numbers.present, return_counts=True)
-        if why := self._why_integers_identify(numbers, len(different)):
-            return self._as_identifier(why)
-        unusual = UNUSUAL if self.robust and len(numbers.present) > FEW_INTEGERS * UNUSUAL else 0
-        if np.sort(counts)[:-FEW_INTEGERS].sum() > unusual:
-            has_unit = numbers.unit or self.name in self.table.units
-            usual = np.sort(numbers.present)[unusual : len(numbers.present) - unusual]
-            kind = "count" if _resembles_poisson(usual) and not has_unit else "real"
-            if kind == "count":
-                numbers = replace(numbers, values=np.maximum(numbers.values, 0.0))
-            return as_numbers(self.table, self.name, kind, numbers, standardise=self.standardise)
-        if not all(map(is_gap, numbers.strange)):  # The non-numeric cells are categories too.
-            return self._from_words(words_of(self.reader.column))
-        rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
-        words = Words(rows, tuple(map(word_of, different.tolist())), 0)
-        column, data = as_words(self.table, self.name, words, numbers.strange)
-        if self.reader.detailed_kinds:
-            column = replace(column, unit=numbers.unit, pattern=numbers.pattern)
-        return column, data
-
-    def _why_integers_identify(self, numbers: Numbers, different: int) -> str:
-        is_measurement = numbers.unit and self.reader.detailed_kinds
-        if self.asked or is_measurement:
-            return ""
-        is_first = self.name == str(self.table.frame.columns[0])
-        return why_numbers_identify(self.name, numbers.present, different, is_first)
-
-    def _from_words(self, words: Words) -> Inferred:
-        if not words.words:
-            return left_out(self.name, "empty", "it is empty"), None
-        if not self.asked and (why := why_texts_identify(self.name, words)):
-            return self._as_identifier(unused_texts(self.name, words.words) or why)
-        return as_words(self.table, self.name, words, {})
-
-    def _as_identifier(self, why: str) -> Inferred:
-        return left_out(self.name, "identifier", why), None
+def _holds_codes(reader: NumberReader, numbers: Numbers) -> bool:
+    """Returns whether numbers are codes, such as postcodes. A few distinct integers become categories anyway."""
+    different = len(np.unique(numbers.present))
+    named = names_codes(reader.column.name) and (different > FEW_INTEGERS or numbers.decimals > 0)
+    return different <= MOST_CATEGORIES and (named or reader.has_long_codes())
 
 
 def _with_usual_decimals(numbers: Numbers) -> Numbers:
@@ -183,10 +145,6 @@ def _without_placeholder(numbers: Numbers, *, unusual: int) -> Numbers:
     is_code = numbers.values == code
     strange = {**numbers.strange, word_of(code): int(is_code.sum())}
     return replace(numbers, values=np.where(is_code, np.nan, numbers.values), strange=strange, placeholder=code)
-
-
-def _resembles_poisson(integers: NDArray[np.float64]) -> bool:
-    return bool(integers.min() >= 0 and 1 / _STEADY <= integers.var() / integers.mean() <= _STEADY)
 
 
 def _code_words(cells: Any) -> Words:

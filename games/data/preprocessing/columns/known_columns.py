@@ -257,6 +257,7 @@ def _report_unreadable(
 
 def _scaled(table: Table, column: Column, numbers: NDArray[np.float64]) -> NDArray[Any]:
     """Converts numbers to the values of a column's variable."""
+    numbers = np.where(numbers == column.placeholder, np.nan, numbers)
     values = numbers if column.most is None else np.clip(numbers, column.least, column.most)
     if column.kind in ("binary", "count"):
         values = np.clip(values.round(), 0, 1 if column.kind == "binary" else None)

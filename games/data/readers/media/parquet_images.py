@@ -16,9 +16,9 @@ from .....topology._support.phrases import error_text
 from ...dataset import Dataset, label_column, owner_names, values_of, with_values
 from ...errors import DatasetCorrupt, DatasetOptionError, unreadable
 from ...origin import Origin
+from ...preprocessing.columns.columns import array_of_cells
 from ..arrays.conversion import dataset_of_arrays
 from ..parsed_files import parsed
-from ..strings import array_of_cells
 from ..tables.hugging_face import stored_class_names, with_missing_labels
 from .images import headers_of
 from .values import RawValues

@@ -6,6 +6,8 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt
+from nashgossip.games.data.preprocessing.columns.columns import Table
+from nashgossip.games.data.preprocessing.columns.known_columns import table_like
 from nashgossip.games.data.preprocessing.columns.stored_types import typed_frame
 from nashgossip.games.metadata.columns import Column
 
@@ -123,6 +125,12 @@ def test_a_code_far_below_all_numbers_is_a_missing_value(others, options, gaps):
     assert column.gaps == gaps
     assert Column.from_json(column.as_json()).placeholder == (-999 if gaps else None)
     assert ("-999" in column.note) == bool(gaps)
+
+
+def test_the_code_is_missing_in_further_rows_too():
+    known = Dataset.of({"x": [*WEIGHTS, -999]})
+    further = Table("new", pd.DataFrame({"x": [60.5, -999]}))
+    assert table_like(known, further, {})["x"].missing.tolist() == [False, True]
 
 
 def test_a_street_is_no_unit():

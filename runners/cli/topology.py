@@ -4,7 +4,6 @@ import json
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -14,8 +13,6 @@ from ...games.phases import Change
 from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, validate
 from ...topology._support.cache import leaving_no_rows
-from ...topology._support.notes import Remedy
-from ...topology._support.roles import RoleError
 from ..answers.findings import sentence_of
 from ..answers.label_flow import label_flow
 from ..convergence.forecast.expected_run import ExpectedRun
@@ -27,17 +24,14 @@ from ..experiments.conditions import require_effect, require_effect_in_run, requ
 from ..experiments.data_view import data_lines
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.drafting.file_kinds import names_data
-from ..experiments.drafting.roles import has_label_and_sites
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
 from ..experiments.prepare import Prepared, prepare, reading
-from ..experiments.sections.changes.recurring import shown_graph
+from ..experiments.sections.changes.building import shown_graph
 from ..experiments.sections.topology.graph import (
-    bare_graph,
     graph_notes,
-    graph_with_alpha,
     topology_graph,
-    topology_roles,
+    weighted_graph,
 )
 from ..forecasts.forecasting import forecast_run, setting_forecast
 from ..forecasts.result import Forecast
@@ -78,10 +72,9 @@ def describe_topology(
             file = {"file": source} | ({} if directed is None else {"directed": directed})
             experiment = load_experiment("ring", [f"topology={json.dumps(file)}", *settings, _NO_TRACKERS])
             require_game(experiment)
-            roles = replace(topology_roles(experiment), if_like_data=partial(_warn_or_refuse, term))
-            graph = bare_graph(experiment.topology, roles=roles)
+            graph = topology_graph(experiment)
             _say_notes(term, graph, experiment)
-            graph = graph_with_alpha(graph, experiment.alpha, {})
+            graph = weighted_graph(experiment, graph, {})
             validate(graph, anchored=False)
             figures = {**graph_figures(graph, influenced=full), "changes": []}
             membership: list[Change] = []
@@ -151,13 +144,6 @@ def _names_graph(source: str, settings: Sequence[str]) -> bool:
     """Returns whether the source is a graph file. A table is data if a setting gives one of its columns a role."""
     has_roles = any(setting.startswith(("data.label=", "data.player=")) for setting in settings)
     return is_graph_file(source) and not has_roles
-
-
-def _warn_or_refuse(term: Terminal, doubt: str, columns: Mapping[str, int]) -> None:
-    """Warns of an edge list that resembles a table of data, and refuses it if it also has a label and sites."""
-    if has_label_and_sites(columns):
-        raise RoleError(doubt)
-    term.say(f"warning: {doubt}; if it holds data, add --label, --player or {Remedy('data.label', None)}", "yellow")
 
 
 class _Forecast(NamedTuple):

@@ -48,7 +48,6 @@ from .sections.data.players import names_in
 from .sections.data.task import target_notice
 from .sections.network.building import build_network
 from .sections.network.timeline import Timeline
-from .sections.player_names import reporting_ambiguities
 from .sections.privacy.selection import with_chosen_categories
 from .sections.topology.graph import data_inputs, topology_graph, weighted_graph
 from .sections.topology.overlays import designed_graph
@@ -79,7 +78,7 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
         ExperimentError: a setting has no effect, the data has findings, or `data.where` is `players`.
         ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
-    with reporting_ambiguities(), collecting_ignored() as of_models:
+    with collecting_ignored() as of_models:
         game, prepared, derived, _ = game_and_data(experiment)
     require_no_findings(experiment, prepared)
     require_effect({**review_settings(experiment), **of_models})

@@ -19,7 +19,7 @@ from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .capabilities import usage_in
 from .experiment import Experiment, ExperimentError, left_out
-from .sections.network.coverage import review_times
+from .sections.network.events import review_times
 from .sections.network.timeline import Timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
 

@@ -36,14 +36,11 @@ from .experiment import Experiment, has_auto_moves, inputs_of, is_stored
 from .forecasting import forecast_moves
 from .remote_rows import SpecReader, summaries, summary_here
 from .schema_draft import SchemaDraft, draft_for_review
-from .sections.changes.graph_files import contact_notes
-from .sections.changes.recurring import on_mean_graph
+from .sections.changes.building import on_mean_graph
 from .sections.data.loading import load_tests, require_no_findings
 from .sections.data.preprocessors import summarised_preprocessors
 from .sections.network.building import network_notes
-from .sections.network.coverage import event_notes
 from .sections.network.timeline import read_timeline
-from .sections.player_names import reporting_ambiguities
 
 
 @dataclass(frozen=True, eq=False)
@@ -152,7 +149,7 @@ def _prepare(
     examined: bool,
     is_auto: bool,
 ) -> Prepared:
-    with inputs_of(experiment).naming_places(), parsing_once(), reporting_ambiguities():
+    with inputs_of(experiment).naming_places(), parsing_once():
         of_keys = review_settings(experiment)
         with collecting_ignored() as of_models:
             if supplied is None:
@@ -197,8 +194,6 @@ def _with_engine(
         *_clock_notes(engine),
         *network_notes(experiment, engine),
         *timeline.notes,
-        *event_notes(experiment, timeline),
-        *contact_notes(experiment, timeline.contacts),
     )
     review = review_for_game(experiment, game, timeline)
     return Prepared(experiment, game, engine, Measurements(experiment.play.measure), None, review, (), timing, derived)

@@ -1,11 +1,11 @@
 """Places players on the sites of a physical network."""
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import Any, Literal, TypeAlias
 
 import numpy as np
 
-from ...topology._support.names import did_you_mean
+from ...topology._support.values.mappings import by_position
 from ...topology.formats.assembly import plain_name
 from ...topology.graph import name_some
 from .sites import Sites
@@ -23,61 +23,47 @@ def assign_sites(
         ValueError: a player or a site is unknown, a player has no site, or there are too few or too many sites.
     """
     n, count = len(players), len(sites.latency)
-    if assignment == "auto":
-        by_name = {plain_name(str(player)) for player in players} & set(map(plain_name, sites.names or ()))
-        assignment = "name" if by_name else "auto"
+    names = [plain_name(str(player)) for player in players]
+    is_named = not set(names).isdisjoint(map(plain_name, sites.names or ()))
+    if assignment == "name" or (assignment == "auto" and is_named):
+        assignment = {name: name for name in names}
     if isinstance(assignment, Mapping):
-        indices, how = _mapped(sites, players, assignment), "as listed"
-    elif assignment == "name":
-        indices, how = _indices(sites, [str(player) for player in players]), "by name"
+        indices, how = _mapped(sites, names, assignment), "by name"
     elif assignment == "even":
         indices, how = [k * count // n for k in range(n)], "evenly, in order"
-    elif assignment not in ("auto", "order", "sample"):
-        raise ValueError(f"assignment is {assignment!r}, expected auto, name, order, sample, even or a mapping")
-    elif n > count or (n < count and assignment == "auto"):
-        remedy = "even, so that players share sites" if n > count else "sample or order, to use some of the sites"
-        raise ValueError(
-            f"{sites.source} has {count} sites, expected one for each of the {n} players; set the assignment to "
-            f"{remedy}, or to a mapping from players to sites"
-        )
-    elif assignment == "sample":
+    elif assignment == "sample" and n <= count:
         indices, how = np.random.default_rng(seed).permutation(count)[:n].tolist(), f"at random (seed {seed})"
-    else:
+    elif (assignment == "order" and n <= count) or (assignment == "auto" and n == count):
         indices, how = list(range(n)), "in order"
+    else:
+        raise ValueError(
+            f"{sites.source} has {count} sites for {n} players, and the assignment is {assignment!r}; set it to even "
+            "so that players share sites, to sample or order to use some sites, or to a mapping from players to sites"
+        )
     note = f"{n} players are placed on {len(set(indices))} of the {count} sites of {sites.source}, {how}"
     return dict(zip(players, indices, strict=True)), note
 
 
-def assigned_pairs(assignment: Mapping[Any, Any]) -> list[tuple[str, str]]:
-    """Returns each player with its site, from a mapping that has sites by player or lists of players by site."""
-    pairs = []
+def assigned_pairs(assignment: Mapping[Any, Any]) -> Iterator[tuple[str, str]]:
+    """Yields each player with its site, from a mapping that has sites by player or lists of players by site."""
     for key, value in assignment.items():
         if isinstance(value, list | tuple):
-            pairs += [(str(player), str(key)) for player in value]
+            yield from ((str(player), str(key)) for player in value)
         else:
-            pairs.append((str(key), str(value)))
-    return pairs
+            yield str(key), str(value)
 
 
-def _mapped(sites: Sites, players: Sequence[Hashable], assignment: Mapping[Any, Any]) -> list[int]:
-    site_of: dict[str, str] = {}
-    for player, site in assigned_pairs(assignment):
-        if site_of.setdefault(plain_name(player), site) != site:
-            raise ValueError(f"the assignment puts player {player} on two sites, expected one")
-    names = [plain_name(str(player)) for player in players]
-    if strangers := sorted(site_of.keys() - {*names, "default"}):
-        raise ValueError(f"the assignment names player {strangers[0]!r}; the players are {name_some(players)}")
-    if "default" not in site_of and (lacking := [name for name in names if name not in site_of]):
+def _mapped(sites: Sites, players: Sequence[str], assignment: Mapping[Any, Any]) -> list[int]:
+    """Returns the position of each player's site. Sites without names are numbered from 0."""
+    index = by_position(plain_name(str(name)) for name in sites.names or range(len(sites.latency)))
+    known = {*players, "default"}
+    positions: dict[str, int] = {}
+    for given, site in assigned_pairs(assignment):
+        player, position = plain_name(given), index.get(plain_name(site))
+        if position is None:
+            raise ValueError(f"{sites.source} has no site {site!r}; its sites are {name_some(index)}")
+        if player not in known or positions.setdefault(player, position) != position:
+            raise ValueError(f"the assignment names player {player!r}, expected one site each for {name_some(players)}")
+    if "default" not in positions and (lacking := [name for name in players if name not in positions]):
         raise ValueError(f"the assignment has no site for players {name_some(lacking)}; add them, or a `default`")
-    return _indices(sites, [site_of[name if name in site_of else "default"] for name in names])
-
-
-def _indices(sites: Sites, wanted: Sequence[str]) -> list[int]:
-    """Returns the positions of the sites with these names. Sites without names are numbered from 0."""
-    names = sites.names or [str(k) for k in range(len(sites.latency))]
-    index = {plain_name(name): k for k, name in enumerate(names)}
-    for name in wanted:
-        if plain_name(name) not in index:
-            hint = did_you_mean(name, names) or "correct the name, or change the assignment"
-            raise ValueError(f"{sites.source} has no site {name!r}; its sites are {name_some(names)}; {hint}")
-    return [index[plain_name(name)] for name in wanted]
+    return [positions[name if name in positions else "default"] for name in players]

@@ -13,7 +13,8 @@ from ...agents.plugins import Plugin, is_number
 from ...topology._support.plugins import load_plugin
 from ...topology._support.units import Timed, is_quantity, quantity
 
-_NEEDS = {"constant": (), "exponential": (), "lognormal": ("sigma",), "pareto": ("shape",), "trace": ("trace",)}
+_NEEDS = {"constant": None, "exponential": None, "lognormal": "sigma", "pareto": "shape", "trace": "trace"}
+"""The parameter that each built-in distribution needs."""
 
 
 class DurationFunction(Protocol):
@@ -48,8 +49,8 @@ class Duration:
         sigma: standard deviation of the logarithm, for `lognormal`.
         shape: the tail exponent for `pareto`, which must exceed 1. A smaller exponent gives a heavier tail.
         trace: the times to cycle through, for `trace`.
-        file: a table file from which the trace is read if `trace` is not given. The file may hold at most 100,000
-            times. Times with a unit are converted to seconds.
+        file: a text file with one column of at most 100,000 times, from which the trace is read if `trace` is not
+            given. Times with a unit are converted to seconds.
         options: keyword arguments of your own function or class.
 
     Raises:
@@ -94,16 +95,16 @@ class Duration:
             raise ValueError(f"duration kind is {self.kind!r}, expected one of {', '.join(_NEEDS)}, or my_module:Name")
         if self.options and not self.is_custom:
             raise ValueError(f"a {self.kind} duration has options, which only my_module:Name takes; leave them out")
-        if not (math.isfinite(self.mean) and self.mean >= 0):
+        if not 0 <= self.mean < math.inf:
             raise ValueError(f"mean of a duration is {self.mean}, expected a finite time of at least 0")
-        for name in () if self.is_custom else _NEEDS[str(self.kind)]:
-            if getattr(self, name) is None:
-                raise ValueError(f"a {self.kind} duration needs {name}")
-        if self.kind == "lognormal" and not (math.isfinite(self.sigma or 0.0) and (self.sigma or 0.0) >= 0):
+        needed = _NEEDS.get(str(self.kind))
+        if needed and getattr(self, needed) is None:
+            raise ValueError(f"a {self.kind} duration needs {needed}")
+        if self.kind == "lognormal" and not 0 <= (self.sigma or 0.0) < math.inf:
             raise ValueError(f"sigma of a duration is {self.sigma}, expected a finite number of at least 0")
         if self.kind == "pareto" and not 1 < (self.shape or 0.0) < math.inf:
             raise ValueError(f"shape of a Pareto duration is {self.shape}, expected above 1, where the mean is finite")
-        if self.trace is not None and not (self.trace and all(math.isfinite(t) and t >= 0 for t in self.trace)):
+        if self.trace is not None and not (self.trace and all(0 <= t < math.inf for t in self.trace)):
             raise ValueError("a trace of durations needs at least one time, and no negative or infinite ones")
 
     @staticmethod
@@ -111,11 +112,9 @@ class Duration:
         """Creates a `Duration` from a constant time, such as 2 or `25 ms`, or from a function."""
         if isinstance(given, Duration):
             return given
-        return (
-            Duration(given)
-            if callable(given) or isinstance(given, str)
-            else Duration(mean=given if isinstance(given, Timed) else float(given))
-        )
+        if callable(given) or isinstance(given, str):
+            return Duration(given)
+        return Duration(mean=given if isinstance(given, Timed) else float(given))
 
     @property
     def in_seconds(self) -> bool:

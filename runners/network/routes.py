@@ -81,8 +81,7 @@ class Routes:
     ) -> "Routes":
         """Reads a physical network, and places players on its sites.
 
-        A pair of sites that a list measures several times gets the median. A node of a map that has no coordinates is
-        placed at the centre of its neighbours, with a warning.
+        A pair of sites that a list measures several times gets the median.
 
         Arguments:
             source: the description of the network, in one of four forms. It may be a table file with a latency matrix,

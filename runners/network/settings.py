@@ -16,7 +16,7 @@ from ...games.specs.task import has_timed_training
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology._support.phrases import abridged
-from ...topology._support.units import Timed, quantity
+from ...topology._support.units import Dimension, Timed, quantity
 from ...topology.graph import used_edges
 from .durations import Duration, DurationLike
 
@@ -211,27 +211,32 @@ class Network:
         in_seconds: bool = False,
         example_time: float | str | None = None,
     ) -> None:
-        vars(self).update(example_time=quantity(example_time, "time", "example_time"))
-        vars(self).update(compute=Duration.of(compute), speed=speed or {}, link=link or Link(), links=links or {})
-        events = tuple((quantity(time, "time", "the time of an event"), player, what) for time, player, what in events)
-        vars(self).update(churn=churn, link_churn=link_churn, events=events, partitions=partitions)
-        vars(self).update(uplink=_bandwidths(uplink, "uplink"), downlink=_bandwidths(downlink, "downlink"))
-        vars(self).update(routes=routes, message_size=quantity(message_size, "size", "message_size"), read_at=read_at)
+        vars(self).update(
+            compute=Duration.of(compute),
+            speed=speed or {},
+            link=link or Link(),
+            links=links or {},
+            churn=churn,
+            link_churn=link_churn,
+            events=tuple((quantity(time, "time", "the time of an event"), *event) for time, *event in events),
+            partitions=partitions,
+            routes=routes,
+            uplink=_bandwidths(uplink, "uplink"),
+            downlink=_bandwidths(downlink, "downlink"),
+            message_size=_positive(message_size, "size", "message_size"),
+            read_at=read_at,
+            example_time=_positive(example_time, "time", "example_time"),
+        )
         vars(self).update(in_seconds=in_seconds or self._has_unit_of_time())
         if read_at not in ("end", "start"):
             raise ValueError(f"read_at is {read_at!r}, expected end or start")
-        for name in ("uplink", "downlink", "message_size", "example_time"):
-            given = getattr(self, name)
-            for value in given.values() if isinstance(given, Mapping) else [given]:
-                if value is not None and not 0 < value < math.inf:
-                    raise ValueError(f"{name} is {value}, expected a finite number above 0")
         if not self.compute.average > 0:
             raise ValueError("compute times of moves are 0, expected a mean above 0")
         for player, factor in self.speed.items():
-            if not (factor > 0 and math.isfinite(factor)):
+            if not 0 < factor < math.inf:
                 raise ValueError(f"speed of player {player} is {factor}, expected a finite factor above 0")
         for time, player, what in self.events:
-            if not (math.isfinite(time) and time >= 0):
+            if not 0 <= time < math.inf:
                 raise ValueError(f"an event of player {player} is at time {time}, expected a finite time of at least 0")
             if what not in ("down", "up", "join", "leave"):
                 raise ValueError(f"player {player} has event {what!r}, expected down, up, join or leave")
@@ -310,8 +315,16 @@ def _of_server(a: Hashable, b: Hashable, players: list[Hashable]) -> bool:
 
 def _bandwidths(given: Any, name: str) -> Any:
     if isinstance(given, Mapping):
-        return {player: quantity(one, "bandwidth", f"{name} of player {player}") for player, one in given.items()}
-    return quantity(given, "bandwidth", name)
+        return {player: _positive(one, "bandwidth", name) for player, one in given.items()}
+    return _positive(given, "bandwidth", name)
+
+
+def _positive(given: Any, dimension: Dimension, name: str) -> Any:
+    """Parses a quantity that is None, or finite and above 0."""
+    value = quantity(given, dimension, name)
+    if value is not None and not 0 < value < math.inf:
+        raise ValueError(f"{name} is {value}, expected a finite number above 0")
+    return value
 
 
 def edges_of(game: Game, graphs: GraphSequence | None) -> set[tuple[Hashable, Hashable]]:

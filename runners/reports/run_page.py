@@ -36,8 +36,8 @@ from ..answers.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, unit_note
 from ..convergence.reference.long_run import LONG_RUN_NOTES
 from ..engines.clocks import Axis
 from ..experiments.experiment import UNNAMED
+from ..experiments.sections.changes.building import shown_graph
 from ..experiments.sections.changes.keys import RECURRING_KINDS
-from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
 from ..runs.provenance import ROWS_HASH

@@ -14,9 +14,7 @@ from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.prepare import Prepared
 from ..experiments.sections.model.devices import device_notes
 from ..experiments.sections.privacy.notes import class_notes, recipe_notes, schema_note
-from ..experiments.sections.topology.graph import graph_notes
-from ..experiments.sections.topology.overlays import designed_graph
-from ..experiments.sections.topology.published_weights import published_weights_notes
+from ..experiments.sections.topology.graph import graph_notes, published_weights_notes, topology_graph
 from ..storage.cache_references import is_saved_object
 from ..storage.paths import RunPath
 from .directory import SCHEMA_DRAFT
@@ -92,11 +90,10 @@ def _shortest(path: str) -> str:
 def _graph_notes(ready: Prepared) -> Iterator[str]:
     if not isinstance(ready.game, Game):
         return
-    from_file = ready.experiment.topology.file is not None
-    # A generated graph has notes only on isolated players, and generating a large one again takes seconds.
-    if from_file or self_weights(ready.game.graph).max() == 1:
-        graph = designed_graph(ready.experiment, ready.game.specs)
-        yield from graph_notes(graph, ready.experiment, own=from_file)
+    if ready.experiment.topology.file is not None:
+        yield from graph_notes(topology_graph(ready.experiment), ready.experiment, own=True)
+    elif self_weights(ready.game.graph).max() == 1:  # A generated graph has notes only on isolated players.
+        yield from graph_notes(ready.game.graph, ready.experiment, own=False)
     yield from published_weights_notes(ready.experiment)
 
 

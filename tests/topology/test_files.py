@@ -106,19 +106,19 @@ THEIRS = '<!DOCTYPE g [<!ENTITY x SYSTEM "other.txt">]><graphml>&x;</graphml>'
             + b"</graph></graphml>",
             r"gives edges \('x', 'y'\) several times with different data, expected each once",
         ),
-        ("g.graphml", b" \n", "is empty, expected a graph"),
+        ("g.graphml", b" \n", "no element found"),
         ("g.graphml.gz", b"not gzip", "is not a whole gzip file"),
         ("g.graphml.gz", gzip.compress(b"<graphml/>" * 50, mtime=0)[:-9], "is not a whole gzip file"),
         ("g.edgelist", b"# nobody\n", "holds no edge"),
-        ("g.edgelist", b"0 1\n2\n", "line 2 of .* is '2', expected 'j i', 'j i alpha' or"),
-        ("g.edgelist", b"0 1 heavy\n", "line 1 of .* has 'heavy' where a number is expected"),
-        ("g.edgelist", b"0 1 {'alpha': open('x')}\n", "cannot be read as edge list"),
+        ("g.edgelist", b"0 1\n2\n", "line 2 of .* expected the name of a player"),
+        ("g.edgelist", b"0 1 heavy\n", "line 1 of .* has 'heavy', expected a number"),
+        ("g.edgelist", b"0 1 {'alpha': open('x')}\n", "g.edgelist cannot be read"),
         (
             "g.edgelist",
             b"0 1 0.5\n1 0 0.2\n",
             r"gives edges \('0', '1'\) several times .* pass directed=True",
         ),
-        ("g.edgelist", b"\xff\xfe\x00\x01", "expected .* two players"),
+        ("g.edgelist", b"\xff\xfe\x00\x01", "expected several columns"),
         ("g.adjlist", b"0 1 {'alpha': 1}\n", "has attributes in braces, expected names only"),
         ("g.xlsx", b"graph []", "suffix '.xlsx', expected one of .graphml"),
     ],
@@ -130,7 +130,7 @@ def test_damaged_and_hostile_files(tmp_path, name, data, message):
 
 
 def test_no_such_file(tmp_path):
-    with pytest.raises(GraphFileError, match=r"no file .*nowhere.graphml, expected a graph there"):
+    with pytest.raises(GraphFileError, match="nowhere.graphml cannot be read"):
         read_graph(tmp_path / "nowhere.graphml")
     (tmp_path / "folder.graphml").mkdir()
     with pytest.raises(GraphFileError, match="cannot be read, expected a file"):
@@ -142,8 +142,8 @@ def test_no_such_file(tmp_path):
     [
         (nx.path_graph(2), "g.edgelist", "cannot write g.edgelist, expected a name ending in .graphml"),
         (nx.MultiGraph([(0, 1)]), "g.graphml", "cannot write a MultiGraph, expected"),
-        (nx.Graph([(1, "1")]), "g.graphml", "several players are called '1' as text"),
-        (nx.Graph([("\x00", "1")]), "g.graphml", "that XML can hold: .*; rename them"),
+        (nx.Graph([(1, "1")]), "g.graphml", "'1', expected names that differ as text"),
+        (nx.Graph([("\x00", "1")]), "g.graphml", "no control characters"),
         (nx.path_graph(2), "missing/g.graphml", "check that its folder exists"),
     ],
 )

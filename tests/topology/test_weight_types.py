@@ -122,6 +122,6 @@ def test_a_weight_that_is_no_real_number_is_refused(value):
         attach_alpha(complete(lambda _: value, "weight"), scheme="weight")
 
 
-def test_a_weight_that_no_file_can_hold_is_reported():
-    with pytest.warns(UserWarning, match="weight of the edge from 0 to 0 is a Tensor"):
-        of_experiment(complete(lambda _: torch.ones(2), "weight"))
+def test_a_weight_that_no_file_can_hold_is_refused():
+    with pytest.raises(ValueError, match="from 0 to 1 has the weight .tensor"):
+        of_experiment(nx.Graph([(0, 1, {"weight": torch.ones(2)}), (1, 2, {"weight": 1.0})]))

@@ -79,17 +79,6 @@ def time_text(seconds: float) -> str:
     return f"{seconds / float(_SECONDS[unit]):.4g} {unit}"
 
 
-def bandwidth_text(bytes_per_second: float) -> str:
-    """Formats a bandwidth, given in bytes per second, as a text in bits per second.
-
-    >>> bandwidth_text(1.25e6)
-    '10 Mbit/s'
-    """
-    bits = 8 * bytes_per_second
-    power = sum(bits >= 1000**k for k in (1, 2, 3))
-    return f"{bits / 1000**power:.4g} {('', 'k', 'M', 'G')[power]}bit/s"
-
-
 _QUANTITY = re.compile(r"(?P<number>[-+]?(?:\d+(?:_\d+)*\.?\d*|\.\d+)(?:[eE][-+]?\d{1,3})?)\s*(?P<unit>.*)")
 _SIZE = re.compile(r"(?P<prefix>[kKMGT]?)(?P<binary>(?<=[KMGT])i)?(?P<base>b|B|[bB]its?|[bB]ytes?)")
 _PER = re.compile(r"(?P<amount>.*?)\s*(?:/|\bper\s)\s*(?P<time>.+)")

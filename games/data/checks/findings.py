@@ -15,6 +15,7 @@ from ...variables.variable import Variable, holds_integers
 from ..coding import INTENSITIES, numbered_alike
 from ..dataset import Dataset
 from ..errors import DataSpecError, abridged
+from ..partition.owners import site_findings
 from ..pipeline import PreparedData
 from ..preprocessing.classes import is_number, row_classes
 from ..preprocessing.columns.columns import words_of
@@ -35,23 +36,27 @@ _FARTHER = 10
 _LIST_CLASSES = "list all classes in data.classes"
 
 
-def refuse_findings(prepared: PreparedData, tests: Sequence[Dataset] = ()) -> None:
+def refuse_findings(prepared: PreparedData, tests: Sequence[Dataset] = (), dropped: Sequence[str] = ()) -> None:
     """Raises one `DataSpecError` that lists all `findings_in` the data, if there are any."""
-    if findings := findings_in(prepared, tests):
+    if findings := findings_in(prepared, tests, dropped):
         lines = [Note("\n- ", finding) for finding in findings]
         raise DataSpecError(Note("the data would give wrong results, so nothing is played:", *lines))
 
 
-def findings_in(prepared: PreparedData, tests: Sequence[Dataset] = ()) -> list[Note]:
-    """Checks the rows of the players, and the `tests` that were read from files of their own."""
+def findings_in(prepared: PreparedData, tests: Sequence[Dataset] = (), dropped: Sequence[str] = ()) -> list[Note]:
+    """Checks the rows of the players, and the `tests` that were read from files of their own.
+
+    `dropped` names the nodes that the user has removed from the graph.
+    """
     spec = prepared.spec
     sources = [one.source for one in prepared.preprocessors]
-    if all(source.is_public for source in sources):
-        return []
     datasets = prepared.datasets
+    findings = list(site_findings(spec, sources, datasets, dropped))
+    if all(source.is_public for source in sources):
+        return findings
     sites = sites_of(datasets, sources, spec)
     classes = {name for site in sites for name in site.classes}
-    findings = [*_of_features(datasets, sources, sites, spec), *_differing_scales(datasets, sources, spec)]
+    findings += [*_of_features(datasets, sources, sites, spec), *_differing_scales(datasets, sources, spec)]
     # A loader cannot refuse what stored runs have read, so it marks each loss with a note.
     findings += [Note(note) for one in (*datasets, *tests) for note in one.notes if has_kind(note, "discarded")]
     if any(one.target for one in datasets):

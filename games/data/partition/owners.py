@@ -1,15 +1,17 @@
 """Gives each player its rows in a data set that names the owner of each row."""
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 import numpy as np
 
+from ....topology._support.notes import Note
 from ....topology._support.phrases import Detail
 from ....topology.graph import name_some
 from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
 from ..preprocessing.columns.columns import key_of
+from ..spec import DataSpec, Source
 from .shards import Shard, random_shard
 from .splits import SplitError, natural_key
 
@@ -32,6 +34,7 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
 
     Players and owners are matched by name. The comparison ignores case, surrounding spaces and Unicode normalisation.
     If no name matches at all, the owners are assigned to the players in natural sort order (clinic 9 before clinic 10).
+    A new run accepts that only for numbered players; see `site_findings`.
     If the players are numbered from 0, and there are as many owners, the same applies to those without a match. Of the
     sites 1, 2 and 3, player 0 gets site 3, so that no number means one player and another player's site.
 
@@ -47,30 +50,22 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     names = set(owners)
     alike = {key_of(owner): owner for owner in owners}
     matches = [player if player in names else alike.get(key_of(player)) for player in players]
-    if not any(matches):
-        if len(owners) != len(players):
-            raise SplitError(
-                f"data set {dataset.name!r} has rows of {len(owners)} players ({name_some(owners)}), and the graph has "
-                f"{len(players)} ({name_some(players)}); give the graph the same names, or as many players, as with "
-                f"topology.arguments.n={len(owners)}"
-            )
-        return sorted(owners, key=natural_key)
     lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
-    if lacking:
-        matched = set(matches)
-        others = [owner for owner in owners if owner not in matched]
-        if _are_numbered(players) and len(others) == len(lacking):
-            remaining = iter(sorted(others, key=natural_key))
-            return [next(remaining) if owner is None else owner for owner in matches]
+    matched = set(matches)
+    others = sorted((owner for owner in owners if owner not in matched), key=natural_key)
+    takes_others = not any(matches) or _are_numbered(players)
+    if lacking and not (takes_others and len(others) == len(lacking)):
         hint = f" and its rows of {name_some(others)} belong to no player;" if others else ""
         raise SplitError(
             f"data set {dataset.name!r} has no rows of {name_some(lacking)},{hint} spell the names alike in graph and "
-            "table, or leave out players without rows"
+            f"table, or give the graph as many players as there are sites, as with topology.arguments.n={len(owners)}"
         )
-    twice = [owner for owner, count in Counter(matches).items() if count > 1]
+    remaining = iter(others)
+    found = [next(remaining) if owner is None else owner for owner in matches]
+    twice = [owner for owner, count in Counter(found).items() if count > 1]
     if twice:
         raise SplitError(f"several players are called {name_some(twice)}, ignoring letter case; rename them")
-    return [str(owner) for owner in matches]
+    return found
 
 
 def in_order_of_owners(shards: list[Shard], players: Sequence[str]) -> list[Shard]:
@@ -88,34 +83,45 @@ def in_order_of_owners(shards: list[Shard], players: Sequence[str]) -> list[Shar
     return [by_owner[owners[int(player)]] for player in players]
 
 
-def owner_notes(dataset: Dataset, players: Sequence[str], owners: Sequence[str] | None = None) -> list[str]:
-    """Returns notes that tell the user how a table's owners were matched to the players.
+def site_findings(
+    spec: DataSpec, sources: Sequence[Source], datasets: Sequence[Dataset], dropped: Collection[str]
+) -> Iterator[Note]:
+    """Finds named players that match no site, and sites of a user's data that no player gets.
 
-    One note reports owners that were assigned to players with other names. Another reports rows that belong to no
-    player. `owners` are those that the players have got, by default `owners_of` them.
+    `dropped` names the nodes that the user has removed from the graph, together with their sites.
     """
-    if dataset.owners is None:
+    names = [player.name for player in spec.players]
+    playing = set(map(key_of, (*names, *dropped)))
+    sites: set[str] = set()
+    for source, dataset in zip(sources, datasets, strict=True):
+        if dataset.owners is None:
+            continue
+        players = [names[k] for k in source.players]
+        owners = owners_of(dataset, players)
+        playing.update(map(key_of, owners))
+        if not source.is_public:
+            sites.update(dataset.owners.tolist())
+        are_named = len(players) > 1 and not all(map(str.isdecimal, players))
+        if are_named and key_of(players[0]) != key_of(owners[0]):
+            yield Note(
+                f"the graph has the players {name_some(players)}, but {dataset.name} has the sites "
+                f"{name_some(owners)}; name the nodes after the sites, as with networkx.relabel_nodes"
+            )
+    if lost := sorted((site for site in sites if key_of(site) not in playing), key=natural_key):
+        yield Note(
+            f"the sites {name_some(lost)} are not in the graph, so no player has their rows; add a node for each, "
+            "or remove their rows from the data"
+        )
+
+
+def owner_notes(dataset: Dataset, players: Sequence[str], owners: Sequence[str]) -> list[str]:
+    """Returns a note on the site of each player, if the players are not named after the `owners` of their rows."""
+    if dataset.owners is None or list(map(key_of, players)) == list(map(key_of, owners)):
         return []
-    counts = Counter(dataset.owners.tolist())
-    owners = owners or owners_of(dataset, players)
-    notes = []
-    if not all(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
-        notes.append(_assignment_note(dataset.name, dict(zip(players, owners, strict=True))))
-    others = sorted(set(counts) - set(owners), key=natural_key)
-    if others:
-        rows = sum(counts[owner] for owner in others)
-        notes.append(f"{rows:,} rows of {name_some(others)} are left out, as no player has that name")
-    return notes
-
-
-def _assignment_note(source: str, owners: Mapping[str, str]) -> str:
-    """States the owner of each player. Numbers from 0, as in a generated graph, are not names that failed to match."""
-    if _are_numbered(owners):
-        pairs = abridged([f"site {owner} is player {player}" for player, owner in owners.items()], 6)
-        note = f"the sites in {source} get the graph's player numbers: {pairs}"
-        return Detail(note) if owners.keys().isdisjoint(owners.values()) else note  # A number may be ambiguous.
-    pairs = name_some([f"{owner} plays as {player}" for player, owner in owners.items()])
-    return f"the players' names do not occur in {source}, so owners are assigned in order: {pairs}"
+    pairs = abridged([f"site {owner} is player {player}" for player, owner in zip(players, owners, strict=True)], 6)
+    note = f"the sites in {dataset.name} get the graph's player numbers: {pairs}"
+    is_plain = _are_numbered(players) and set(players).isdisjoint(owners)  # Otherwise, a number may be ambiguous.
+    return [Detail(note) if is_plain else note]
 
 
 def _are_numbered(players: Collection[str]) -> bool:

@@ -67,9 +67,3 @@ def features(names: Iterable[str], keys: Mapping[str, Any]) -> list[str]:
     excluded = {key_of(name) for name in (keys.get("label"), keys.get("group"), *keys.get("drop", ())) if name}
     kept = set(map(key_of, keys.get("columns") or names)) - excluded
     return [name for name in names if key_of(name) in kept]
-
-
-def has_label_and_sites(columns: Mapping[str, int]) -> bool:
-    """Returns whether a table could have a label and sites, given the number of distinct values of each column."""
-    has_label = any(count > 1 and is_named_like_label(name) for name, count in columns.items())
-    return has_label and any(2 <= count <= _MOST_VALUES and _SITE.fullmatch(name) for name, count in columns.items())

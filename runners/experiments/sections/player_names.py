@@ -4,10 +4,7 @@ A player has up to two names: that of its site, which owns its rows, and that of
 that site. The name of a node means that node unless a site has the same name.
 """
 
-import logging
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, TypeVar, final
@@ -15,14 +12,10 @@ from typing import Any, TypeVar, final
 from ....games.data.partition.splits import natural_key
 from ....topology._support.names import did_you_mean, require_name
 from ....topology.formats.assembly import plain_name
-from ....topology.graph import first_names, name_some
+from ....topology.graph import name_some
 from .section import ExperimentError
 
 T = TypeVar("T")
-
-_LOG = logging.getLogger(__name__)
-
-_AMBIGUITIES: ContextVar[list[str] | None] = ContextVar("ambiguities", default=None)
 
 
 @final
@@ -79,7 +72,6 @@ class PlayerNames:
             found = self._matches(distinct, self._numbered_like_sites(), key)
         if twice := _shared_player(found):
             raise ExperimentError(f"{key} names one player as both {twice[0]!r} and {twice[1]!r}; use one of the names")
-        self._report(found, key)
         return [found[name] for name in names]
 
     def by_player(self, values: Mapping[str, T], key: str) -> dict[Any, T]:
@@ -95,9 +87,7 @@ class PlayerNames:
         names = list(dict.fromkeys(ends))
         are_nodes = bool(names) and self._nodes.keys() >= set(names)
         if are_nodes and self._clashes and not self.sites.keys() >= set(names):
-            found = {name: self._nodes[name] for name in names}
-            self._report(found, key)
-            return found
+            return self._nodes
         return dict(zip(names, self.nodes(names, key), strict=True))
 
     def name_of(self, player: Hashable) -> Hashable:
@@ -136,31 +126,6 @@ class PlayerNames:
                 raise ExperimentError(f"{message}; {hint}" if hint else message)
         return found
 
-    def _report(self, found: Mapping[str, Hashable], key: str) -> None:
-        reported = _AMBIGUITIES.get()
-        if reported is None or not self._clashes:
-            return
-        numbers = {name: player for name, player in found.items() if name in self._nodes and player in self._site_of}
-        if numbers:
-            readings = [f"{name} is site {self._site_of[player]} at node {player}" for name, player in numbers.items()]
-            reported.append(_ambiguity(f"in {key}, {first_names(readings, 6)}"))
-
-
-@contextmanager
-def reporting_ambiguities() -> Iterator[None]:
-    """Logs at the end of the block how each key was read whose numbers could mean sites or nodes.
-
-    It is a log record instead of a Python warning, because programs may treat warnings as errors.
-    """
-    reported: list[str] = []
-    token = _AMBIGUITIES.set(reported)
-    try:
-        yield
-    finally:
-        _AMBIGUITIES.reset(token)
-        for message in dict.fromkeys(reported):
-            _LOG.warning("%s", message)
-
 
 def node_named(name: str, sites: Mapping[str, str | None]) -> str:
     """Returns the node that the argument `player` of a function means, given the site of each node of a run.
@@ -171,17 +136,7 @@ def node_named(name: str, sites: Mapping[str, str | None]) -> str:
     nodes = {site or node: node for node, site in sites.items()}
     if name not in nodes and name in sites:
         return name
-    node = nodes[require_name("player", name, nodes)]
-    if node != name and name in sites:
-        _LOG.warning("%s", _ambiguity(f"player {name} is site {name} at node {node}"))
-    return node
-
-
-def _ambiguity(reading: str) -> str:
-    return (
-        f"{reading}; such numbers are ambiguous, because positions in the graph are also names of other sites, "
-        "so name the nodes after the sites"
-    )
+    return nodes[require_name("player", name, nodes)]
 
 
 def _shared_player(found: Mapping[str, Hashable]) -> tuple[str, str] | None:

@@ -2,6 +2,7 @@
 
 import networkx as nx
 import numpy as np
+import pandas as pd
 import pytest
 
 from nashgossip.runners import ExperimentError, Network, Routes, load_experiment
@@ -32,8 +33,7 @@ def read(tmp_path):
         NAMED,
         "\ufeffsite;c;a;b\r\na;2;-;1,5\r\nb;4;3;-\r\nc;-;5;6\r\n",
         "a,b,c\n0,1.5,2\n3,0,4\n5,6,0\n",
-        "NA,EU,10.0.0.1\n0,1.5,2\n3,0,4\n5,6,0\n",
-        "a,0,1.5,2\nb,3,0,4\nc,5,6,0\n",
+        "NA,EU,US\n0,1.5,2\n3,0,4\n5,6,0\n",
         '"a" "b" "c"\n"a" 0 1.5 2\n"b" 3 0 4\n"c" 5 6 0\n',
         ",0,1,2\n0,0,1.5,2\n1,3,0,4\n2,5,6,0\n",
         "0,1,2\n0,1.5,2\n3,0,4\n5,6,0\n",
@@ -54,33 +54,34 @@ def test_round_trips_are_halved_and_rows_are_senders(read):
 def test_zeros_are_filled_from_the_opposite_direction_or_the_shortest_path(read):
     routes = read("0,0,0\n3,0,4\n0,6,0\n")
     assert routes.latency.tolist() == [[0, 3, 7], [3, 0, 4], [9, 6, 0]]
-    assert "1 get the latency of the opposite direction, and 2 that of the shortest path" in routes.notes[1]
+    assert routes.notes[1].startswith("3 latencies")
     assert read("0,0,0\n3,0,4\n0,6,0\n", fill_zeros=False).latency[0].tolist() == [0, 0, 0]
 
 
 @pytest.mark.parametrize(
     ("text", "options", "message"),
     [
-        ("0,1,2\n1,0,2\n", {}, "has 2 rows and 3 columns of latencies, expected a square matrix"),
-        ("0,1\n1,0\n", {}, "has 2 sites, expected one for each of the 3 players; set the assignment to even"),
-        (NAMED, {"players": [0, 1]}, "set the assignment to sample or order"),
-        (NAMED.replace("4", "-4"), {}, "the latency from b to c in .* is -4, expected a finite time of at least 0"),
-        ("0,1,-\n1,0,-\n-,-,0\n", {}, "has no latency from site 0 to site 2, also through other sites"),
-        (NAMED.replace("4", "slow"), {}, "the latency from b to c in .* is 'slow', expected one number and a unit"),
-        (NAMED.replace("4", "4 ms"), {}, "only some latencies in .* have a unit"),
-        (NAMED.replace("\nc", "\nd"), {}, "has a row but no column for the site 'd'"),
-        (NAMED.replace("\nc", "\nb"), {}, "has two rows for the site 'b'"),
-        (NAMED + ",1,2,3\n", {}, "has a row without the name of its site"),
-        ("site,a,b\n,0,1\n,1,0\n,2,3\n", {}, "has a row without the name of its site"),
-        ("0;1,200\n7;0\n", {}, "whose comma may be a decimal mark or not"),
-        ("0,1,0\n1,0,0\n0,0,0\n", {}, "has only zeros between site 0 and site 2"),
+        ("0,1,2,3\n1,0,2,3\n", {}, "set columns"),
+        ("0,1\n1,0\n", {}, "has 2 sites for 3 players"),
+        (NAMED, {"players": [0, 1]}, "sample or order"),
+        (NAMED, {"assignment": "any"}, "the assignment is 'any'"),
+        (NAMED.replace("4", "-4"), {}, "the row b of .* has '-4'"),
+        ("0,1,-\n1,0,-\n-,-,0\n", {}, "has no path from site 0 to site 2"),
+        (NAMED.replace("4", "slow"), {}, "the row b of .* has 'slow'"),
+        (NAMED.replace("4", "4 ms"), {}, "has '1.5', expected a unit"),
+        (NAMED.replace("\nc", "\nd"), {}, "has the name 'c'"),
+        (NAMED.replace("\nc", "\nb"), {}, "has the name 'b'"),
+        (NAMED + ",1,2,3\n", {}, "has the name ''"),
+        ("site,a,b\n,0,1\n,1,0\n,2,3\n", {}, "set columns"),
+        ("0;1,200\n7;0\n", {}, "may separate thousands"),
+        ("0,1,0\n1,0,0\n0,0,0\n", {}, "no path from site 0 to site 2.* fill_zeros"),
         ("", {}, "holds no latencies"),
-        (NAMED, {"unit": "km"}, "the unit of .* is 'km', expected ns, us, ms"),
+        (NAMED, {"unit": "km"}, "the unit 'km'"),
         (NAMED, {"capacity": 5}, "per_km and capacity need a graph with distances"),
-        (NAMED, {"players": ["a", "bb"]}, "has no site 'bb'; .* did you mean 'b'"),
+        (NAMED, {"players": ["a", "bb"]}, "has no site 'bb'"),
         (NAMED, {"assignment": {7: "a"}}, "the assignment names player '7'"),
         (NAMED, {"assignment": {0: "a"}}, "the assignment has no site for players"),
-        (NAMED, {"assignment": {"a": [0], "b": [0]}}, "puts player 0 on two sites"),
+        (NAMED, {"assignment": {"a": [0], "b": [0]}}, "player '0', expected one site"),
     ],
 )
 def test_invalid_input_is_refused(read, text, options, message):
@@ -107,9 +108,19 @@ def test_a_matrix_may_have_many_more_rows_than_columns(read):
     text = "Source,a,b\na,,1\nb,1,\nc,2,3\nd,4,5\ne,6,7\n"
     routes = read(text, "abcde")
     assert routes.latency[2].tolist() == [2, 3, 0, 6, 8]
-    assert any(note.endswith("only a row or only a column for the sites c, d, e") for note in routes.notes)
-    with pytest.raises(ValueError, match="has 5,005 sites, expected at most 5,000"):
-        read(text + "".join(f"s{k},1,2\n" for k in range(5000)))
+
+
+@pytest.mark.parametrize(
+    "text", [",{0},{1},{2}\n{0},0,10,25\n{2},26,22,0", "site,{0},{1}\n{0},0,10\n{1},12,0\n{2},25,22"]
+)
+def test_a_numbered_site_may_lack_its_row_or_its_column_like_a_named_one(read, text):
+    assert read(text.format(*"123"), "123").latency.tolist() == read(text.format(*"abc"), "abc").latency.tolist()
+
+
+def test_a_frame_holds_latencies():
+    frame = pd.DataFrame(MATRIX, index=list("abc"), columns=list("abc"))
+    plan = load_experiment("ring", {"network.sites": {"file": frame, "assignment": "even"}})
+    assert prepare(plan, examined=False).engine.network.routes.latency.tolist() == MATRIX
 
 
 def test_assignments(read):
@@ -123,8 +134,7 @@ def test_assignments(read):
 def test_regions():
     routes = Routes.read({"eu": {"us": 40}}, range(4), assignment="even", within=2)
     assert [routes.between(2, k)[0] for k in (0, 3)] == [40, 2]
-    with pytest.raises(ValueError, match="the latency between the regions us and asia is missing"):
-        Routes.read({"eu": {"us": 40, "asia": 90}}, range(3))
+    assert Routes.read({"eu": {"us": 40, "asia": 90}}, range(3)).between(1, 2)[0] == 130
 
 
 def test_physical_network_follows_shortest_paths(tmp_path):
@@ -140,7 +150,7 @@ def test_physical_network_follows_shortest_paths(tmp_path):
         Routes.read(file, "abc")
     graph.add_edge("a", "d")
     nx.write_graphml(graph, file)
-    with pytest.raises(ValueError, match="the link from a to d in .* has no distance"):
+    with pytest.raises(ValueError, match="the link from a to d in .* needs a .distance"):
         Routes.read(file, "abc")
 
 
@@ -197,15 +207,15 @@ def test_a_list_may_repeat_omit_and_fail_measurements(read):
 @pytest.mark.parametrize(
     ("text", "columns", "message"),
     [
-        ("from,to,min,max\na,b,1,2", None, "unclear which column holds their latencies; set columns"),
-        ("from,to,km\na,b,1", None, "unclear which column holds their latencies"),
-        ("from,to,rtt\na,b,1\nc,d,1", None, "no latency from a to c, also through other sites"),
-        ("from,to,rtt\na,b,1\nc,,1", None, "line 3 of .* lacks a site"),
-        ("from,to,rtt\na,b,1\nb,c,1e999", None, "line 3 of .* has '1e999', expected a time"),
-        ("from,to,rtt\na,b,1 ms\nb,c,1", None, "line 3 of .* has no unit, although other lines have one"),
-        ("from,to,rtt\na,b,-1", None, "holds no latencies"),
-        ("p,q,r\na,b,1", {"latency": "r"}, "unclear which columns of .* name the sites"),
-        pytest.param("from,to,rtt" + "".join(f"\n0,{k},1" for k in range(5001)), None, "at most 5,000", id="large"),
+        ("from,to,min,max\na,b,1,2", None, "column of latency.*set columns"),
+        ("from,to,km\na,b,1", None, "column of latency"),
+        ("from,to,rtt\na,b,1\nc,d,1", None, "no path from a to c, also through other sites"),
+        ("from,to,rtt\na,b,1\nc,,1", None, "line 3 of .* is incomplete"),
+        ("from,to,rtt\na,b,1\nb,c,1e999", None, "line 3 of .* is incomplete"),
+        ("from,to,rtt\na,b,1 ms\nb,c,1", None, "line 3 of .* expected a unit"),
+        ("from,to,rtt\na,b,-1", None, "latencies of 0 sites"),
+        ("p,q,r\na,b,1", {"latency": "r"}, "column of from and to"),
+        pytest.param("from,to,rtt" + "".join(f"\n0,{k},1" for k in range(5001)), None, "1 to 5,000", id="large"),
     ],
 )
 def test_invalid_lists_are_refused(read, text, columns, message):
@@ -222,15 +232,14 @@ def test_link_lengths_follow_from_coordinates(tmp_path):
 
     for site, east in {"a": 175, "b": -175, "d": -171}.items():
         graph.add_node(site, Latitude=0, Longitude=east, x=east / 2)
+    with pytest.raises(ValueError, match="the link from b to c in .* `latitude`"):
+        lengths()
+    graph.add_node("c", Latitude=0, Longitude=-173, x=-86.5)
     assert lengths() == pytest.approx(degree * np.array([10, 2, 2]))
-    assert "1 of the 4 sites" in Routes.read(file, "abcd").notes[1]
     graph.add_edge("a", "b", length="7")
     assert lengths(distance="length", longitude="x") == pytest.approx([7, degree, degree])
-    with pytest.raises(ValueError, match="the site a in .* has the latitude 175"):
+    with pytest.raises(ValueError, match="the link from a to b"):
         lengths(latitude="Longitude")
-    graph.add_node("a", lat=1)
-    with pytest.raises(ValueError, match="may have the latitude in Latitude or lat; set columns"):
-        lengths()
     with pytest.raises(ValueError, match="columns applies to a file of your own"):
         Routes.read("generated-gaia", range(11), columns={"distance": "length"})
 

@@ -21,17 +21,17 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def plan(text, *settings, name="f.csv"):
+def plan(text, *settings, name="f.txt"):
     Path(name).write_bytes(text if isinstance(text, bytes) else text.encode())
     return load_experiment("ring", ["play.runner=virtual", "play.moves=10", *settings])
 
 
-def contacts(text, columns="{}", *settings, name="f.csv"):
+def contacts(text, columns="{}", *settings, name="f.txt"):
     return plan(text, f"topology={{file: {name}, columns: {columns}}}", CONTACTS, *settings, name=name)
 
 
 def events(text, columns="{}"):
-    return plan(text, "network.events_file=f.csv", f"network.events_columns={columns}")
+    return plan(text, "network.events_file=f.txt", f"network.events_columns={columns}")
 
 
 def spans(experiment):
@@ -39,7 +39,6 @@ def spans(experiment):
     return list(zip(found.starts.tolist(), found.ends.tolist(), strict=True))
 
 
-@pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
     ("text", "columns", "expected"),
     [
@@ -53,14 +52,15 @@ def spans(experiment):
         ("t_ms,i,j,length\n0,a,b,500", "{duration: length}", [(0, 0.5)]),
         ("1 2 100 108 1 0", "{from: 1, to: 2, time: 3, end: 4}", [(0, 8)]),
         ("t,i,j\n45352.25,a,b\n45352.5,a,b", "{time: {unit: spreadsheet}}", [(0, 0), (21600, 21600)]),
-        ("start,end,i,j\n0,1e300,a,b", "{}", [(0, 1e300)]),
+        ("time,date,i,j\n23:59,2024-03-01,a,b\n00:01,2024-03-02,a,b", "{time: [date, time]}", [(0, 0), (120, 120)]),
+        ("start,end,i,j\n0,,a,b\n1,2,b,c", "{}", [(0, inf), (1, 2)]),
     ],
 )
 def test_intervals_of_contacts(text, columns, expected):
     experiment = contacts(text, columns)
     assert spans(experiment) == expected
     assert parse_experiment(dump_experiment(experiment)) == experiment
-    assert prepare(experiment, examined=False).timing_notes
+    assert prepare(experiment, examined=False).engine.graphs.times[0] == 0
 
 
 def test_a_link_carries_messages_while_it_is_up():
@@ -78,12 +78,9 @@ def test_a_link_carries_messages_while_it_is_up():
         ("t,DateTime", [f"{1700000040 + t},14/11/2023 22:14" for t in (0, 20, 40)]),
         ("day,timestamp", [f"1,{1700000040 + t}" for t in (0, 20, 40)]),
         ("date,when", [f"2024-03-01,2024-03-01 08:00:{t:02}" for t in (0, 20, 40)]),
-        ("time,date", [f"08:00:{t:02},2024-03-01" for t in (0, 20, 40)]),
-        ("time", [45352 + t / 86400 for t in (0, 20, 40)]),
-        ("Date", [round(45352 + t / 86400, 5) for t in (0, 20, 40)]),
     ],
 )
-def test_contacts_and_events_use_the_finest_clock_and_spreadsheet_dates(header, times):
+def test_contacts_and_events_use_the_finest_clock(header, times):
     found = read_timeline(contacts(f"{header},i,j\n" + "".join(f"{t},a,b\n" for t in times)))
     assert found.contacts.starts.tolist() == [0, 20, 40]
     (table,) = read_timeline(events(f"{header},node,what\n" + "".join(f"{t},1,up\n" for t in times))).events.values()
@@ -106,7 +103,7 @@ def test_dynamic_gexf_is_summed_or_played():
     experiment = contacts(text, name="g.gexf")
     assert spans(experiment) == [(0, 1), (1, 2), (0, 1), (6, inf)]
     assert prepare(experiment, examined=False).engine.graphs.times == (0, 2, 6)
-    assert list(read_graph("g.gexf").edges(data="weight")) == [("a", "b", 51), ("b", "c", 2)]
+    assert list(read_graph("g.gexf").edges(data="weight")) == [("a", "b", 51), ("b", "c", 4)]
 
 
 @pytest.mark.parametrize(
@@ -120,24 +117,24 @@ def test_dynamic_gexf_is_summed_or_played():
 )
 def test_events_in_other_words_and_columns(text, columns):
     (table,) = read_timeline(events(text, columns)).events.values()
-    assert (table.times.values.tolist(), table.players, table.events) == ([1, 3], ["vm1"] * 2, ["join", "leave"])
+    assert (table.times.values.tolist(), table.players.cells, table.events) == ([1, 3], ["vm1"] * 2, ["join", "leave"])
 
 
 @pytest.mark.parametrize(
     ("make", "arguments", "message"),
     [
-        (events, ["0,boot,vm1\n1,boot,vm2"], "'boot' and 'vm1', but none of the events .*{column: 2, values: {boot"),
-        (events, ["45352.25,1,up"], "may be a spreadsheet date or a plain time; set network.events_columns="),
-        (events, ["1e9,1,up", "{time: {unit: spreadsheet}}"], "expected a column of spreadsheet dates"),
-        (events, ["1,1,up", "{time: {unit: km}}"], "the unit of a column is 'km'"),
-        (events, ["1e308,1,up", "{time: {unit: h}}"], "line 1 of f.csv has '1e308', expected a time"),
-        (events, ["9" * 400 + ":00,1,up"], "line 1 of f.csv has '999.*, expected a time"),
-        (contacts, ["t,i,j\n0,a,b\n1e300,b,c"], "line 3 of f.csv has the time 1e300, expected one within"),
-        (contacts, ["t,i,j\n0,a,b\n-1e300,b,c"], "line 3 of f.csv has the time -1e300"),
+        (events, ["0,boot,vm1\n1,boot,vm2"], "line 1 of f.txt has .* network.events_columns"),
+        (events, ["45352.25,1,up"], "may be a spreadsheet date.* set network.events_columns"),
+        (events, ["date,time,node,what\n2024-03-01,08:00,1,up\n2024-03-01,09:00,1,up"], "or join them"),
+        (events, ["1,1,up", "{time: {unit: km}}"], "the unit 'km'"),
+        (events, ["1e308,1,up", "{time: {unit: h}}"], "line 1 of f.txt has '1e308', expected a time"),
+        (events, ["9" * 400 + ":00,1,up"], "line 1 of f.txt has '999.*, expected a time"),
+        (contacts, ["t,i,j\n0,a,b\n1e300,b,c"], "line 3 of f.txt has '1e300'"),
+        (contacts, ["t,i,j\n0,a,b\n-1e300,b,c"], "line 3 of f.txt has '-1e300'"),
         (contacts, ["t,i,j\n0,a,b\n1,b,c", "{}", "changes.every=1e-300"], "more windows than can be counted"),
-        (contacts, ["t,i,j,d\n0,a,b,-1", "{duration: d}"], "line 2 of f.csv has the duration -1"),
-        (contacts, ["day,t,i,j\n1,0,a,b\n1,20,a,b"], "times in column day or t; set topology.columns"),
-        (contacts, ["t,i,j,state\n0,a,b,1\n8,a,b,0"], "column state of f.csv may switch links on and off"),
+        (contacts, ["t,i,j,d\n0,a,b,-1", "{duration: d}"], "line 2 of f.txt has '0', expected a contact that ends"),
+        (contacts, ["day,t,i,j\n1,0,a,b\n1,20,a,b"], "hold time .day, t.*; set topology.columns"),
+        (contacts, ["t,i,j,state\n0,a,b,1\n8,a,b,0"], "has '1', expected one of the events"),
     ],
 )
 def test_unclear_or_invalid_traces_are_refused(make, arguments, message):

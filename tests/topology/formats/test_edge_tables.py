@@ -1,114 +1,157 @@
-"""Graphs as spreadsheets and drawing programs save them: read as they are meant, or refused with the line shown."""
+"""Edge lists, contact lists and matrices as people save them are read as they are meant, or refused by their cause."""
 
-import json
-from pathlib import Path
+import random
 
-import networkx as nx
+import numpy as np
 import pytest
 
-from nashgossip.topology import GraphFileError, attach_alpha, read_graph
+from nashgossip.topology import GraphFileError, mixing_matrix, read_graph
+
+CONTACTS = [(100, 11, 12), (120, 12, 13), (140, 11, 12), (160, 13, 14), (180, 14, 11), (200, 12, 13), (220, 11, 13)]
+RING = "0 1\n1 2\n2 3\n3 0\n"
 
 
-def read(folder: Path, text: str, name: str = "net.csv", **options: bool) -> nx.Graph:
-    (folder / name).write_bytes(text.encode() if isinstance(text, str) else text)
-    return read_graph(folder / name, **options)
+@pytest.fixture
+def read(tmp_path):
+    def read(text, **options):
+        (tmp_path / "net.txt").write_bytes(text.encode() if isinstance(text, str) else text)
+        return read_graph(tmp_path / "net.txt", **options)
+
+    return read
+
+
+def weights(graph):
+    return {tuple(sorted((j, i))): weight for j, i, weight in graph.edges(data="weight")}
 
 
 @pytest.mark.parametrize(
     ("text", "edges"),
     [
-        ("from;to;weight\nÅbo;Oslo;2,5\nOslo;Bergen;1\n", {("Åbo", "Oslo"): 2.5, ("Oslo", "Bergen"): 1.0}),
-        ('"San Jose","New York",3\n"New York",Lima,1\n', {("San Jose", "New York"): 3.0, ("New York", "Lima"): 1.0}),
+        ("from;to;weight\nÅbo;Oslo;2,5\nOslo;Bergen;1\n", {("Oslo", "Åbo"): 2.5, ("Bergen", "Oslo"): 1}),
+        ('"San Jose","New York",3\n"New York",Lima,1\n', {("New York", "San Jose"): 3, ("Lima", "New York"): 1}),
         ("id\ttarget\tsource\n7\tb\ta\n8\tc\tb\n", {("a", "b"): None, ("b", "c"): None}),
-        ("\ufeffsource,target\r\na,b\r\n\r\nb,c\r\n", {("a", "b"): None, ("b", "c"): None}),
-        ("who,whom,weight\na,b,4\nb,c,2\n", {("a", "b"): 4.0, ("b", "c"): 2.0}),
+        ("\ufeffSource ID,TargetId,\r\na,b,\r\n\r\nb,c,\r\n", {("a", "b"): None, ("b", "c"): None}),
+        ("from,to\nKöln,Ulm\n".encode("utf-16"), {("Köln", "Ulm"): None}),
+        ("who,whom,call count\na,b,4\nb,c,2\n", {("a", "b"): 4, ("b", "c"): 2}),
+        (",child,parent,km\n0,1,0,7\n1,2,1,8\n", {(0, 1): None, (1, 2): None}),
+        ("node1,node2\nnode2,node3\n", {("node1", "node2"): None, ("node2", "node3"): None}),
+        ("# who\n% whom\nHub,Ward #1 # old\nHub,Ward # 2\n", {("Hub", "Ward #1"): None, ("Hub", "Ward # 2"): None}),
+        ("a b\nb a\nb c\n", {("a", "b"): None, ("b", "c"): None}),
+        ("from,to,weight\na,b,2\na,b,3\nb,c,1\n", {("a", "b"): 5, ("b", "c"): 1}),
+        ("from,to,day\na,b,Mon\nb,a,Tue\nb,c,Mon\n", {("a", "b"): 2, ("b", "c"): 1}),
+        ("0 CONN a b up\n5 CONN a b down\n7 CONN a b up\n9 CONN b c down", {("a", "b"): 2, ("b", "c"): 1}),
+        ("0 1 2\n0 2 1\n1 2 3\n2 3 1\n", {(0, 1): 2, (0, 2): 1, (1, 2): 3, (2, 3): 1}),
+        ("1 2 1000000000\n2 3 1500000000\n", {(1, 2): 1e9, (2, 3): 1.5e9}),
+        ("1.0,2.0,0.1\n2.0,10.0,0.7\n", {(1, 2): 0.1, (2, 10): 0.7}),
     ],
-    ids=["semicolons", "quotes", "columns by name", "Windows", "unknown words above numbers"],
 )
-def test_tables_are_read_as_they_are_meant(tmp_path: Path, text: str, edges: dict[tuple[str, str], float]) -> None:
-    G = read(tmp_path, text)
-    assert {frozenset(edge): G.edges[edge].get("weight") for edge in G.edges} == {
-        frozenset(edge): weight for edge, weight in edges.items()
-    }
-    assert "net.csv" in G.graph["read"]
-
-
-def test_numbers_without_a_name_are_shares_if_they_can_be_and_weights_otherwise(tmp_path: Path) -> None:
-    assert read(tmp_path, "a a 0.5\nb b 0.5\na b 0.5\n", "pair.txt").edges["a", "b"] == {"alpha": 0.5}
-    assert read(tmp_path, "a b 9\na c 1\n", "hours.txt").edges["a", "b"] == {"weight": 9.0}
-
-
-def test_a_matrix_says_who_learns_from_whom(tmp_path: Path) -> None:
-    G = read(tmp_path, ",a,b,c\na,0,3,0\nb,1,0,0\nc,1,0,0\n")
-    assert dict(G.edges) == {("a", "b"): {"weight": 3}, ("b", "a"): {"weight": 1}, ("c", "a"): {"weight": 1}}
+def test_lists_are_read_as_they_are_meant(read, text, edges):
+    graph = read(text)
+    assert weights(graph) == edges
+    assert "read with columns={" in graph.graph["read"]
 
 
 @pytest.mark.parametrize(
-    ("text", "words"),
+    ("header", "line"),
     [
-        ("a,b\nc,\n", "line 2 of .*net.csv is 'c ', expected .* two players"),
-        ("a,b,1,2\n", "line 1 of .* has 4 columns .* name the columns in the first line"),
-        ("from,to,weight\na,b,much\n", "line 2 of .* has 'much' where a number is expected"),
-        ("from,to\na,b,c\n", "line 2 of .* has 3 columns, expected 2"),
-        (b"from,to\n\x00\x01,b\n\x00", "is not text in a known encoding; save the file as UTF-8"),
+        ("t\ti\tj", "{t}\t{i}\t{j}"),
+        ("", "{t} {i} {j}"),
+        ("# src dst time", "{i} {j} 1700000{t}"),
+        ("", "1700000{t}000,{i},{j}"),
+        ("Timestamp;Person;Partner", "{t};{i};{j}"),
+        ("time_start,time_end,one,other", "{t},9{t},{i},{j}"),
+        ("t,i,j,class,room", "{t},{i},{j},1A,hall"),
     ],
 )
-def test_what_cannot_be_meant_is_refused_with_its_line(tmp_path: Path, text: str, words: str) -> None:
-    (tmp_path / "net.csv").write_bytes(text if isinstance(text, bytes) else text.encode())
-    with pytest.raises(GraphFileError, match=words):
-        read_graph(tmp_path / "net.csv")
+def test_contacts_are_counted_and_no_time_is_a_player(read, header, line):
+    graph = read("\n".join([header, *(line.format(t=t, i=i, j=j) for t, i, j in CONTACTS)]))
+    assert weights(graph) == {(11, 12): 2, (12, 13): 2, (13, 14): 1, (11, 14): 1, (11, 13): 1}
 
 
-def test_graph_programs_are_understood(tmp_path: Path) -> None:
-    G = nx.relabel_nodes(nx.path_graph(3), {0: "a", 1: "b", 2: "c"})
-    nx.write_gml(G, tmp_path / "net.gml")
-    nx.write_gexf(G, tmp_path / "net.gexf")
-    nx.write_pajek(G, tmp_path / "net.net")
-    (tmp_path / "net.json").write_text(json.dumps(nx.node_link_data(G, edges="links")))
-    for name in ("net.gml", "net.gexf", "net.net", "net.json"):
-        found = read_graph(tmp_path / name)
-        assert set(found) == {"a", "b", "c"}, name
-        assert {frozenset(edge) for edge in found.edges} == {frozenset("ab"), frozenset("bc")}, name
+def test_one_odd_contact_does_not_turn_times_into_players(read):
+    rows = [(5000 + 20 * k, *random.Random(k).sample(range(12), 2)) for k in range(120)]
+    rows[50] = (6000, 3, 3)
+    assert list(read("\n".join(f"{t} {i} {j}" for t, i, j in rows))) == list(range(12))
 
 
-def test_players_of_a_drawing_have_the_names_that_it_shows_and_lines_go_both_ways_on_request(tmp_path: Path) -> None:
-    drawn: nx.DiGraph[str] = nx.DiGraph([("n1", "n0")])
-    nx.set_node_attributes(drawn, {"n0": "Mill", "n1": "Port"}, "label")
-    nx.write_graphml(drawn, tmp_path / "drawing.graphml")
-    assert list(read_graph(tmp_path / "drawing.graphml").edges) == [("Port", "Mill")]
-    both = attach_alpha(read_graph(tmp_path / "drawing.graphml", directed=False))
-    assert both.has_edge("Mill", "Port")
-    assert both.has_edge("Port", "Mill")
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("a,b\nb,\n", "line 2 of net.txt has '', expected the name of a player"),
+        ("from,to,weight\na,b,much\n", "line 2 of net.txt has 'much', expected a number"),
+        ("from;to;weight\na;b;1,234\n", "line 2 .* may separate thousands"),
+        ("from;to;weight\na;b;1.234\nb;c;2,5\n", "line 3 .* may separate thousands"),
+        ("from,to\n1,a,b\n", "names fewer columns"),
+        ("Exports 2024\nfrom,to\na,b\n", "if it is a title"),
+        ("hospital_a,hospital_b\nUlm,Kiel\nKiel,Jena\n", "'hospital_a' and 'hospital_b', which may be names"),
+        (f"4\n{RING}", "put # before it"),
+        (f"4 4\n{RING}", "put # before it"),
+        ("a,b,1,2\n", "set columns"),
+        ("site,age,label\na,70,ill\nb,31,well\n", "set columns"),
+        ("age1,age2,badge1,badge2\n1,2,7,8\n2,1,8,9\n", "set columns"),
+        ("s,t,capacity\n1,2,1\n2,3,2\n", "set columns"),
+        ("0 3 4\n0 4 5\n1 3 5\n1 5 3\n2 4 3\n", "may have a time and two players"),
+        ("Source,Target,Type\na,b,Directed\nb,c,Undirected\n", "type: null"),
+        (",Ulm,Bern\nUlm,0,1\nBerne,1,0\n", "has the name 'Bern'"),
+        (",Ulm,Bern\nUlm,0,1\nUlm,1,0\n", "has the name 'Ulm'"),
+    ],
+)
+def test_an_unclear_table_is_refused(read, text, message):
+    with pytest.raises(GraphFileError, match=message):
+        read(text)
 
 
-def test_whole_numbers_stand_in_their_order(tmp_path: Path) -> None:
-    assert list(read(tmp_path, "10 2\n2 1\n", "links.edges")) == [1, 2, 10]
+@pytest.mark.parametrize(
+    ("text", "columns", "data"),
+    [
+        ("callee,caller\nb,a", {"from": "Caller", "to": "callee"}, {}),
+        ("from,to,weight,calls\na,b,1,7", {"weight": "calls"}, {"weight": 7}),
+        ("from,to,value\na,b,7", {"weight": None}, {}),
+        ("x,,b,a,7", {"from": 4, "to": 3, "weight": 5}, {"weight": 7}),
+        ("a b 7", {"weight": None}, {}),
+        ("a b 0.5", {"alpha": 3}, {"alpha": 0.5}),
+        ("a b {'calls': 7}", {"weight": "calls"}, {"weight": 7}),
+    ],
+)
+def test_roles_select_the_ends_and_the_weight(read, text, columns, data):
+    assert list(read(text, columns=columns, directed=True).edges(data=True)) == [("a", "b", data)]
 
 
-def test_a_player_without_neighbours_plays_alone_if_asked_to(tmp_path: Path) -> None:
-    G: nx.Graph[str] = nx.Graph([("a", "b", {"weight": 1.0})])
-    G.add_node("c")
-    for scheme in ("uniform", "weight", "metropolis"):
-        H = attach_alpha(G, 0.4, scheme, isolated="alone")
-        assert H.edges["c", "c"]["alpha"] == 1.0
-        assert H.edges["a", "b"]["alpha"] > 0
-    explicit = attach_alpha(G, scheme="explicit", alpha={("a", "b"): 1.0, ("b", "a"): 1.0}, isolated="alone")
-    assert explicit.edges["c", "c"]["alpha"] == 1.0
+def test_a_list_joins_columns(read):
+    assert list(read("h1,m1,h2,m2\nP,1,Q,1", columns={"from": ["h1", "m1"], "to": ["h2", "m2"]})) == ["P 1", "Q 1"]
 
 
-@pytest.mark.parametrize("comment", ['\n# a 5" disk', '\n% a 5" disk', ' # a 5" disk'])
-@pytest.mark.parametrize("mark", [" ", ","])
-def test_a_quotation_mark_in_a_comment_hides_no_edge(tmp_path: Path, mark: str, comment: str) -> None:
-    text = f"1{mark}2\n2{mark}3{comment}\n3{mark}4\n"
-    assert list(read(tmp_path, text, "net.txt").edges) == [(1, 2), (2, 3), (3, 4)]
+@pytest.mark.parametrize(
+    "columns",
+    [{"form": 1}, {"time": 0}, {"time": "when"}, {"time": 3, "weight": "n"}, {"time": {"units": "s"}}, {"to": None}],
+)
+def test_wrong_roles_are_refused(read, columns):
+    with pytest.raises(GraphFileError, match="columns"):
+        read("from,to,n\na,b,1", columns=columns)
 
 
-@pytest.mark.parametrize("text", ['a b\nb c # 5" disk\nc d\n', 'a,b\n"b,c\nc,d\n'])
-def test_a_quotation_mark_that_is_never_closed_is_refused_with_its_line(tmp_path: Path, text: str) -> None:
-    with pytest.raises(GraphFileError, match="line 2 of .* opens a quotation mark that is never closed"):
-        read(tmp_path, text, "net.txt")
+def test_gephi_states_the_direction(read):
+    text = "Source,Target,Type\na,b,Directed\n"
+    assert read(text).is_directed()
+    assert not read(text, directed=False).is_directed()
 
 
-def test_a_drawing_without_a_graph_is_refused(tmp_path: Path) -> None:
-    with pytest.raises(GraphFileError, match="holds no <graph>"):
-        read(tmp_path, '<graphml xmlns:y="yworks"><y:Arrows/></graphml>', "net.graphml")
+@pytest.mark.parametrize(
+    "text",
+    [
+        "0 1 1\n1 0 0\n0 1 0\n",
+        "a;b;c\n0;1;1\n1;0;0\n0;1;0\n",
+        '"a" "b" "c"\n"a" 0 1 1\n"b" 1 0 0\n"c" 0 1 0\n',
+        ";b;c;a\na;1;1;0\nb;0;0;1\nc;1;;0\n",
+        ",0,1,2\n0,0,1,1\n1,1,0,0\n2,0,1,0\n",
+    ],
+)
+def test_the_rows_of_a_matrix_are_senders(read, text):
+    graph = read(text)
+    a, b, c = graph
+    assert set(graph.edges) == {(a, b), (a, c), (b, a), (c, b)}
+
+
+def test_a_mixing_matrix_comes_back(tmp_path):
+    np.savetxt(tmp_path / "mixing.txt", W := np.array([[0.5, 0.3, 0.2], [0.1, 0.9, 0], [0.25, 0.25, 0.5]]))
+    assert np.array_equal(mixing_matrix(read_graph(tmp_path / "mixing.txt")), W)

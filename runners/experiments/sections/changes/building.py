@@ -1,18 +1,22 @@
 """Builds the sequence of graphs of an experiment whose graph changes."""
 
-from collections.abc import Callable
-from dataclasses import dataclass
 from typing import cast
 
-from .....games import Game
+from .....games import FleetGame, Game
+from .....games.game import game_on
 from .....topology import GraphSequence, failing_edges, membership, rewired
 from ...experiment import Experiment
 from ..network.events import membership_events
-from ..network.timeline import Contacts, Timeline, read_timeline
+from ..network.timeline import Timeline, read_timeline
 from ..topology.overlays import designed_graph
 from .graph_files import contact_graphs, file_graphs
-from .keys import RECURRING_KINDS
 from .recurring import build_recurring
+
+_MOST_AVERAGED = 300
+"""The largest number of players for which the time-averaged graph is built.
+
+The limit exists because the time average of random graphs is a complete graph.
+"""
 
 
 def build_changes(
@@ -22,57 +26,51 @@ def build_changes(
 
     `unit` is the duration of one move.
     """
-    kind = experiment.changes.kind
-    if kind == "none":
-        return None
-    return _BUILDERS[kind](experiment, _Run(game, until, unit, timeline or read_timeline(experiment)))
-
-
-@dataclass(frozen=True, eq=False)
-class _Run:
-    """The arguments of `build_changes`, as its builders receive them."""
-
-    game: Game
-    until: float
-    unit: float
-    timeline: Timeline
-
-
-def _rewiring(experiment: Experiment, run: _Run) -> GraphSequence:
     section, alpha = experiment.changes, experiment.alpha
-    return rewired(
-        designed_graph(experiment, run.game.specs),
-        fraction=section.fraction,
-        every=section.every,
-        until=run.until,
-        seed=section.seed,
-        self_weight=cast("float", alpha.self_weight),  # a condition of `changes.kind` refuses a mapping
-        scheme=alpha.scheme or "uniform",
-    )
+    if section.kind == "none":
+        return None
+    if section.recurring:
+        return build_recurring(experiment, game, until, unit)
+    if section.kind == "files":
+        return file_graphs(experiment, game)
+    if section.kind == "rewiring":
+        return rewired(
+            designed_graph(experiment, game.specs),
+            fraction=section.fraction,
+            every=section.every,
+            until=until,
+            seed=section.seed,
+            self_weight=cast("float", alpha.self_weight),  # A condition of `changes.kind` refuses a mapping.
+            scheme=alpha.scheme or "uniform",
+        )
+    if section.kind == "failing-edges":
+        return failing_edges(
+            game.graph,
+            failure_rate=section.failure_rate,
+            repair_rate=section.repair_rate,
+            until=until,
+            seed=section.seed,
+        )
+    timeline = timeline or read_timeline(experiment)
+    if timeline.contacts is not None:
+        return contact_graphs(experiment, game, timeline.contacts, until)
+    return membership(game.graph, membership_events(experiment, game.players, timeline, until), section.rule)
 
 
-def _failing_edges(experiment: Experiment, run: _Run) -> GraphSequence:
-    section = experiment.changes
-    return failing_edges(
-        run.game.graph,
-        failure_rate=section.failure_rate,
-        repair_rate=section.repair_rate,
-        until=run.until,
-        seed=section.seed,
-    )
+def on_mean_graph(game: Game | FleetGame, graphs: GraphSequence | None) -> Game | FleetGame:
+    """Returns the game on the time-averaged graph, if its graphs repeat in a cycle or are redrawn at random.
+
+    Any other game is returned unchanged. With more than `_MOST_AVERAGED` players, the first graph is used in place of
+    the time-averaged one.
+    """
+    if isinstance(game, FleetGame) or graphs is None or graphs.recurrence is None:
+        return game
+    graph = graphs.recurrence.mean_graph() if len(game.players) <= _MOST_AVERAGED else graphs.graphs[0].copy()
+    graph.add_nodes_from(game.graph.nodes(data=True))
+    return game_on(game, graph)
 
 
-def _membership(experiment: Experiment, run: _Run) -> GraphSequence:
-    events = membership_events(experiment, run.game.players, run.timeline, run.until)
-    return membership(run.game.graph, events, experiment.changes.rule)
-
-
-_BUILDERS: dict[str, Callable[[Experiment, _Run], GraphSequence]] = {
-    **dict.fromkeys(RECURRING_KINDS, lambda e, run: build_recurring(e, run.game, run.until, run.unit)),
-    "rewiring": _rewiring,
-    "failing-edges": _failing_edges,
-    "files": lambda e, run: file_graphs(e, run.game),
-    "membership": _membership,
-    "contacts": lambda e, run: contact_graphs(e, run.game, cast("Contacts", run.timeline.contacts), run.until),
-}
-"""The builder of each kind in `keys.KINDS`."""
+def shown_graph(players: int) -> str:
+    """Returns a sentence that states which graph a run's reports show in place of its time-varying graphs."""
+    which = "the mean of the graphs over time" if players <= _MOST_AVERAGED else "the first graph"
+    return f"edges, influence and predicted class shares are those of {which}"

@@ -1,6 +1,5 @@
 """The keys of the section `changes`."""
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import field_validator
@@ -11,70 +10,25 @@ from ..input_path import InputPath
 from ..section import ColumnRoles, Conflict, NoEffect, Section, key, only_with_kind
 from ..topology.keys import TopologySection
 
-
-@dataclass(frozen=True)
-class _Kind:
-    """A kind of changing graph. `building` has its builder.
-
-    Arguments:
-        keys: the keys of the section that it reads, separated by spaces.
-        recurring: whether its graphs replace the edges of the topology and keep changing, by default at every move.
-        lacks: the condition under which it cannot be played.
-    """
-
-    keys: str
-    recurring: bool = False
-    lacks: Conflict | None = None
-
-
 _REWIRING_SCHEMES = ("uniform", "degree", *PUBLISHED_SCHEMES)
 
 KINDS = {
-    "rewiring": _Kind(
-        "every fraction seed",
-        lacks=Conflict(
-            lambda s, e: e.alpha.scheme not in (None, *_REWIRING_SCHEMES) or isinstance(e.alpha.self_weight, dict),
-            "changes.kind rewiring computes new weights for each graph: it needs one alpha.self_weight for all "
-            f"players, and one of the schemes {', '.join(_REWIRING_SCHEMES)}",
-        ),
-    ),
-    "failing-edges": _Kind("failure_rate repair_rate seed"),
-    "files": _Kind(
-        "files",
-        lacks=Conflict(lambda s, e: not s.files, "changes.kind is files: give changes.files, [[time, graph file], …]"),
-    ),
-    "membership": _Kind(
-        "events events_file events_columns rule",
-        lacks=Conflict(
-            lambda s, e: not s.events and s.events_file is None,
-            "changes.kind is membership: give changes.events, [[time, player, join or leave], …], or "
-            "changes.events_file",
-        ),
-    ),
-    "contacts": _Kind(
-        "every",
-        lacks=Conflict(
-            lambda s, e: e.topology.file is None,
-            "changes.kind is contacts: give the contact list as the topology, as in topology={{file: contacts.csv}}",
-        ),
-    ),
-    "one-peer-exponential": _Kind("moves_per_graph", recurring=True),
-    "base": _Kind("moves_per_graph degree", recurring=True),
-    "random-regular": _Kind("moves_per_graph degree seed", recurring=True),
-    "random-out": _Kind("moves_per_graph degree seed", recurring=True),
-    "random-matching": _Kind("moves_per_graph seed", recurring=True),
-    "cycle": _Kind(
-        "moves_per_graph graphs",
-        recurring=True,
-        lacks=Conflict(
-            lambda s, e: not s.graphs,
-            "changes.kind is cycle: give changes.graphs, such as [{{generator: ring}}, {{file: star.graphml}}]",
-        ),
-    ),
+    "rewiring": "every fraction seed",
+    "failing-edges": "failure_rate repair_rate seed",
+    "files": "files",
+    "membership": "events events_file events_columns rule",
+    "contacts": "every",
+    "one-peer-exponential": "moves_per_graph",
+    "base": "moves_per_graph degree",
+    "random-regular": "moves_per_graph degree seed",
+    "random-out": "moves_per_graph degree seed",
+    "random-matching": "moves_per_graph seed",
+    "cycle": "moves_per_graph graphs",
 }
-"""The values of `changes.kind`, other than `none`."""
+"""The values of `changes.kind` other than `none`, with the keys that each reads. `build_changes` builds them."""
 
-RECURRING_KINDS = tuple(name for name, kind in KINDS.items() if kind.recurring)
+RECURRING_KINDS = tuple(name for name, keys in KINDS.items() if "moves_per_graph" in keys)
+"""The kinds whose graphs replace the edges of the topology and keep changing, by default at every move."""
 
 if TYPE_CHECKING:
     _Name = str
@@ -89,25 +43,48 @@ _KINDS_TEXT = (
     + ". Real time supports `membership` and the recurring graphs."
 )
 
+_UNPLAYABLE = (
+    Conflict(
+        lambda s, e: (
+            s.kind == "rewiring"
+            and (e.alpha.scheme not in (None, *_REWIRING_SCHEMES) or isinstance(e.alpha.self_weight, dict))
+        ),
+        "changes.kind rewiring computes new weights for each graph: it needs one alpha.self_weight for all players, "
+        f"and one of the schemes {', '.join(_REWIRING_SCHEMES)}",
+        "play",
+    ),
+    Conflict(
+        lambda s, e: s.kind == "files" and not s.files,
+        "changes.kind is files: give changes.files, [[time, graph file], …]",
+        "play",
+    ),
+    Conflict(
+        lambda s, e: s.kind == "membership" and not (s.events or s.events_file),
+        "changes.kind is membership: give changes.events, [[time, player, join or leave], …], or changes.events_file",
+        "play",
+    ),
+    Conflict(
+        lambda s, e: s.kind == "contacts" and not e.topology.file,
+        "changes.kind is contacts: give the contact list as the topology, as in topology={{file: contacts.csv}}",
+        "play",
+    ),
+    Conflict(
+        lambda s, e: s.kind == "cycle" and not s.graphs,
+        "changes.kind is cycle: give changes.graphs, such as [{{generator: ring}}, {{file: star.graphml}}]",
+        "play",
+    ),
+)
+
 
 def _read_by_kinds(name: str) -> NoEffect:
     """Returns the condition of a key that only the kinds which list it in `KINDS` read."""
-    return only_with_kind(*(kind for kind, one in KINDS.items() if name in one.keys.split()))
-
-
-def _kind_conflicts() -> list[Conflict]:
-    """Returns the conflicts of `changes.kind`: each kind is refused if it lacks what it needs."""
-
-    def conflict(name: str, lacks: Conflict) -> Conflict:
-        return Conflict(lambda s, e: s.kind == name and lacks.when(s, e), lacks.error, "play")
-
-    return [conflict(name, kind.lacks) for name, kind in KINDS.items() if kind.lacks is not None]
+    return only_with_kind(*(kind for kind, keys in KINDS.items() if name in keys.split()))
 
 
 class ChangesSection(Section):
     """The section `changes` of an experiment, which defines how the graph changes during a run."""
 
-    kind: _Name = key("none", _KINDS_TEXT, *_kind_conflicts(), label="kind of graph change")
+    kind: _Name = key("none", _KINDS_TEXT, *_UNPLAYABLE, label="kind of graph change")
     moves_per_graph: int = key(
         1,
         "The number of moves played on each recurring graph.",

@@ -21,6 +21,7 @@ from .....games.data.sets.words import Lexicon
 from .....topology._support.notes import Note
 from .....topology._support.values.mappings import only
 from ...experiment import Experiment, ExperimentError, is_stored
+from ..topology.graph import dropped_nodes
 from .entries import groups_of
 from .evaluation_entries import require_new_rows
 from .players import data_spec
@@ -45,15 +46,15 @@ def require_no_findings(experiment: Experiment, prepared: PreparedData | None) -
     if prepared is None or is_stored(experiment):
         return
     with as_experiment_errors():
-        refuse_findings(prepared, _own_test_sets(experiment, prepared))
+        refuse_findings(prepared, _own_test_sets(experiment, prepared), dropped_nodes(experiment))
 
 
 def data_findings(experiment: Experiment, prepared: PreparedData) -> list[str]:
     """Returns the findings for which a run would refuse the data, including an error in its test files."""
     try:
-        return [*findings_in(prepared, _own_test_sets(experiment, prepared))]
+        return [*findings_in(prepared, _own_test_sets(experiment, prepared), dropped_nodes(experiment))]
     except ValueError as error:
-        return [*findings_in(prepared), Note(*error.args[:1])]
+        return [*findings_in(prepared, (), dropped_nodes(experiment)), Note(*error.args[:1])]
 
 
 def _own_test_sets(experiment: Experiment, prepared: PreparedData) -> list[Dataset]:

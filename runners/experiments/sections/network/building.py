@@ -4,11 +4,9 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import fields, replace
 from typing import Any
 
-import numpy as np
-
 from .....games.exchange.settings import SERVER
 from .....topology._support.roles import Roles
-from .....topology._support.units import bandwidth_text, time_text
+from .....topology._support.units import time_text
 from .....topology._support.values.mappings import by_key, only, without
 from .....topology.formats.assembly import plain_name
 from ....engines.base import BaseEngine
@@ -31,7 +29,7 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
     """Builds the network of an experiment, and resolves the names of its players."""
     section, timeline = experiment.network, timeline or read_timeline(experiment)
     names = names_in(experiment, players)
-    sites = _routes(section.sites, names, Roles(section.sites.columns, "network.sites.columns"))
+    sites = _routes(section.sites, names)
     speed = names.by_player(section.speed, "network.speed")
     if experiment.play.exchange != "data" or repr(SERVER) in repr(section):
         names = _with_server(names)
@@ -67,43 +65,19 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
 
 
 def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
-    """Returns notes that describe the simulated network to the user.
-
-    The notes cover the network's sites. If times are in seconds, they also list the main times and bandwidths.
-    """
+    """Returns notes on the sites of the simulated network, and on the meaning of numbers without a unit."""
     network = engine.network if isinstance(engine, Virtual | Cluster) else None
     if network is None:
         return []
-    notes, text = list[str](), time_text if network.in_seconds else "{:.4g}".format
-    if (routes := network.routes) is not None:
-        sites = list(routes.sites.values())
-        used, counts = np.unique(sites, return_counts=True)
-        latency = routes.latency[np.ix_(used, used)][~np.diag(counts == 1)]
-        notes += routes.notes
-        if latency.size:
-            notes[-1] += f"; the median latency is {text(float(np.median(latency)))}, the largest {text(latency.max())}"
+    notes = [] if network.routes is None else list(network.routes.notes)
     if network.in_seconds:
-        default = "" if "compute" in given(experiment.network) else " (network.compute)"
-        values = [f"a move takes {text(network.compute.average)}{default}"]
-        if network.example_time is not None:
-            values.append(_training_text(experiment, network.example_time))
-        times = {"the latency": network.link.latency.average, "the deadline": experiment.play.deadline}
-        times |= {} if network.churn is None else {"the uptime": network.churn.up, "the downtime": network.churn.down}
-        rates = {
-            "the bandwidth": network.link.bandwidth,
-            "the uplink": network.uplink,
-            "the downlink": network.downlink,
-        }
-        values += [f"{name} is {text(time)}" for name, time in times.items() if time]
-        values += [f"{name} is {bandwidth_text(rate)}" for name, rate in rates.items() if isinstance(rate, float)]
-        notes.append(f"numbers without a unit are seconds and bytes per second: {', '.join(values)}")
+        notes.append(
+            "numbers without a unit are seconds and bytes per second, and a move takes "
+            f"{time_text(network.compute.average)} (network.compute)"
+        )
+    if network.example_time and experiment.model.personal.training == "continual" and experiment.privacy.has_budget:
+        notes.append("continual training takes no time under a privacy budget")
     return notes
-
-
-def _training_text(experiment: Experiment, example_time: float) -> str:
-    if experiment.model.personal.training == "continual" and experiment.privacy.has_budget:
-        return "continual training takes no time under a privacy budget"
-    return f"training a personal network takes {time_text(example_time)} per example"
 
 
 def _with_server(names: PlayerNames) -> PlayerNames:
@@ -111,12 +85,13 @@ def _with_server(names: PlayerNames) -> PlayerNames:
     return names if SERVER in names.players else replace(names, players=[*names.players, SERVER])
 
 
-def _routes(section: SitesSection, names: PlayerNames, roles: Roles) -> Routes | None:
+def _routes(section: SitesSection, names: PlayerNames) -> Routes | None:
     if section.file is None and not section.regions:
         return None
     options = section.model_dump(exclude={"file", "regions", "if_missing", "columns", "assignment", "seed"})
     if isinstance(section.assignment, dict) and SERVER in section.assignment:
         names = _with_server(names)
+    roles = Roles(section.columns, "network.sites.columns")
     try:
         found = read_sites(section.file or section.regions, SiteOptions(**options, roles=roles))
         return Routes._placed(found, names.players, _assignment(section.assignment, names, found), section.seed)
@@ -127,16 +102,14 @@ def _routes(section: SitesSection, names: PlayerNames, roles: Roles) -> Routes |
 def _assignment(given: Assignment, names: PlayerNames, found: Sites) -> Assignment:
     """Returns the assignment of players to the locations of a network, with their nodes in place of their sites."""
     if isinstance(given, Mapping):
-        pairs = assigned_pairs(given)
+        pairs = list(assigned_pairs(given))
         players = [player for player, _ in pairs if player != "default"]
         nodes = dict(zip(players, names.nodes(players, "the assignment"), strict=True))
         return by_key((location, str(nodes.get(player, player))) for player, location in pairs)
-    if given not in ("auto", "name") or not found.names:
-        return given
-    locations = set(map(plain_name, found.names))
-    has_all_sites = len(names.sites) == len(names.players) and locations.issuperset(map(plain_name, names.sites))
-    if has_all_sites and any(site != str(player) for site, player in names.sites.items()):
-        return {str(player): site for site, player in names.sites.items()}
+    if given in ("auto", "name") and found.names and len(names.sites) == len(names.players):
+        locations = set(map(plain_name, found.names))
+        if locations.issuperset(map(plain_name, names.sites)):
+            return {str(player): site for site, player in names.sites.items()}
     return given
 
 

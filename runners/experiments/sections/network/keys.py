@@ -5,9 +5,11 @@ from typing import Any, Literal
 
 from pydantic import ValidationError, field_validator, model_validator
 
+from .....topology._support.input_files import Given
 from ....network.durations import Duration
 from ....network.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
 from ....network.settings import Churn
+from ....network.timetables import trace_times
 from ..input_path import InputName, InputPath
 from ..section import ColumnRoles, Key, NoEffect, Section, key, only_with_kind
 
@@ -19,6 +21,8 @@ def _duration(value: Any) -> Any:
     """
     if isinstance(value, str):
         return {"kind": value}
+    if isinstance(value, dict) and isinstance(value.get("file"), Given):  # Validation keeps only its name.
+        return {**value, "trace": value.get("trace") or trace_times(value["file"])}
     return {"mean": value} if isinstance(value, int | float) and not isinstance(value, bool) else value
 
 
@@ -169,8 +173,6 @@ class SitesSection(Section):
     def _one_source(self) -> "SitesSection":
         if self.file is not None and self.regions:
             raise ValueError("give either `file` or `regions`")
-        if self.unit is not None and self.regions:
-            raise ValueError("`unit` is for files; write the latencies of regions with their unit, as in 40 ms")
         return self
 
 

@@ -1,16 +1,16 @@
 """Reads the timetables of an experiment (its event files and its contact list), and aligns their times."""
 
-from dataclasses import dataclass, field, replace
-from pathlib import Path
+import math
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.roles import Roles
+from .....topology._support.roles import Column, Roles
 from .....topology.formats.assembly import FileGraph
-from ....network.contact_times import read_contacts
-from ....network.time_column import TimeColumn, date_text, parse_times
-from ....network.timetables import EventTable, read_events, read_trace
+from ....network.time_column import Times, parse_times
+from ....network.timetables import EventTable, read_contacts, read_events
 from ...experiment import Experiment, ExperimentError
 from ..topology.graph import topology_roles
 
@@ -18,8 +18,7 @@ NETWORK_EVENTS, MEMBERSHIP_EVENTS, CONTACTS = "network.events_file", "changes.ev
 """The experiment keys that name files with timestamps."""
 
 
-@dataclass(frozen=True, eq=False)
-class Contacts:
+class Contacts(NamedTuple):
     """A contact list: the edges of a temporal network, each with its time or time interval.
 
     Arguments:
@@ -34,21 +33,21 @@ class Contacts:
     ends: NDArray[np.float64]
 
 
-@dataclass(frozen=True, eq=False)
-class Timeline:
+class Timeline(NamedTuple):
     """The timetables of an experiment, in simulated time.
 
     Arguments:
-        events: the event table of each event file, keyed by the experiment key that names the file.
+        events: the table of each event file, by the experiment key that names the file. A time is negative if the
+            event precedes `network.time_origin`.
         contacts: the contact list, if it is played as a changing graph.
         in_seconds: the experiment keys that name files whose times are in seconds.
         notes: how the files were interpreted.
     """
 
-    events: dict[str, EventTable] = field(default_factory=dict)
-    contacts: Contacts | None = None
-    in_seconds: tuple[str, ...] = ()
-    notes: tuple[str, ...] = ()
+    events: dict[str, EventTable]
+    contacts: Contacts | None
+    in_seconds: list[str]
+    notes: list[str]
 
 
 def read_timeline(experiment: Experiment) -> Timeline:
@@ -56,7 +55,7 @@ def read_timeline(experiment: Experiment) -> Timeline:
 
     Dates and Unix times are converted to seconds since the earliest such time in any file. Other times count from 0,
     with one exception: if the contact list is the only file with such times, they count from the first contact. The
-    setting `network.time_origin` replaces either of these origins. An event before the origin happens at time 0.
+    setting `network.time_origin` replaces either of these origins.
 
     Raises:
         ExperimentError: a file cannot be read or has an invalid line, or the origin does not fit the files.
@@ -68,102 +67,65 @@ def read_timeline(experiment: Experiment) -> Timeline:
 
 
 def nominal_length(experiment: Experiment) -> float:
-    """Returns the number of moves multiplied by the mean compute time.
-
-    An asynchronous run ends at the resulting time.
-    """
+    """Returns the number of moves multiplied by the mean compute time. An asynchronous run ends at that time."""
     return experiment.play.moves * experiment.network.compute.average
 
 
+def reaching(experiment: Experiment, time: float) -> str:
+    """Returns the setting that would extend the run beyond the given time."""
+    return f"play.moves={np.floor(time / experiment.network.compute.average) + 1:.15g}"
+
+
 def _timeline(experiment: Experiment) -> Timeline:
-    changes, until = experiment.changes, nominal_length(experiment)
-    files, events = dict[str, Path](), dict[str, EventTable]()
-    for key, file, known in (
-        (NETWORK_EVENTS, experiment.network.events_file, ("down", "up", "join", "leave")),
-        (MEMBERSHIP_EVENTS, changes.events_file if changes.kind == "membership" else None, ("join", "leave")),
+    network, changes, until = experiment.network, experiment.changes, nominal_length(experiment)
+    events = {}
+    membership_file = changes.events_file if changes.kind == "membership" else None
+    for key, file, columns, known in (
+        (NETWORK_EVENTS, network.events_file, network.events_columns, ("down", "up", "join", "leave")),
+        (MEMBERSHIP_EVENTS, membership_file, changes.events_columns, ("join", "leave")),
     ):
-        if file is not None:
-            section = experiment.network if key == NETWORK_EVENTS else changes
-            roles = Roles(section.events_columns, key.replace("_file", "_columns"))
-            files[key], events[key] = file, read_events(file, known, plain_until=until, roles=roles)
-    columns = {key: table.times for key, table in events.items() if table.events}
-    content = None
-    if changes.kind == "contacts" and experiment.topology.file is not None:
-        files[CONTACTS] = experiment.topology.file
-        content, columns[CONTACTS] = read_contacts(
-            files[CONTACTS], experiment.topology.directed, topology_roles(experiment)
-        )
-    origins = _origins(columns, experiment.network.time_origin)
-    times = {key: _since(column, origins[key]) for key, column in columns.items()}
-    for key in events.keys() & times.keys():
-        events[key] = _from_time_zero(events[key], times[key], shifted=bool(origins[key]))
-    notes = _trace_notes(experiment)
-    for key, column in columns.items():
-        said = [*(events[key].notes if key in events else ()), *_clock_notes(column, origins[key])]
-        notes += [f"{files[key]}: {'; '.join(said)}"] if said else []
-    contacts = None if content is None else Contacts(content, *np.split(times[CONTACTS], 2))
-    return Timeline(events, contacts, tuple(key for key in columns if columns[key].kind != "plain"), tuple(notes))
+        if file and (table := read_events(file, known, Roles(columns, key.replace("_file", "_columns")), until)):
+            events[key] = table
+    clocks = {key: table.times for key, table in events.items()}
+    notes = [f"{key} is {table.note}" for key, table in events.items()]
+    topology, content = experiment.topology, None
+    if changes.kind == "contacts" and topology.file is not None:
+        content, clocks[CONTACTS] = read_contacts(topology.file, topology.directed, topology_roles(experiment))
+
+    contacts = None
+    for key, origin in _origins(clocks, network.time_origin).items():
+        times = clocks[key].values - origin
+        if clocks[key].kind == "dates":
+            times = times.round(6)  # The precision of Unix times.
+            notes.append(f"the times of {key} count in seconds from {np.datetime64(math.floor(origin), 's')} UTC")
+        elif origin:
+            notes.append(f"the times of {key} count from {origin:.12g} (network.time_origin)")
+        if content is not None and key == CONTACTS:
+            contacts = Contacts(content, *np.split(times, 2))
+            times = contacts.starts
+        elif times.min() < 0 and not origin:
+            raise ValueError(f"{events[key].players.place(times.argmin())} has a negative time, expected at least 0")
+        else:
+            events[key] = events[key]._replace(times=clocks[key]._replace(values=times))
+        if times.max() >= until:
+            inside = f"{(times < until).sum():,} of the {len(times):,} times in {key}"
+            notes.append(f"the run covers {inside}; {reaching(experiment, times.max())} covers all")
+    if contacts is not None and changes.every < network.compute.average:
+        notes.append("changes.every is shorter than a move, and contacts between two moves carry no message")
+    return Timeline(events, contacts, [key for key, clock in clocks.items() if clock.kind != "plain"], notes)
 
 
-def _trace_notes(experiment: Experiment) -> list[str]:
-    """Returns notes on how the files of recorded compute times and latencies were interpreted.
-
-    Missing files are skipped, because a stored run does not need them.
-    """
-    network, notes = experiment.network, []
-    durations = (network.compute, network.latency, *(edge.latency for edge in network.edges))
-    for file in dict.fromkeys(one.file for one in durations if one is not None and one.kind == "trace"):
-        if file is not None and file.is_file():
-            times, said = read_trace(file)
-            said += () if times.form == "numbers" else (f"they are {times.form}",)
-            notes += [f"{file}: {'; '.join(said)}"] if said else []
-    return notes
-
-
-def _origins(columns: dict[str, TimeColumn], given: str | None) -> dict[str, float]:
-    """Returns the time origin of each timetable file.
-
-    The origin is the file's time value that maps to simulated time 0.
-    """
-    dated = [key for key, column in columns.items() if column.kind == "dates"]
-    others = [key for key in columns if key not in dated]
-    origins = dict.fromkeys(others, float(columns[CONTACTS].values.min()) if others == [CONTACTS] else 0.0)
-    origins |= dict.fromkeys(dated, min((float(columns[key].values.min()) for key in dated), default=0.0))
-    if given is None or not columns:
+def _origins(clocks: Mapping[str, Times], given: str | None) -> dict[str, float]:
+    """Returns the time of each file that is the simulated time 0."""
+    dated = [key for key, clock in clocks.items() if clock.kind == "dates"]
+    others = [key for key in clocks if key not in dated]
+    origins = dict.fromkeys(others, clocks[CONTACTS].values.min() if others == [CONTACTS] else 0.0)
+    origins |= dict.fromkeys(dated, min((clocks[key].values.min() for key in dated), default=0.0))
+    if given is None or not clocks:
         return origins
-    origin = parse_times([given], lambda _: "network.time_origin")
+    origin = parse_times(Column("", [given], lambda _: "network.time_origin"), Roles())
     shifted = dated if origin.kind == "dates" else others
     if not shifted:
         expected = "a date or a Unix time" if dated else "a number"
-        key = (dated or others)[0]
-        raise ValueError(f"network.time_origin is {given}, expected {expected}, as {key} has {columns[key].form}")
-    return origins | dict.fromkeys(shifted, float(origin.values[0]))
-
-
-def _since(column: TimeColumn, origin: float) -> NDArray[np.float64]:
-    """Returns the times relative to the origin. Dates are rounded to microseconds, the precision of Unix times."""
-    return (column.values - origin).round(6) if column.kind == "dates" else column.values - origin
-
-
-def _from_time_zero(table: EventTable, times: NDArray[np.float64], *, shifted: bool) -> EventTable:
-    """Returns the event table with its times replaced by `times`.
-
-    Events with a negative time are moved to time 0, and keep their order. If `shifted` is false, a negative time raises
-    `ValueError` instead.
-    """
-    if times.min() >= 0:
-        return replace(table, times=replace(table.times, values=times))
-    if not shifted:
-        raise ValueError(f"{table.places[int(times.argmin())]} has the time {times.min():g}, expected at least 0")
-    order = np.argsort(times, kind="stable")
-    players, events, places = ([cells[k] for k in order] for cells in (table.players, table.events, table.places))
-    return EventTable(replace(table.times, values=times[order].clip(0)), players, events, places, table.notes)
-
-
-def _clock_notes(column: TimeColumn, origin: float) -> list[str]:
-    if column.kind == "dates":
-        return [f"times are {column.form}, and count in seconds from {date_text(origin)} (network.time_origin)"]
-    counted = "count in seconds" if column.kind == "seconds" else "count"
-    if origin:
-        return [f"times are {column.form}, and {counted} from {origin:.12g} (network.time_origin)"]
-    return [] if column.form == "numbers" else [f"times are {column.form}, and {counted} from 0"]
+        raise ValueError(f"network.time_origin is {given}, expected {expected}, as in {', '.join(clocks)}")
+    return origins | dict.fromkeys(shifted, origin.values[0])

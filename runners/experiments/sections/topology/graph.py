@@ -1,29 +1,34 @@
 """Builds the graph of an experiment and its aggregation weights α."""
 
-import math
 from collections.abc import Hashable, Mapping
-from numbers import Real
 from typing import Any
 
 import networkx as nx
 
+from .....games import Exchange
+from .....games.data.partition.splits import natural_key
+from .....games.exchange.dpsgd import DPSGD
+from .....games.exchange.methods import METHODS
 from .....topology import attach_alpha, generate_graph, read_graph
-from .....topology._support.ignored import report_ignored
+from .....topology._support.input_files import Given, InputFile
 from .....topology._support.notes import Note, Remedy
 from .....topology._support.roles import Roles
 from .....topology._support.values.mappings import without
 from .....topology._support.values.scalars import plain_number
 from .....topology.data_graphs import MOST_PLAYERS
+from .....topology.formats.assembly import assembled, from_networkx, with_weights
 from .....topology.generators import generator_parameters
-from .....topology.graph import isolated_players, name_some, names_of
-from ...experiment import Experiment, ExperimentError
+from .....topology.graph import TOLERANCE, is_nonnegative, isolated_players, name_some, names_of
+from .....topology.schemes import PUBLISHED_SCHEMES
+from ...experiment import Experiment, ExperimentError, is_stored
 from ..data.players import names_in
-from ..data.site_names import with_site_names
 from ..player_names import PlayerNames
 from ..section import given, require_unused
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .keys import AlphaSection, TopologySection
-from .self_loops import mixing_weights, unused_loops
+
+_EQUAL_IN_SOURCE = ("one-peer-exponential", "random-regular", "random-out")
+"""The kinds of changing graphs whose papers give a player's own model the weight of a received one."""
 
 _WEIGHT_KEYS = {"scheme", "self_weight", "edges"}
 """The keys of the section `alpha` that choose the weights."""
@@ -42,6 +47,45 @@ def topology_roles(experiment: Experiment) -> Roles:
     return Roles(experiment.topology.columns, "topology.columns", timed=experiment.changes.kind == "contacts")
 
 
+def with_site_names(experiment: Experiment, graph: Any) -> Any:
+    """Returns the graph with the names in `data.players`, if its nodes are only numbered.
+
+    The names are assigned in natural order, like the owners in a column, so the order of the entries has no effect.
+
+    Raises:
+        ExperimentError: the entries have names of their own, but there is not one for each node.
+    """
+    names = sorted(experiment.data.players.keys() - {"default"}, key=lambda name: (natural_key(name), name))
+    if not names or experiment.changes.kind == "contacts":  # Each contact refers to the nodes again.
+        return graph
+    is_numbered = set(graph) == set(range(len(graph)))
+    if not is_numbered or {name.strip() for name in names} <= set(map(str, graph)):
+        return graph
+    if len(names) == len(graph):
+        return nx.relabel_nodes(graph, dict(enumerate(names)))
+    if experiment.topology.generator is None or any(name.isdecimal() for name in names):
+        return graph  # The entries refer to nodes, and `PlayerNames` reports the unknown one.
+    raise ExperimentError(
+        f"data.players has entries for {name_some(names)}, but the graph has {len(graph)} numbered players; give each "
+        f"player an entry, or change the size of the graph, as with topology.arguments.n={len(names)}"
+    )
+
+
+def dropped_nodes(experiment: Experiment) -> list[str]:
+    """Returns the names of the nodes that `topology.isolated` removes."""
+    if experiment.topology.isolated != "drop" or data_inputs(experiment.topology):
+        return []
+    section = experiment.topology.model_copy(update={"isolated": "alone"})
+    return list(map(str, isolated_players(bare_graph(section, roles=topology_roles(experiment)))))
+
+
+def file_graph(file: InputFile, directed: bool | None, roles: Roles) -> Any:
+    """Reads a graph file. A networkx graph in its place gives the same graph as the GraphML file that a run stores."""
+    if not (isinstance(file, Given) and isinstance(file.value, nx.Graph)):
+        return read_graph(file, directed=directed, columns=roles)
+    return assembled(file, with_weights(file, from_networkx(file.value), roles), directed=directed, labels=False)
+
+
 def bare_graph(
     section: TopologySection,
     specs: Specs | None = None,
@@ -56,8 +100,7 @@ def bare_graph(
     generator has all players but no edges. `roles` replaces the section's own settings for reading a file.
     """
     if section.file is not None:
-        roles = roles or Roles(section.columns, "topology.columns")
-        graph = read_graph(section.file, directed=section.directed, columns=roles)
+        graph = file_graph(section.file, section.directed, roles or Roles(section.columns, "topology.columns"))
     elif not data_inputs(section):
         graph = generate_graph(section.generator or "", seed=section.seed, **section.arguments)
     elif specs is None:
@@ -112,7 +155,17 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
 
 
 def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
-    """Returns `graph_with_alpha` for a graph of all players of an experiment."""
+    """Returns `graph_with_alpha` for a graph of all players of an experiment.
+
+    Raises:
+        ExperimentError: the default self-weight would replace weighted self-loops, unless the run is a stored one.
+    """
+    if not is_stored(experiment) and (players := _unused_loops(graph, experiment.alpha)):
+        raise ExperimentError(
+            f"the self-loops of {names_of(players)} have no effect; to play with this mixing matrix, leave "
+            "alpha.scheme out and make the weights into each player sum to 1 (reverse the edges if the outgoing ones "
+            "do), or set alpha.self_weight to replace them"
+        )
     return graph_with_alpha(graph, experiment.alpha, sizes, names_in(experiment, graph))
 
 
@@ -122,7 +175,7 @@ def graph_with_alpha(
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
     `sizes` holds the number of rows of each player, which the scheme `size` needs. Without `names`, the section can
-    name only nodes. Weighted self-loops that the default self-weight replaces are passed to `report_ignored`.
+    name only nodes.
     """
     names = names or PlayerNames(list(graph))
     self_weight: Any = section.self_weight
@@ -141,21 +194,16 @@ def graph_with_alpha(
     scheme = section.scheme or _default_scheme(graph, explicit)
     if scheme == "weight" and section.scheme is None:
         for j, i, weight in graph.edges(data="weight"):
-            if j != i and not (isinstance(plain_number(weight), Real) and 0 <= weight < math.inf):
-                fault = "no weight" if weight is None else f"the weight {weight!r}"
+            if j != i and not is_nonnegative(plain_number(weight)):
                 raise ExperimentError(
-                    f"the edge from {j!r} to {i!r} has {fault}, and others have one, expected a number >= 0 for each; "
+                    f"the edge from {j!r} to {i!r} has the weight {weight!r}, expected a number >= 0 for each; "
                     "correct the file, or set alpha.scheme=uniform to ignore weights"
                 )
     if scheme == "explicit":
         require_unused("alpha.scheme explicit", section, ("self_weight",))
-    weighted = attach_alpha(
+    return attach_alpha(
         graph, self_weight, scheme, sizes=dict(sizes) if scheme == "size" else None, alpha=explicit, isolated="alone"
     )
-    unused = unused_loops(graph, section)
-    if unused and _default_scheme(graph, explicit) != "explicit":
-        report_ignored("topology", unused)
-    return weighted
 
 
 def with_chosen_self_weight(experiment: Experiment) -> Experiment:
@@ -164,14 +212,14 @@ def with_chosen_self_weight(experiment: Experiment) -> Experiment:
     A key counts as left out if it has its default value, so that value is rewritten as a mapping.
     """
     topology, alpha = experiment.topology, experiment.alpha
-    is_explicit = alpha.scheme == "explicit" or alpha.edges is not None
-    if is_explicit or not (topology.file or topology.generator == "edges"):
+    is_chosen = alpha.scheme == "explicit" or given(alpha).keys() & {"self_weight", "edges"}
+    if is_chosen or not (topology.file or topology.generator == "edges"):
         return experiment
     try:
         graph = bare_graph(topology, roles=topology_roles(experiment))
     except (OSError, ValueError):  # Building the game reports it.
         return experiment
-    if unused_loops(graph, alpha) is None:
+    if not _loops(graph):
         return experiment
     alpha = alpha.model_copy(update={"self_weight": {"default": alpha.self_weight}})
     return experiment.model_copy(update={"alpha": alpha})
@@ -189,37 +237,85 @@ def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:
         notes.append(
             f"players {name_some(alone)} have no neighbour and play alone; topology.isolated=drop leaves them out"
         )
-    replaced = section.scheme not in (None, "explicit") or section.edges is not None
-    if own and replaced and _default_scheme(graph, None) == "explicit":
-        key = "alpha.edges" if section.edges is not None else f"alpha.scheme={section.scheme}"
-        notes.append(
-            Note(f"warning: {key} replaces the alpha of the graph file; to play with those, add ", Remedy("alpha", {}))
-        )
-    if not own or section.scheme is not None:
+    if not own:
         return notes
-    if _alpha_from_weights(graph, section):
-        return [*notes, "the weights into each player sum to 1, so they are alpha, and self-loops are self-weights"]
-    scheme = _default_scheme(graph, section.edges)
-    if scheme == "uniform":
+    scheme = _default_scheme(graph, None)
+    if section.scheme not in (None, "explicit") or section.edges is not None:
+        key = "alpha.edges" if section.edges is not None else f"alpha.scheme={section.scheme}"
+        if scheme == "explicit":
+            notes.append(Note(f"{key} replaces the alpha of the graph file; to keep those, add ", Remedy("alpha", {})))
+    elif _alpha_from_weights(graph, section):
+        notes.append("the weights into each player sum to 1, so they are alpha, and self-loops are self-weights")
+    elif scheme == "uniform":
         notes.append("the graph has no alpha: each player gives equal weight to all its neighbours")
-    if scheme == "weight":
+    elif scheme == "weight":
         notes.append(
             "players weight their neighbours in proportion to the edge weights; alpha.scheme=uniform makes them equal"
         )
     return notes
 
 
-def _alpha_from_weights(graph: Any, section: AlphaSection) -> Mapping[Any, float] | None:
-    """Returns the weights of a mixing matrix, unless the graph has α or the section `alpha` chooses the weights."""
-    if given(section).keys() & _WEIGHT_KEYS:
-        return None
-    weights = mixing_weights(graph)
-    return weights if weights and _default_scheme(graph, None) != "explicit" else None
+def published_weights_notes(experiment: Experiment) -> list[str]:
+    """Returns a note if the players average parameters with the default self-weight, where a paper has other weights.
+
+    >>> from nashgossip.runners import load_experiment
+    >>> published_weights_notes(load_experiment("ring", ["play.exchange=d-psgd", "alpha.scheme=metropolis"]))
+    ['the scheme metropolis adds the default self-weight 0.3; for the published weights, set alpha.self_weight=0']
+    """
+    alpha, kind = experiment.alpha, experiment.changes.kind
+    exchange = Exchange.of(experiment.play.exchange)
+    if "self_weight" in given(alpha) or kind == "base" or exchange is None or exchange.has_server:
+        return []
+    if exchange.name in METHODS and not isinstance(exchange.loaded, DPSGD):  # A user's method gets the same weights.
+        return []
+    if alpha.scheme in PUBLISHED_SCHEMES:
+        return [
+            f"the scheme {alpha.scheme} adds the default self-weight {alpha.self_weight}; for the published weights, "
+            "set alpha.self_weight=0"
+        ]
+    if kind in _EQUAL_IN_SOURCE:
+        return [
+            f"the {kind} graphs have the default self-weight {alpha.self_weight}; for the published weights, which "
+            "are equal for a player's own and its received models, set alpha.scheme=equal and alpha.self_weight=0"
+        ]
+    return []
+
+
+def has_alpha(graph: Any) -> bool:
+    """Returns whether an edge of a graph has α."""
+    return any(alpha is not None for *_, alpha in graph.edges(data="alpha"))
 
 
 def _default_scheme(graph: Any, explicit: Any) -> str:
     """Returns the default scheme: `explicit` if α is given, `weight` if the edge weights differ, else `uniform`."""
-    if explicit is not None or any(alpha is not None for *_, alpha in graph.edges(data="alpha")):
+    if explicit is not None or has_alpha(graph):
         return "explicit"
     weights = {plain_number(weight) for j, i, weight in graph.edges(data="weight") if j != i}
     return "weight" if len(weights) > 1 else "uniform"
+
+
+def _alpha_from_weights(graph: Any, section: AlphaSection) -> Mapping[Any, float] | None:
+    """Returns the weight of each directed edge, if there are self-loops and the weights into each player sum to 1.
+
+    The result is None if the graph has α, or if the section `alpha` chooses the weights.
+    """
+    if given(section).keys() & _WEIGHT_KEYS or not _loops(graph) or has_alpha(graph):
+        return None
+    directed = graph.to_directed(as_view=True)
+    weights = {(j, i): plain_number(weight) for j, i, weight in directed.edges(data="weight")}
+    if not all(map(is_nonnegative, weights.values())):
+        return None
+    sums = (sum(weights[j, i] for j in directed.pred[i]) for i in directed)
+    return weights if all(abs(total - 1) <= TOLERANCE for total in sums) else None
+
+
+def _unused_loops(graph: Any, section: AlphaSection) -> list[Hashable]:
+    """Returns the players whose weighted self-loops the default self-weight would replace."""
+    players = _loops(graph)
+    if not players or given(section).keys() & {"self_weight", "edges"} or has_alpha(graph):
+        return []
+    return [] if _alpha_from_weights(graph, section) else players
+
+
+def _loops(graph: Any) -> list[Hashable]:
+    return [player for player, _, weight in nx.selfloop_edges(graph, data="weight") if weight]

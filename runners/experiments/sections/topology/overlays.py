@@ -13,10 +13,8 @@ from .....games.families.base import Array
 from .....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from .....games.theory.prediction import predict
 from ...experiment import Experiment, ExperimentError
-from ..data.players import names_in
-from ..data.site_names import with_site_names
 from ..network.building import build_network
-from .graph import NETWORK_INPUTS, bare_graph, data_inputs, graph_with_alpha
+from .graph import NETWORK_INPUTS, bare_graph, data_inputs, weighted_graph, with_site_names
 from .graph_inputs import Specs
 
 _MOST_ROUNDS = 2_000
@@ -71,11 +69,7 @@ class _Inputs:
         """
         experiment, sizes = self._experiment, {player: spec.rows for player, spec in self._specs.items()}
         graph = with_site_names(experiment, graph)
-        game = Game(
-            graph_with_alpha(graph, experiment.alpha, sizes, names=names_in(experiment, graph)),
-            self._specs,
-            anchored=experiment.alpha.anchored,
-        )
+        game = Game(weighted_graph(experiment, graph, sizes), self._specs, anchored=experiment.alpha.anchored)
         try:
             closed_form = ClosedForm.of(game)
         except NoClosedFormError as reason:

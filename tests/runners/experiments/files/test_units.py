@@ -90,7 +90,7 @@ def test_duration_keeps_its_unit_in_a_mapping_of_settings():
 
 def test_default_compute_time_is_reported_beside_units():
     (note,) = prepare(virtual("network.latency=25 ms"), examined=False).timing_notes
-    assert note.endswith("a move takes 1 s (network.compute), the latency is 25 ms")
+    assert note.endswith("a move takes 1 s (network.compute)")
 
 
 def test_units_on_other_runners():

@@ -9,7 +9,6 @@ import pytest
 
 from nashgossip.games import Gossip
 from nashgossip.runners import Experiment
-from nashgossip.runners.experiments.sections.changes.building import _BUILDERS
 from nashgossip.runners.experiments.sections.changes.keys import KINDS, ChangesSection
 from nashgossip.runners.experiments.sections.section import all_keys
 
@@ -32,10 +31,7 @@ def test_every_key_has_a_description():
 
 
 def test_every_kind_of_change_has_a_builder_and_every_key_a_kind():
-    assert _BUILDERS.keys() == KINDS.keys()
-    assert {key for kind in KINDS.values() for key in kind.keys.split()} == ChangesSection.model_fields.keys() - {
-        "kind"
-    }
+    assert {key for kind in KINDS.values() for key in kind.split()} == ChangesSection.model_fields.keys() - {"kind"}
 
 
 @pytest.mark.slow

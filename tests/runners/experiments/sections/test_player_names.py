@@ -35,6 +35,7 @@ GRAPHS = {
     "named nodes": lambda sites: {"file": nx.complete_graph(sites[::-1])},
 }
 FROM_1 = SITES["from 1"]
+CLASSES = list("abcde")
 
 
 def table_of(sites, rows=30):
@@ -48,7 +49,7 @@ def table_of(sites, rows=30):
 def experiment_on(graph, sites, settings):
     plan = {
         "topology": GRAPHS[graph](sites),
-        "data": {"source": "table", "file": table_of(sites), "player": "site", "label": "kind"},
+        "data": {"source": "table", "file": table_of(sites), "player": "site", "label": "kind", "classes": CLASSES},
         "model": {"kind": "naive-bayes"},
         "play": {"runner": "virtual", "moves": 3},
     }
@@ -174,17 +175,6 @@ def test_a_repeated_or_unknown_player_is_refused(names, message):
         build_game(experiment_on("networkx", SITES["words"], {"privacy.players": {n: {"epsilon": 1} for n in names}}))
 
 
-@pytest.mark.parametrize(
-    ("graph", "sites", "warnings"),
-    [("networkx", "from 1", 1), ("networkx", "from 0", 0), ("generator", "from 1", 0), ("named nodes", "from 1", 0)],
-)
-def test_an_ambiguous_number_is_reported_once(graph, sites, warnings, caplog):
-    prepare(
-        experiment_on(graph, SITES[sites], {"privacy.players.1.epsilon": 8, "privacy.selection": 0}), examined=False
-    )
-    assert caplog.text.count("in privacy.players, 1 is site 1 at node 0") == caplog.text.count("ambiguous") == warnings
-
-
 @pytest.mark.parametrize("name", ["0", "1", "2"])
 def test_derived_entries_reach_the_same_sites_when_they_are_read_again(name):
     settings = {"model": {"kind": "default", "players": {name: {"kind": "empirical"}}}, "play": {"runner": "rounds"}}
@@ -262,7 +252,7 @@ def test_a_run_its_resumption_and_its_models_name_sites(form, kind, graph, tmp_p
 
 
 @pytest.mark.slow
-def test_a_stored_run_needs_no_data_to_find_its_sites(tmp_path, caplog):
+def test_a_stored_run_needs_no_data_to_find_its_sites(tmp_path):
     table_of(FROM_1).to_csv(tmp_path / "table.csv", index=False)
     settings = {**QUICK, "model.players.4.personal.kind": "same", "data.observed.4": ["u", "kind"]}
     options = {"label": "kind", "player": "site", "graph": nx.path_graph(4), "progress": False}
@@ -270,4 +260,3 @@ def test_a_stored_run_needs_no_data_to_find_its_sites(tmp_path, caplog):
     (tmp_path / "table.csv").unlink()
     assert list(ng.generate(run, 4, personal=True).batches) == ["4"]
     assert list(ng.generate(run, 0).batches) == list(ng.generate(run, 1).batches) == ["1"]
-    assert "player 1 is site 1 at node 0" in caplog.text

@@ -222,7 +222,6 @@ def test_owners_are_found_by_name_however_it_is_typed() -> None:
     data = owned("Zürich ", "basel", "Chur")
     shards = split_by_owner(data, ["Basel", "ZU\u0308RICH"], rng, holdout_fraction=0)
     assert [shard.owner for shard in shards] == ["basel", "Zürich"]
-    assert owner_notes(data, ["Basel", "Zürich"]) == ["4 rows of 'Chur' are left out, as no player has that name"]
     with pytest.raises(SplitError, match=r"no rows of 'Base', and its rows of .*basel.* belong to no player; spell"):
         split_by_owner(data, ["Base", "Zürich", "Chur"], rng)
 
@@ -231,25 +230,23 @@ def test_rows_are_dealt_in_the_order_of_numbers_if_no_name_agrees() -> None:
     data = owned(*(f"ward {k}" for k in (10, 9, 1)))
     shards = split_by_owner(data, ["x", "y", "z"], np.random.default_rng(0))
     assert [shard.owner for shard in shards] == ["ward 1", "ward 9", "ward 10"]
-    assert "ward 1 plays as x" in owner_notes(data, ["x", "y", "z"])[0]
 
 
 def test_numbered_players_keep_their_own_sites_and_take_the_others_in_order() -> None:
     rng = np.random.default_rng(0)
     data = owned("10", "1", "9")
     assert [shard.owner for shard in split_by_owner(data, ["0", "1", "2"], rng)] == ["9", "1", "10"]
-    assert "site 9 is player 0" in owner_notes(data, ["0", "1", "2"])[0]
+    assert "site 9 is player 0" in owner_notes(data, ["0", "1", "2"], ["9", "1", "10"])[0]
     for players in (["0", "1"], ["0", "1", "2", "3"], ["1", "2", "3"]):
         with pytest.raises(SplitError, match="no rows of"):
             split_by_owner(data, players, rng)
 
 
-def test_only_named_players_are_reported_as_not_found() -> None:
+def test_the_sites_of_numbered_players_are_noted() -> None:
     data = owned("B", "A")
-    assert owner_notes(data, ["0", "1"]) == [
+    assert owner_notes(data, ["0", "1"], ["A", "B"]) == [
         f"the sites in {data.name} get the graph's player numbers: site A is player 0, site B is player 1"
     ]
-    assert "names do not occur" in owner_notes(data, ["101", "102"])[0]
 
 
 def test_classes_are_dealt_by_name_and_rows_without_one_to_nobody() -> None:

@@ -77,7 +77,7 @@ def test_each_site_has_its_own_rows() -> None:
     assert (len(north.train) + len(north.holdout), len(south.train)) <= (60, 60)
     assert north.gaps is not None
     assert len(split_by_owner(found, ["0", "1"], rng)) == 2
-    with pytest.raises(SplitError, match="rows of 2 players .* and the graph has 3"):
+    with pytest.raises(SplitError, match="no rows of 'a', 'b', 'c'.*n=2"):
         split_by_owner(found, ["a", "b", "c"], rng)
 
 

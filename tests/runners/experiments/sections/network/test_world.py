@@ -180,7 +180,7 @@ def test_files_that_cannot_be_read_are_refused(tmp_path: Path) -> None:
     bad.write_text("1.0\nsoon\n", encoding="utf-8")
     with pytest.raises(ValueError, match="line 2 of .*bad.txt has 'soon', expected a time"):
         network_of(tmp_path, *trace)
-    with pytest.raises(ValueError, match="bad.txt has 1 column .1.0., expected a time, a player and an event"):
+    with pytest.raises(ValueError, match="bad.txt has only '1.0', expected several columns"):
         network_of(tmp_path, events)
     bad.write_text("soon,0,down\n", encoding="utf-8")
     with pytest.raises(ValueError, match="line 1 of .*bad.txt has 'soon', expected a time"):
@@ -290,7 +290,7 @@ def test_files_for_other_players_than_the_game_are_refused(tmp_path: Path) -> No
 def test_graph_files_are_needed_and_read(tmp_path: Path) -> None:
     with pytest.raises(ExperimentError, match="changes.kind is files: give changes.files, "):
         changes_of(tmp_path, "changes.kind=files")
-    with pytest.raises(GraphFileError, match="no file .*nowhere.graphml"):
+    with pytest.raises(GraphFileError, match="nowhere.graphml cannot be read"):
         changes_of(tmp_path, "changes.kind=files", f"changes.files=[[0, {tmp_path / 'nowhere.graphml'}]]")
 
 

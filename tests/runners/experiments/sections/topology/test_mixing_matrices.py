@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import build_game, load_experiment
-from nashgossip.runners.experiments.files.loading import written_content
+from nashgossip.runners.experiments.files.loading import reloadable_content
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import mixing_matrix
 
@@ -97,11 +97,15 @@ def test_a_later_graph_keeps_its_self_loops(changes):
 def test_a_given_self_weight_replaces_the_diagonal_even_if_it_is_the_default(in_file):
     unset = experiment_on(nx.from_numpy_array(SYMMETRIC))
     if in_file:
-        content = {**written_content(unset), "topology": {"file": unset.topology.file}, "alpha": {"self_weight": 0.3}}
+        content = {
+            **reloadable_content(unset),
+            "topology": {"file": unset.topology.file},
+            "alpha": {"self_weight": 0.3},
+        }
         experiment = load_experiment(content)
     else:
         experiment = experiment_on(nx.from_numpy_array(SYMMETRIC), settings={"alpha.self_weight": 0.3})
-    for one in (experiment, load_experiment(written_content(experiment))):
+    for one in (experiment, load_experiment(reloadable_content(experiment))):
         np.testing.assert_allclose(np.diag(mixing_matrix(build_game(one).graph)), 0.3)
-    stored = load_experiment(written_content(unset))
+    stored = load_experiment(reloadable_content(unset))
     np.testing.assert_allclose(mixing_matrix(build_game(stored).graph), SYMMETRIC)

@@ -6,7 +6,7 @@ import pytest
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.conditions import review_settings
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.sections.topology.published_weights import published_weights_notes
+from nashgossip.runners.experiments.sections.topology.graph import published_weights_notes
 from nashgossip.topology import base_graphs, mixing_matrix, trust
 
 EQUAL = ["alpha.scheme=equal", "alpha.self_weight=0"]

@@ -67,8 +67,7 @@ def with_chosen_engine(ready: Prepared, machine: Machine) -> tuple[Prepared, Eng
 
     `ready` must be prepared for `rounds`. The result also has the keys that differ from it.
     """
-    ray = sys.modules.get("ray")
-    if os.environ.get("RAY_ADDRESS") or (ray is not None and ray.is_initialized()):
+    if _has_own_ray():
         note = Note(
             "engine: one process, because a Ray cluster is configured, but was not requested with ",
             Remedy("play.runner", "ray"),
@@ -174,6 +173,12 @@ def _processes_in_memory(experiment: Experiment, game: Game, machine: Machine) -
         return int(_HEADROOM * estimate_start(game, deployment, 1.0, experiment.play.moves).memory)
 
     return bisect_right(range(1, machine.cpus + 1), machine.memory, key=needed)
+
+
+def _has_own_ray() -> bool:
+    """Returns whether the user has named a cluster in the environment, or has opened a session in this process."""
+    ray = sys.modules.get("ray")
+    return bool(os.environ.get("RAY_ADDRESS")) or (ray is not None and ray.is_initialized())
 
 
 def _with_note(ready: Prepared, note: str) -> Prepared:

@@ -13,9 +13,9 @@ from nashgossip.topology._support.machine_limits import usable_cpus
 
 PREFERS_RAY = """
 from nashgossip.runners.cli.main import main
-from nashgossip.runners.experiments.parallel import division
-division.START_SECONDS = division.LEAST_SECONDS = 0.0
-division.LEAST_PROCESS_SECONDS = 0.01
+from nashgossip.runners.experiments import processes
+processes.START_SECONDS = processes.LEAST_SECONDS = 0.0
+processes.LEAST_PROCESS_SECONDS = 0.01
 main()
 """
 

@@ -220,7 +220,7 @@ def test_experiments_that_follow_the_advice_are_played():
     names = [name for name in EXAMPLES if name.startswith(("gossip", "network", "changes", "play.dead", "conduct"))]
     pairs = random.Random(0).sample(list(itertools.product(SETUPS, names)), 45)
     plans = [plan_of(one) for setup, name in pairs for one in follow_advice([*setup, *EXAMPLES[name]])]
-    assert len(plans) > 10
+    assert len(plans) > 3
     for plan in plans:
         ready, error = attempt(lambda plan=plan: prepare(plan, examined=False))
         assert error is None

@@ -100,7 +100,7 @@ def test_a_cluster_in_the_environment_gets_no_rows(monkeypatch):
     monkeypatch.setenv("RAY_ADDRESS", "auto")
     chosen, keys = with_chosen_engine(drafted("table.csv", *FORTY)[1], TWO_CORES)
     assert keys == {}
-    assert "--address local" in chosen.timing_notes[-1]
+    assert "--runner ray" in chosen.timing_notes[-1]
 
 
 @pytest.mark.slow

@@ -61,7 +61,7 @@ def prepared(folder, keys, *settings):
 
 
 def test_one_table_entry_gives_a_new_default_its_settings_and_an_engine(new_default, tmp_path, monkeypatch):
-    monkeypatch.setattr("nashgossip.runners.experiments.parallel.choice._has_own_ray", lambda: False)
+    monkeypatch.setattr("nashgossip.runners.experiments.processes._has_own_ray", lambda: False)
     ready = prepared(tmp_path, {"play.runner": "rounds", "model.kind": "default"})
     model, play = ready.experiment.model, ready.experiment.play
     assert (model.kind, model.options, model.personal.kind) == ("new", {"rows": 400}, "ensemble")

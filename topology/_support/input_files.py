@@ -169,7 +169,7 @@ def encoding_of(data: bytes, name: str = "the file") -> str:
     found = result["encoding"]
     if found is None:
         raise InputError(f"{name} is not a text file; save it as UTF-8")
-    return found
+    return str(found)
 
 
 def decoded(data: bytes, encoding: str | None = None, name: str = "the file") -> str:

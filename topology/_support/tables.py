@@ -215,23 +215,29 @@ def _cells_of_rows(
 def _find_header(rows: Sequence[list[str]], width: int, header: Header, *, ragged: bool) -> tuple[int, bool]:
     """Returns the number of titles in the first non-empty rows, and whether the next row names the columns.
 
-    A title has a single cell that is not in the last column, or at least two cells fewer than the header below it.
+    A title is a single text that is not in the last column. It may have more cells above a header that is evident.
     """
     if header is False or not rows:
         return 0, False
-
-    def is_header(k: int) -> bool:
-        return header(rows[k]) if callable(header) else _names_columns(rows[k], rows[k + 1 :])
-
     filled = [sum(map(bool, row)) for row in rows[:_MOST_TITLES]]
     titles = 0
     while titles + 1 < len(filled) and filled[titles] == 1 and _extent(rows[titles]) < width:
+        if kind_of(max(rows[titles])) == "number":
+            break
         titles += 1
     for k in range(titles + 1, len(filled)):
-        if filled[k] >= max(filled[:k]) + 2 and is_header(k):
+        # A header may lack the name of one column, so one more cell is no evidence in a row of the same length.
+        is_fuller = filled[k] > max(filled[:k]) + (len(rows[k]) == len(rows[titles]))
+        if is_fuller and (header(rows[k]) if callable(header) else _names_all_values(rows[k], rows[k + 1 :])):
             return k, True
-    is_named = header is True or is_header(titles)
+    is_named = header(rows[titles]) if callable(header) else header or _names_columns(rows[titles], rows[titles + 1 :])
     return (0 if ragged and not is_named else titles), is_named
+
+
+def _names_all_values(first: Sequence[str], below: Sequence[Sequence[str]]) -> bool:
+    """Returns whether there are columns of numbers or dates, and a row has a word above each of them."""
+    kinds = zip(first, usual_kinds(below, len(first)), strict=True)
+    return {kind_of(cell) for cell, kind in kinds if kind in ("number", "date")} == {"word"}
 
 
 def _names_columns(first: Sequence[str], below: Sequence[Sequence[str]]) -> bool:

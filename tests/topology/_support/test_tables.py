@@ -38,6 +38,21 @@ def test_a_function_decides_on_the_header(first, header):
     assert (cells.header, len(cells.frame)) == (header, 2 - bool(header))
 
 
+@pytest.mark.parametrize(
+    ("text", "header", "rows"),
+    [
+        ("Visits, May 2024\nname,v,w\na,1,2\nb,2,3\n", ["name", "v", "w"], 2),
+        ("a,,,d\nq,r,s,t\nw,x,y,z\n", ["a", "", "", "d"], 2),
+        (",income\na,N\nb,2\nc,3\n", ["", "income"], 3),
+        ("1,,\n2,x,y\n3,z,w\n", [], 3),
+        ("a,b\n1,x\na,b\n2,y\n", ["a", "b"], 2),
+    ],
+)
+def test_neither_a_header_nor_a_row_is_taken_for_a_title(text, header, rows):
+    cells = read(text)
+    assert (cells.header, len(cells.frame)) == (header, rows)
+
+
 def test_only_ragged_rows_are_padded():
     text = "a\nb c d\nc a\n"
     assert read(text, "t.adjlist", header=False, ragged=True).texts() == [

@@ -141,10 +141,10 @@ class Preprocessor:
             size = variable.shape[-1] if variable.shape[-1] == variable.shape[-2] else None
             raw = replace(raw, size=size, binarize=threshold, colour=len(variable.shape) == 3)
         normalises = self.spec.preprocessing.normal_texts
-        part, _, identity = variables.converted(
-            name, raw, encoder, missing, length=variable.size, normalises=normalises
-        )
-        require_same_encoders({raw.place(0): ([name], identity), self.template.name: ([name], self.template.encoders)})
+        rows = variables.converted(name, raw, encoder, missing, length=variable.size, normalises=normalises)
+        known = self.template.encoders
+        require_same_encoders({raw.place(0): ([name], rows.encoders), self.template.name: ([name], known)})
+        part = values_by_name(rows)[name]
         if part.variable.shape != variable.shape:
             raise DatasetCorrupt(f"{raw.place(0)} has the shape {part.variable.shape}, expected {variable.shape}")
         if are_pixels and self.template.coding.scales.get(name, INTENSITIES).is_unscaled(INTENSITIES):

@@ -11,13 +11,13 @@ import numpy as np
 
 from ....topology import require_name
 from ....topology._support.cache import cache_folder
+from ...space import Space
 from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetOptionError, is_whole, require_option
 from ..preprocessing.encoders.encoder import Encoder
 from ..readers.media.values import RawValues
-from ..readers.media.variables import converted
-from ..values import Values, batch_with_gaps
+from ..readers.media.variables import converted, joined
 from .downloads import locate
 
 _URL = "https://github.com/Jakobovski/free-spoken-digit-dataset/archive/26eb9aaf76e81b692f806f9140c2d2777410d7a1"
@@ -80,10 +80,10 @@ def load_fsdd(
     if not keys:
         raise DatasetOptionError(f"{archive} has none of the takes {first} to {last}; choose another part")
     raw = RawValues("audio", [recordings[key] for key in keys], lambda k: f"{_name(keys[k])} in {archive}", public=True)
-    values, note, identities = converted(variable, raw, (encoders or {}).get(variable))
+    dataset = converted(variable, raw, (encoders or {}).get(variable))
     digits = np.array([digit for digit, _, _ in keys], np.int32)
-    label = Values(Variable("label", "categorical", categories=10), digits, np.zeros(len(keys), bool))
-    return Dataset("fsdd", batch_with_gaps([label, values])[0], "label", notes=(note,), encoders=identities)
+    labels = Space((Variable("label", "categorical", categories=10),)).batch({"label": digits})
+    return joined(Dataset("fsdd", labels, "label"), dataset)
 
 
 def _name(key: tuple[int, str, int]) -> str:

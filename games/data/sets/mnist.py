@@ -195,23 +195,12 @@ def read_idx(path: str | Path) -> NDArray[np.uint8]:
         raise DatasetCorrupt(f"{path} is a damaged gzip file ({error}); download it again") from error
     except OSError as error:
         raise unreadable(path, error) from error
-    if len(data) < 4 or data[:3] != b"\0\0\x08" or not 1 <= data[3] <= 3:
-        raise DatasetCorrupt(
-            f"{path} begins with {data[:4].hex(' ') or 'nothing'}, expected the magic number of IDX: 00 00 08 for"
-            " bytes, and 1 to 3 dimensions"
-        )
+    if data[:3] != b"\0\0\x08" or data[3:4] not in (b"\1", b"\2", b"\3"):
+        raise DatasetCorrupt(f"{path} does not begin with the magic number of an IDX file of bytes; download it again")
     begin = 4 + 4 * data[3]
-    if len(data) < begin:
-        raise DatasetCorrupt(f"{path} is truncated within its header, expected {data[3]} sizes of 4 bytes")
-    shape = tuple(np.frombuffer(data[4:begin], ">u4").tolist())
-    if not all(shape):
-        raise DatasetCorrupt(f"{path} holds an array of shape {shape}, expected at least one value")
-    promised, came = math.prod(shape), len(data) - begin
-    if came != promised:
-        raise DatasetCorrupt(
-            f"{path} is {'truncated' if came < promised else 'too long'}: its header promises {shape} values,"
-            f" {promised} bytes, but it has {came if came < promised else 'more'}; download it again"
-        )
+    shape = [int.from_bytes(size) for size in blocks_of(data[4:begin], 4)]
+    if not 0 < math.prod(shape) == len(data) - begin:
+        raise DatasetCorrupt(f"{path} has {len(data):,} bytes, which do not fit its shape {shape}; download it again")
     return np.frombuffer(data, np.uint8, offset=begin).reshape(shape)
 
 

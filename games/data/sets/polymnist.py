@@ -2,7 +2,6 @@
 
 import hashlib
 from collections.abc import Mapping, Sequence
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Literal, get_args
 
@@ -11,13 +10,14 @@ from numpy.typing import NDArray
 
 from ....topology import require_name
 from ....topology._support.cache import cache_folder, own_folders, user_cache
-from ....topology._support.extras import install_command, missing_extra
+from ....topology._support.extras import missing_extra
 from ....topology._support.notes import Note
-from ....topology._support.phrases import error_text
 from ...space import Space
+from ...variables.pixels import Pixels
 from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option
+from ..readers.media.images import read_pictures
 from .mnist import MnistPart, read_mnist_format
 
 Part = Literal["all", "train", "test"]
@@ -76,7 +76,7 @@ def load_built_polymnist(
     stream = np.frombuffer(hashlib.sha256(f"{seed} {part} {rows}".encode()).digest(), np.uint32)
     build = user_cache().cache(invert_into)
     arrays = build(images[kept] > _STROKE, labels[kept], load_photographs(), stream)
-    return _polymnist_dataset("built polymnist", arrays, chosen)
+    return _polymnist_dataset("built polymnist", arrays | {"x": Pixels(arrays["x"])}, chosen)
 
 
 def load_published_polymnist(
@@ -116,12 +116,13 @@ def load_published_polymnist(
     chosen = _check_options(rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
     files = _published_files(part, root)
     kept = [files[k] for k in _draw_rows(len(files), rows, seed)]
-    arrays: dict[str, NDArray[Any]] = {
+    arrays: dict[str, Any] = {
         "c": np.array([digit for _, _, digit in kept]),
         "d": np.array([style for _, style, _ in kept]),
     }
     if "x" in chosen:
-        arrays["x"] = np.stack([_read_image(path) for path, _, _ in kept])
+        paths = [path for path, _, _ in kept]
+        arrays["x"] = read_pictures(paths, lambda k: str(paths[k]), None, None, colour=True)
     if "s" in chosen:
         images, labels = read_mnist_format("mnist", part=part)
         rng = np.random.default_rng([seed, 2])
@@ -175,27 +176,9 @@ def load_photographs() -> list[NDArray[np.uint8]]:
     try:
         import skimage.data
     except ModuleNotFoundError as error:
-        raise DatasetNotFound(
-            Note(
-                missing_extra(
-                    "data set 'polymnist-built', which is made of photographs of scikit-image,",
-                    "photographs",
-                    error.name,
-                ),
-                "; or take data set 'polymnist' with its published files",
-            )
-        ) from None
-    photographs = []
-    for name in PHOTOGRAPHS:
-        try:
-            pixels = np.asarray(getattr(skimage.data, name)())
-        except (AttributeError, OSError, ValueError, ImportError) as error:
-            raise DatasetNotFound(
-                f"scikit-image {version('scikit-image')} has no photograph {name!r} ({error_text(error)}); "
-                f"install a newer version: {install_command('photographs')}"
-            ) from error
-        photographs.append(pixels[:, :, :3])
-    return photographs
+        lack = missing_extra("data set 'polymnist-built'", "photographs", error.name)
+        raise DatasetNotFound(Note(lack, "; or take data set 'polymnist' with its published files")) from None
+    return [getattr(skimage.data, name)()[:, :, :3] for name in PHOTOGRAPHS]
 
 
 def _check_options(rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
@@ -220,9 +203,9 @@ def _draw_rows(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
     return np.sort(np.random.default_rng([seed, 0]).permutation(count)[:rows])
 
 
-def _polymnist_dataset(name: str, arrays: Mapping[str, NDArray[Any]], chosen: Sequence[str]) -> Dataset:
+def _polymnist_dataset(name: str, arrays: Mapping[str, Any], chosen: Sequence[str]) -> Dataset:
     space = Space(tuple(v for v in _VARIABLES if v.name in chosen))
-    values = {v.name: arrays[v.name] / 255.0 if v.name == "x" else arrays[v.name] for v in space}
+    values = {v.name: np.asarray(arrays[v.name]) for v in space}
     return Dataset(name, space.batch(values), "c" if "c" in space else None)
 
 
@@ -252,17 +235,3 @@ def _published_files(part: Part, root: str | Path | None) -> list[tuple[Path, in
             images.append((int(digit), int(index), path))
         files += [(path, style, digit) for digit, _, path in sorted(images)]
     return files
-
-
-def _read_image(path: Path) -> NDArray[np.uint8]:
-    """Reads a PolyMNIST image as RGB bytes, `[3, 28, 28]`."""
-    from PIL import Image
-
-    try:
-        with Image.open(path) as image:
-            pixels = np.asarray(image.convert("RGB"))
-    except (OSError, ValueError, SyntaxError) as error:
-        raise DatasetCorrupt(f"{path} is not a readable image: {error}") from error
-    if pixels.shape != (_SIDE, _SIDE, 3):
-        raise DatasetCorrupt(f"{path} has {pixels.shape[1]}×{pixels.shape[0]} pixels, expected {_SIDE}×{_SIDE}")
-    return pixels.transpose(2, 0, 1)

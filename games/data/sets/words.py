@@ -140,15 +140,11 @@ class WordList:
         spellings: a mapping from each script to the words written in it. The order of the words is the same for all
             scripts. Only Serbian has two scripts.
         frequencies: the relative frequencies of the words, `[m]`, in descending order. They sum to 1.
-        left_out: the fraction of the running text that was omitted for each reason, relative to all words read. The
-            reasons are `script` (a character is not a letter of the language's script), `letter` (a letter is too rare,
-            and usually foreign) and `length` (the word is too long).
     """
 
     language: str
     spellings: Mapping[str, tuple[str, ...]]
     frequencies: NDArray[np.float64]
-    left_out: Mapping[str, float]
 
 
 @dataclass(frozen=True, eq=False)
@@ -249,7 +245,6 @@ def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordL
     letters = {letter for letter, count in own.items() if count >= rarest}
     if language == "sr":
         letters &= set(SERBIAN_LATIN)
-    left_out = dict.fromkeys(("script", "letter", "length"), 0.0)
     kept: list[float] = []
     spelled: dict[str, list[str]] = {}
     for word, frequency in zip(words, frequencies, strict=True):
@@ -259,13 +254,7 @@ def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordL
         if language == "sr":
             cyrillic = to_cyrillic(word)
             spellings = {"latin": to_latin(cyrillic), "cyrillic": cyrillic}
-        if not all(script_of(letter) == script for letter in word):
-            left_out["script"] += frequency
-        elif not letters.issuperset(word):
-            left_out["letter"] += frequency
-        elif max(map(len, spellings.values())) > length:
-            left_out["length"] += frequency
-        else:
+        if letters.issuperset(word) and max(map(len, spellings.values())) <= length:
             kept.append(frequency)
             for name, spelling in spellings.items():
                 spelled.setdefault(name, []).append(spelling)
@@ -274,9 +263,7 @@ def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordL
             f"of the {len(words)} most frequent words of language {language!r} {len(kept)} have at most {length} "
             f"letters of one script, expected {top}; make top smaller or length larger"
         )
-    total = sum(kept) + sum(left_out.values())
-    shares = {reason: share / total for reason, share in left_out.items()}
-    return WordList(language, {k: tuple(v) for k, v in spelled.items()}, np.array(kept) / sum(kept), shares)
+    return WordList(language, {k: tuple(v) for k, v in spelled.items()}, np.array(kept) / sum(kept))
 
 
 def _frequent(language: str, most: int) -> tuple[list[str], list[float]]:

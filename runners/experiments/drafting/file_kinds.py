@@ -81,7 +81,7 @@ def data_files(folder: Path) -> dict[Kind, list[Path]]:
 
     texts = found.pop(Kind.TEXT, [])
     if not found and len(texts) > len(metadata):
-        return {Kind.TEXT: texts}
+        return {Kind.TEXT: plain if plain and len(texts) <= MOST_STRAYS else texts}  # A Makefile is no site.
     if not found and metadata:
         return {Kind.TABLE: metadata}
     if len(texts) > MOST_STRAYS and found.keys().isdisjoint(MEDIA):

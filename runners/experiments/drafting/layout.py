@@ -2,7 +2,7 @@
 
 A folder holds one kind of data. Each table, file of arrays or long text is a site. Images, recordings and documents lie
 in `CLASS/FILE` or `SITE/CLASS/FILE`, or in one folder without classes. A word such as `train` or `test` in a path names
-a part, and a name that all paths share means nothing. Any other layout needs an option, or is refused.
+a part. Any other layout needs an option, or is refused.
 """
 
 import re
@@ -151,9 +151,9 @@ def _folders_of_sites(
     innermost = folders - {outer for folder in folders for outer in folder.parents}
     depth = max(len(folder.parts) for folder in innermost)
     flat_tests = {folder for folder in innermost if len(folder.parts) < depth and part_named(folder.name) in HELD_OUT}
-    classes = _without_common_name(root, innermost - flat_tests)
+    classes = innermost - flat_tests
     if group == FOLDER and root not in classes:
-        classes = _without_common_name(root, {folder.parent for folder in classes})
+        classes = {folder.parent for folder in classes}
     parents = {folder.parent for folder in classes}
     are_sites = player == FOLDER and label is None and len(parents) == 1
     if are_sites or len(classes) == 1 or _are_parts({folder.name for folder in classes}):
@@ -178,13 +178,6 @@ def _outer_folders(root: Path, files: Sequence[Path]) -> set[Path]:
     if names and _are_parts(names):
         return {root / name for name in names}
     return {root}
-
-
-def _without_common_name(root: Path, folders: set[Path]) -> set[Path]:
-    """Replaces folders by their parents as long as they all have one name, which cannot distinguish classes."""
-    while len(folders) > 1 and root not in folders and len({folder.name for folder in folders}) == 1:
-        folders = {folder.parent for folder in folders}
-    return folders
 
 
 def _are_parts(names: Collection[str]) -> bool:

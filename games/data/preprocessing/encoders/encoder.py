@@ -37,8 +37,6 @@ _MOST_ROWS, _MOST_VALUES = 32, 20_000_000
 _Features = dict[bytes, NDArray[np.float32]]
 """The features of values, by the `RawValues.digest` of each."""
 
-_PLURALS = {"audio": "recordings", "image": "images", "text": "texts", "array": "arrays"}
-
 
 @dataclass(frozen=True)
 class Encoder:
@@ -75,11 +73,11 @@ class Encoder:
             EncoderError: the encoder takes another medium, fails, or returns invalid features.
             DatasetNotFound, DatasetCorrupt: a file is missing, empty or damaged.
         """
-        pictures = values.medium == "array" and self._is_image(values.items[0])
-        if self.takes not in (None, "image" if pictures else values.medium):
+        are_images = values.medium == "array" and self._is_image(values.items[0])
+        if self.takes not in (None, "image" if are_images else values.medium):
             raise EncoderError(
-                f"the encoder {self.identity} takes {_PLURALS.get(str(self.takes), self.takes)}, but {variable} holds "
-                f"{_PLURALS[values.medium]}, such as {values.place(0)}; choose another encoder"
+                f"the encoder {self.identity} takes {self.takes} data, but {variable} holds {values.medium} data, such "
+                f"as {values.place(0)}; choose another encoder"
             )
         digests = [values.digest(k) for k in range(len(values.items))]
         is_stored = values.public and not self.is_users
@@ -96,12 +94,8 @@ class Encoder:
                 _store(key, features)
             if self.is_users:
                 accept_side_effects(self.function, self.code)
-        for k, digest in enumerate(digests):
-            if features[digest].shape != features[digests[0]].shape:
-                raise EncoderError(
-                    f"the encoder {self.identity} gives the shape {features[digest].shape} for {values.place(k)}, and "
-                    f"{features[digests[0]].shape} for {values.place(0)}; it must give one shape for all rows"
-                )
+        if len(shapes := {features[digest].shape for digest in digests}) > 1:
+            raise EncoderError(f"the encoder {self.identity} gives the shapes {shapes}, expected one for all rows")
         return np.array([features[digest] for digest in digests], np.float64)
 
     def _is_image(self, array: NDArray[Any]) -> bool:

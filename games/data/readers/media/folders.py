@@ -17,7 +17,7 @@ from ...spec import FOLDER
 from ...values import Values
 from ..folder_parts import folder_files
 from .values import RawValues
-from .variables import dataset_of_values
+from .variables import converted
 
 
 def load_folder(
@@ -46,8 +46,8 @@ def load_folder(
     known = list(filter(None, classes))
     require_few_classes(folder, "label", known)
     raw = RawValues(medium, files, lambda k: str(files[k]), size, binarize, colour)
-    dataset = dataset_of_values(folder.name, variable, raw, (encoders or {}).get(variable))
-    dataset = replace(dataset, notes=(*dataset.notes, *notes), row_keys=_inner_folders(folder, files))
+    dataset = converted(variable, raw, (encoders or {}).get(variable))
+    dataset = replace(dataset, name=folder.name, notes=(*dataset.notes, *notes), row_keys=_inner_folders(folder, files))
     if not known:
         return dataset
     column = label_column(sorted(set(known)), "classes")

@@ -12,8 +12,7 @@ from .....topology._support.notes import Note, as_note, not_about
 from .....topology._support.values.mappings import only, without
 from ....metadata.columns import with_units
 from ....variables.variable import Variable
-from ...coding import INTENSITIES
-from ...dataset import Dataset, dataset_of, values_by_name, values_of, with_values
+from ...dataset import Dataset, dataset_of, values_by_name, with_values, without_variable
 from ...errors import DatasetCorrupt, is_whole, require_option
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
@@ -21,7 +20,7 @@ from ...values import Values
 from ..arrays.conversion import dataset_of_arrays
 from ..file_types import Medium, media_columns
 from .values import RawValues
-from .variables import converted
+from .variables import converted, joined
 
 _FILLER = "\x01filler"
 """The name of a constant column that stands in while the ordinary columns are read, as there may be none."""
@@ -73,26 +72,17 @@ def dataset_of_paired(
     columns = None if listed is None else [*(name for name in kept if name not in media), _FILLER]
     dataset = dataset_of(ordinary, label, columns=columns, drop=sorted(dropped), **options)
     dataset = _in_own_units(dataset, {table.find(name) for name in options.get("kinds") or ()})
-    parts = [part for part in values_of(dataset) if part.variable.name != _FILLER]
-    notes, identities = list(not_about(_FILLER, dataset.notes)), dict[str, str]()
     for name, medium in media.items():
         raw, missing = column_values(table, name, medium, folder)
-        raw = replace(raw, size=size, binarize=binarize, colour=colour) if medium == "image" else raw
-        values, note, own = converted(name, raw, (encoders or {}).get(name), missing, length=length)
-        parts.append(values)
-        notes.append(note)
-        identities |= own
-    arrays = dataset_of_arrays(Path(table.name), stored) if stored else None
-    if arrays is not None:
-        parts += values_of(arrays)
-        notes += arrays.notes
-        dataset = replace(dataset, origins={**dataset.origins, **arrays.origins}, missing_cells=arrays.missing_cells)
-    if not parts:
-        raise DatasetCorrupt(f"{table.name} has no column to learn from: {'; '.join(notes)}")
-    described = tuple(column for column in dataset.columns if column.name != _FILLER)
-    scales = {name: INTENSITIES for name in media if media[name] == "image" and binarize is None}
-    coding = replace(dataset.coding, scales=scales if arrays is None else {**scales, **arrays.coding.scales})
-    return with_values(dataset, parts, notes=tuple(notes), columns=described, encoders=identities, coding=coding)
+        if medium == "image":
+            raw = replace(raw, size=size, binarize=binarize, colour=colour)
+        dataset = joined(dataset, converted(name, raw, (encoders or {}).get(name), missing, length=length))
+    if stored:
+        dataset = joined(dataset, dataset_of_arrays(Path(table.name), stored))
+    if dataset.batch.space.names == (_FILLER,):
+        reasons = "; ".join(not_about(_FILLER, dataset.notes))
+        raise DatasetCorrupt(f"{table.name} has no column to learn from: {reasons}")
+    return without_variable(dataset, _FILLER)
 
 
 def column_values(table: Table, name: str, medium: Medium, folder: Path) -> tuple[RawValues, NDArray[np.bool_]]:

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from .....topology import require_name
 from .....topology._support.input_files import Given, InputFile, input_file
 from .....topology._support.phrases import error_text
-from ...dataset import Dataset, label_column, owner_names, values_of, with_values
+from ...dataset import Dataset, label_column, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, unreadable
 from ...origin import Origin
 from ...preprocessing.columns.columns import array_of_cells
@@ -22,7 +22,7 @@ from ..parsed_files import parsed
 from ..tables.hugging_face import stored_class_names, with_missing_labels
 from .images import headers_of
 from .values import RawValues
-from .variables import dataset_of_values
+from .variables import converted, joined
 
 _INSPECTED = 9
 """The number of filled cells that decide whether a column of plain bytes holds images."""
@@ -64,10 +64,9 @@ def load_parquet_images(
     if colour is None:
         colour = any(header.in_colour for header in headers_of(images))
     raw = RawValues("image", images, lambda k: f"the image in row {k} of {path}", size, binarize, colour)
-    dataset = dataset_of_values(path.stem, "x", raw, None)
+    dataset = replace(converted("x", raw, None), name=path.stem)
     if labels is not None:
-        parts = values_of(labels) + values_of(dataset)
-        dataset = with_values(labels, parts, notes=labels.notes + dataset.notes, coding=dataset.coding)
+        dataset = joined(labels, dataset)
     if player is not None:
         dataset = replace(dataset, owners=owner_names(path, player, _array(path, table, player)))
     if others := [name for name in table.column_names if name not in (column, label, player)]:

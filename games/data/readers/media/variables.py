@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,21 +23,6 @@ from .values import RawValues
 _TEXT_BYTES = 200
 
 
-class Converted(NamedTuple):
-    """A variable with its values, a note that describes it, and the identity of its encoder under its name, if any."""
-
-    values: Values
-    note: str
-    encoders: dict[str, str]
-
-
-def dataset_of_values(title: str, name: str, raw: RawValues, encoder: Encoder | None) -> Dataset:
-    """Returns the data set `title` with one variable, which is `converted`."""
-    part, note, identities = converted(name, raw, encoder)
-    coding = Coding(scales={name: INTENSITIES} if raw.medium == "image" and raw.binarize is None else {})
-    return Dataset(title, batch_with_gaps([part])[0], notes=(note,), encoders=identities, coding=coding)
-
-
 def converted(
     name: str,
     raw: RawValues,
@@ -46,8 +31,8 @@ def converted(
     *,
     length: int | None = None,
     normalises: bool = True,
-) -> Converted:
-    """Converts raw values to a variable.
+) -> Dataset:
+    """Converts raw values to a data set with one variable.
 
     Without an encoder, recordings become log-mel features, images become pixels, and texts become `length` bytes.
 
@@ -82,7 +67,22 @@ def converted(
         array = Pixels(_padded(array.levels, missing)) if isinstance(array, Pixels) else _padded(array, missing)
     identities = {} if encoder is None else {name: encoder.identity}
     note = Note(note, missing_count(missing), remark, about=name)
-    return Converted(Values(variable, array, missing), note, identities)
+    coding = Coding(scales={name: INTENSITIES} if raw.medium == "image" and raw.binarize is None else {})
+    batch, gaps = batch_with_gaps([Values(variable, array, missing)])
+    return Dataset(name, batch, gaps=gaps, notes=(note,), encoders=identities, coding=coding)
+
+
+def joined(first: Dataset, other: Dataset) -> Dataset:
+    """Returns a data set with the variables of another one, which has the same rows, after or in place of its own."""
+    return with_values(
+        first,
+        (values_by_name(first) | values_by_name(other)).values(),
+        notes=first.notes + other.notes,
+        encoders={**first.encoders, **other.encoders},
+        origins={**first.origins, **other.origins},
+        missing_cells={**first.missing_cells, **other.missing_cells},
+        coding=replace(first.coding, scales={**first.coding.scales, **other.coding.scales}),
+    )
 
 
 def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None], *, public: bool = False) -> Dataset:
@@ -93,22 +93,19 @@ def with_encoders(dataset: Dataset, encoders: Mapping[str, Encoder | None], *, p
     Raises:
         EncoderError: an encoder fails, or is meant for the label.
     """
-    parts = values_by_name(dataset)
-    for name, (variable, array, missing) in parts.items():
+    for name, (variable, array, missing) in values_by_name(dataset).items():
         if (encoder := encoders.get(name)) is None or name in dataset.encoders:
             continue
         if name == dataset.predicted:
             raise EncoderError(f"{name} is the label of {dataset.name}, which cannot have an encoder; leave it out")
         raw = replace(_raw(dataset.name, variable, array, missing), public=public)
-        parts[name], note, identities = converted(name, raw, encoder, missing, normalises=False)  # Their reader did.
-        dataset = with_values(
+        dataset = replace(
             dataset,
-            parts.values(),
-            notes=(*not_about(name, dataset.notes), note),
+            notes=not_about(name, dataset.notes),
             columns=tuple(column for column in dataset.columns if column.variable != name),
-            encoders={**dataset.encoders, **identities},
             origins={**dataset.origins, name: replace(dataset.origin(name), bounds=None)},
         )
+        dataset = joined(dataset, converted(name, raw, encoder, missing, normalises=False))  # Their reader did.
     return dataset
 
 

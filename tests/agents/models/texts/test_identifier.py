@@ -23,7 +23,7 @@ def listed(language: str, seed: int, shared: list[str]) -> WordList:
     made = ["".join(rng.choice(list(LATIN.letters), size=rng.integers(1, 7), p=law)) for _ in range(600)]
     words = tuple(dict.fromkeys([*rng.permutation(shared), *made]))[:300]
     frequencies = 1.0 / np.arange(1, len(words) + 1)
-    return WordList(language, {"latin": words}, frequencies / frequencies.sum(), {})
+    return WordList(language, {"latin": words}, frequencies / frequencies.sum())
 
 
 @pytest.fixture(scope="module")

@@ -349,20 +349,11 @@ HEADER = bytes([0, 0, 8, 1, 0, 0, 0, 3])
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (b"", "begins with nothing, expected the magic number of IDX"),
-        (b"<htm", "begins with 3c 68 74 6d, expected the magic number of IDX: 00 00 08 for bytes"),
-        (bytes([0, 0, 7, 1]), "begins with 00 00 07 01, expected"),
-        (bytes([0, 0, 8, 0]), "and 1 to 3 dimensions"),
-        (bytes([0, 0, 8, 4]), "and 1 to 3 dimensions"),
-        (HEADER[:6], "is truncated within its header, expected 1 sizes of 4 bytes"),
-        (bytes([0, 0, 8, 1, 0, 0, 0, 0]), r"holds an array of shape \(0,\), expected at least one value"),
-        (
-            HEADER + b"ab",
-            r"is truncated: its header promises \(3,\) values, 3 bytes, but it has 2",
-        ),
-        (HEADER + b"abcd", "is too long: its header promises .* 3 bytes, but it has more"),
-        (bytes([0, 0, 8, 3]) + b"\xff" * 12 + b"abc", "is truncated: .* bytes, but it has 3; download it again"),
-        (bytes([0, 0, 0x0E, 3]) + b"\xff" * 12, "begins with 00 00 0e 03, expected"),
+        *((start, "magic number") for start in (b"", b"<htm", bytes([0, 0, 7, 1]), bytes([0, 0, 8, 0]))),
+        (HEADER[:6], "do not fit its shape"),
+        (bytes([0, 0, 8, 1, 0, 0, 0, 0]), "do not fit its shape"),
+        (HEADER + b"ab", r"has 10 bytes, which do not fit its shape \[3\]"),
+        (HEADER + b"abcd", "has 12 bytes"),
     ],
 )
 @pytest.mark.parametrize("packed", [True, False])

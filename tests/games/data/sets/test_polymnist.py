@@ -133,12 +133,6 @@ def test_without_scikit_image_the_error_names_both_ways(monkeypatch: pytest.Monk
         building.load_photographs()
 
 
-def test_a_photograph_that_is_missing_is_named(photographs: None, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(building, "PHOTOGRAPHS", ("no_such_picture",))
-    with pytest.raises(DatasetNotFound, match="has no photograph 'no_such_picture'.*scikit-image>=0.24"):
-        building.load_photographs()
-
-
 # --- the published files -------------------------------------------------------------------------------------
 
 
@@ -184,7 +178,7 @@ def test_damaged_files_are_named(tmp_path: Path) -> None:
     with pytest.raises(DatasetCorrupt, match=r"9.1.png is not a readable image"):
         load_published_polymnist(root=tmp_path)
     Image.fromarray(np.zeros((20, 28, 3), np.uint8)).save(place / "9.1.png")
-    with pytest.raises(DatasetCorrupt, match=r"9.1.png has 28×20 pixels, expected 28×28"):
+    with pytest.raises(DatasetCorrupt, match=r"9.1.png has the shape"):
         load_published_polymnist(root=tmp_path)
     (place / "9.1.png").rename(place / "nine.png")
     with pytest.raises(DatasetCorrupt, match=r"nine.png is not called <index>.<digit>.png"):

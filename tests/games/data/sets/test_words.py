@@ -20,7 +20,7 @@ def lexicon() -> Lexicon:
 
 def made_up(language: str, words: str, script: str = "latin") -> WordList:
     listed = tuple(words.split())
-    return WordList(language, {script: listed}, np.full(len(listed), 1 / len(listed)), {})
+    return WordList(language, {script: listed}, np.full(len(listed), 1 / len(listed)))
 
 
 def test_a_list_holds_the_most_frequent_words_of_its_script(lexicon: Lexicon) -> None:
@@ -32,8 +32,6 @@ def test_a_list_holds_the_most_frequent_words_of_its_script(lexicon: Lexicon) ->
         assert words.frequencies.sum() == pytest.approx(1)
         assert (np.diff(words.frequencies) <= 0).all()
         assert max(len(word) for some in words.spellings.values() for word in some) <= 12
-        assert set(words.left_out) == {"script", "letter", "length"}
-        assert 0 < sum(words.left_out.values()) < 0.1
     latin, cyrillic = serbian.spellings["latin"], serbian.spellings["cyrillic"]
     assert [len(a) == len(b) for a, b in zip(latin, cyrillic, strict=True)] == [True] * 2000
     assert ("za", "за") in zip(latin, cyrillic, strict=True)

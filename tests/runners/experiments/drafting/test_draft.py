@@ -100,10 +100,6 @@ def counts(draft):
         ("bloodTestA.npz bloodTestB.npz", (2, 64, 16)),
         ("StDev.npz north.npz", (2, 64, 16)),
         ("BloodTest UrineTest", (3, 32, 8)),
-        ("crack/Imgs intact/Imgs", (3, 32, 8)),
-        ("crack/raw/png intact/raw/png", (3, 32, 8)),
-        ("a/crack/Imgs a/intact/Imgs b/crack/Imgs", (2, 48, 12)),
-        ("train/crack/Imgs train/intact/Imgs test/crack/Imgs test/intact/Imgs", (3, 40, 40)),
         ("train/cat train/dog test/unknown val/cat val/dog", (3, 40, 40)),
         ("data/train-00000-of-00001.parquet data/test-00000-of-00001.parquet", (3, 40, 40)),
     ],
@@ -260,6 +256,13 @@ def test_withheld_labels_of_arrays_add_no_class(withheld, settings):
         assert dataset.batch.space[dataset.label].categories == 2
 
 
+def test_the_outer_folders_are_classes_on_request():
+    write("train/crack/Imgs train/intact/Imgs test/crack/Imgs test/intact/Imgs notes.csv")
+    draft = draft_experiment(ROOT, ["data.label=folder"])
+    assert counts(draft) == (3, 40, 40)
+    assert passed_over(draft) == {"notes.csv"}
+
+
 def test_options_resolve_ambiguous_folders():
     write("a/p a/q b/r b/s")
     assert counts(draft_experiment(ROOT, ["data.player=folder"])) == (2, 64, 16)
@@ -285,7 +288,6 @@ def test_settings_replace_assumptions(settings, expected):
     [
         ("photos", [], 3),
         ("train test", [], 3),
-        ("train/Imgs test/Imgs", [], 3),
         ("north south", ["data.player=folder"], 2),
         ("a/train a/test b/train b/test", ["data.player=folder"], 2),
         ("a.csv b.csv", [], 2),
@@ -324,6 +326,7 @@ def test_many_sites_get_a_sparse_graph():
         ("a/p b/q", [], "or --player folder if they are sites"),
         ("a/train a/test b/train b/test", [], "may be sites or classes"),
         ("crack/Imgs dent/Imgs intact/Images", [], "may be sites or classes"),
+        ("crack/Imgs intact/Imgs", [], "may be sites or classes"),
         ("train.npz holdout.npz", [], "holdout.npz names no part"),
         ("train test labels.csv", [], "tables in labels.csv and images in"),
         ("photos", ["data.label=folder"], "has no such folders"),

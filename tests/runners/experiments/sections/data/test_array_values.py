@@ -125,4 +125,4 @@ def test_images_of_bytes_exist_only_once_as_floats():
     dataset = load_npz("rows.npz")
     np.testing.assert_array_equal(dataset.batch.select([7, 3])["x"], x[[7, 3]] / 255)
     np.testing.assert_array_equal(dataset.batch.arrays["x"], x / 255)
-    assert dataset.notes[0] == f"x: real values, {x.mean() / 255:.4g} ± {x.std() / 255:.3g}"
+    assert dataset.notes[0] == "x: images of 100×100 bytes, scaled to [0, 1]"

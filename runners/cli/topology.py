@@ -12,7 +12,6 @@ from ...games.embedding.choice import needs_embedding
 from ...games.phases import Change
 from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, validate
-from ...topology._support.cache import leaving_no_rows
 from ..answers.findings import sentence_of
 from ..answers.label_flow import label_flow
 from ..convergence.forecast.expected_run import ExpectedRun
@@ -45,7 +44,6 @@ from .terminal import Terminal
 _NO_TRACKERS = "observe={}"
 
 
-@leaving_no_rows()
 def describe_topology(
     term: Terminal,
     source: str,

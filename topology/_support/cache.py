@@ -2,8 +2,6 @@
 
 import os
 import warnings
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
@@ -22,12 +20,6 @@ def cache_folder(name: str) -> Path:
     import pooch
 
     return Path(pooch.os_cache("nashgossip")) / name
-
-
-@contextmanager
-def leaving_no_rows() -> Iterator[None]:
-    """Has no effect, because private rows and their features no longer reach the cache."""
-    yield
 
 
 def user_cache(folder: str = "", *, compress: bool = False) -> Any:

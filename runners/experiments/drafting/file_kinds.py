@@ -66,8 +66,8 @@ def kind_of(file: Path) -> Kind | None:
 def data_files(folder: Path) -> dict[Kind, list[Path]]:
     """Returns the data files in a folder and its subfolders, by kind.
 
-    The `.txt` files are all tables or all texts, as most documents are. Notes and metadata often accompany data, so texts
-    do not count beside images or recordings, nor do a few beside other data. JSON counts only if there is nothing else.
+    The `.txt` files are all tables or all texts, as most documents are. Notes and metadata often accompany data, so
+    texts do not count beside images or recordings, nor do a few beside other data. JSON counts only if it is alone.
     """
     files = [file for file in files_in(folder, holds_results) if not is_documentation(file)]
     plain = [file for file in files if _suffix(file) == ".txt"]

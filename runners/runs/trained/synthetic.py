@@ -110,7 +110,7 @@ class Synthetic:
         names are strings, and NaN or an empty string marks a value that a row lacks.
 
         A folder is for images and texts. It has one file per row, in one subfolder per class. With several players,
-        each player has its own folder of classes. `load_images` and `load_texts` read this layout. With several image
+        each player has its own folder of classes. `load_folder` and `load_texts` read this layout. With several image
         or text variables, each has such a folder under its name, and the files of one row have the same number. Other
         variables are written to `others.npz` in the folder, in the order of these numbers.
 

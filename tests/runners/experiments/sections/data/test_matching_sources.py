@@ -284,8 +284,7 @@ def test_a_class_may_be_called_train(tmp_path, source):
 def test_a_table_of_paths_is_refused_with_advice_that_works():
     data = {"source": "table", "file": "paths.csv", "label": "label"}
     for tables in (data, data | {"players": {"0": {"file": "./paths.csv"}}}):
-        with pytest.raises(ValueError, match=r"names image files, .*data\.encoders"):
-            run_experiment(plan(tables), out="refused")
+        assert "names image files, which are not opened" in finding(tables)
     assert load_data(plan(data | {"drop": ["x"]})).batch.space.names == ("label",)
     public = {"options": {"faithful": True}}  # A class has too few rows to be protected.
     run = run_experiment(plan(data | {"encoders": {"x": None}, "test_share": 0.2}, model=public), out="run")

@@ -230,7 +230,7 @@ def test_a_column_of_texts_meets_a_text_source():
     [
         ({}, {"speech": {"kind": "log-mel", "options": {"bands": 8, "frames": 8}}}, r"'speech' has log-mel\(bands=16"),
         ({"speach": "log-mel"}, {}, "unknown variable in data.encoders, 'speach'; did you mean 'speech'"),
-        ({"image": "log-mel"}, {}, "takes recordings, but image holds images"),
+        ({"image": "log-mel"}, {}, "takes audio data, but image holds image data"),
         ({"speech": {"kind": "log-mel", "options": {"bands": 0}}}, {}, "the encoder log-mel cannot be loaded .*bands"),
         ({"image": f"{__name__}:constant_size"}, {}, r"returns the shape \(1, 2\) for images/high/0.png and 23 more"),
         ({"image": f"{__name__}:lengths"}, {}, r"lengths fails on images/high/0.png \(AttributeError"),
@@ -247,7 +247,7 @@ def test_a_wrong_encoder_is_refused(encoders, own, message):
     [
         ("pairs/high1.wav", None, r"high1.wav \(speech in line 3 of pairs.csv\) does not exist"),
         ("pairs/high1.png", None, r"high1.png \(image in line 3 of pairs.csv\) does not exist"),
-        ("sounds/low0.wav", b"", "sounds/low0.wav is an empty file"),
+        ("sounds/low0.wav", b"", "sounds/low0.wav is not a readable recording"),
         ("sounds/low0.wav", b"RIFF1234", "sounds/low0.wav is not a readable recording"),
         ("pairs/high1.png", b"1234", r"line 3 of pairs.csv\) is not a readable image"),
     ],

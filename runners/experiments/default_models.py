@@ -110,18 +110,21 @@ def _forms(content: dict[str, Any]) -> dict[str, str]:
         data = content["data"]
         players = data.get("players", {})
         has_own_rows = not players or "file" in data or data.get("source") not in (None, "mixed", "table")
+        # Paths need one of these keys or `encoders`. The default for arrays has no parameters to exchange.
+        needs_table_model = exchanges_models(content) or content.get("model", {}).get("options")
+        finds_paths = data.keys() & {"players", "classes"} and not needs_table_model
         for name, own in ({"default": {}} | players if has_own_rows else players).items():
             encoders = data.get("encoders", {}) | own.get("encoders", {})
-            if form := _form(data | data.get("options", {}) | own | own.get("options", {}), encoders):
+            keys = data | data.get("options", {}) | own | own.get("options", {})
+            if form := _form(keys, encoders, may_read=bool(encoders or finds_paths)):
                 forms[str(name)] = form
     return forms
 
 
-def _form(keys: dict[str, Any], encoders: Mapping[str, Any]) -> str | None:
+def _form(keys: dict[str, Any], encoders: Mapping[str, Any], *, may_read: bool) -> str | None:
     """Returns the form of one source. Media, encoded features and any mixture of forms count as arrays."""
     source = keys.get("source")
-    may_have_media = encoders or keys.keys() & {"players", "classes"}
-    if source == "table" and may_have_media and keys.get("where") != "players":
+    if source == "table" and may_read and keys.get("where") != "players":
         from ...games.data.readers.file_types import media_columns
 
         with suppress(KeyError, TypeError, ValueError):  # The loader reports a file that cannot be read.

@@ -7,7 +7,7 @@ from statistics import fmean
 from typing import Any
 
 from ....games.data.dataset import dataset_of
-from ....games.data.free_texts import holds_phrases, is_texts, strings_in, unused_texts
+from ....games.data.free_texts import TEXT_RULE, holds_phrases, is_texts, strings_in, unused_texts
 from ....games.data.preprocessing.columns.columns import Table, words_of
 from ....games.data.preprocessing.columns.identifiers import names_individuals
 from ....games.data.readers.file_types import medium_of_paths
@@ -32,7 +32,7 @@ def choose_texts(keys: dict[str, Any], given: Mapping[str, Any], *, private: boo
     """Adds the keys that read texts to the drafted section `data`, and returns notes. `given` has the user's keys.
 
     Raises:
-        ExperimentError: texts would be cut or become categories, or a player has a privacy budget.
+        ExperimentError: files hold no texts, texts would be cut or become categories, or a player has a privacy budget.
     """
     data = {**keys, **given, **given.get("options", {})}
     entries = list(keys.get("players", {}).values()) or [keys]
@@ -50,9 +50,14 @@ def _choose_unit(keys: dict[str, Any], data: dict[str, Any], entries: list[dict[
     folders = sum(frame["file"].map(dirname).nunique() for frame in frames)
     are_documents = len(texts) >= FEWEST_DOCUMENTS * folders and fmean(map(len, texts)) < _LONGEST_DOCUMENT
     by = data.get("by", "text" if are_documents else "line")
-    length, _ = _row_length([piece for text in texts for piece in pieces_of(text, by, _USUAL_ROW)])
+    pieces = [piece for text in texts for piece in pieces_of(text, by, _USUAL_ROW)]
+    unit = "file" if by == "text" else by
+    if "by" not in data and not is_texts(pieces):
+        problem = f"the {unit}s of {entries[0]['file']} are no texts: {TEXT_RULE}"
+        raise ExperimentError(Note(problem, "; save a table as CSV, or play them with ", Remedy("data.options.by", by)))
+    length, _ = _row_length(pieces)
     keys.setdefault("options", {}).update(by=by, length=length)
-    return [f"assumed: each {'file' if by == 'text' else by} is one text"]
+    return [f"assumed: each {unit} is one text"]
 
 
 def _choose_columns(keys: dict[str, Any], data: dict[str, Any], entries: list[dict[str, Any]]) -> list[str]:
@@ -61,7 +66,7 @@ def _choose_columns(keys: dict[str, Any], data: dict[str, Any], entries: list[di
 
     are_separate = "source" in entries[0]
     notes = []
-    texts = []
+    texts: list[str] = []
     for group in [[entry] for entry in entries] if are_separate else [entries]:
         own = group[0] if are_separate else keys
         if own["source"] != "table" or "schema" in data:

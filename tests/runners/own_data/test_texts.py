@@ -10,6 +10,7 @@ import pytest
 import nashgossip as ng
 from nashgossip.games.data.errors import DatasetNotFound
 from nashgossip.games.metadata.texts import decode_texts
+from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.prepare import prepare
@@ -253,3 +254,20 @@ def test_a_few_texts_play_if_they_are_declared():
 def test_notes_count_the_rows_of_each_folder():
     files = {f"site{k % 2}/{kind}/{k}.txt": text for k, text, kind in FRAME.itertuples()}
     assert sum("40 rows" in note for note in prepared(written(files)).notes) == 2
+
+
+def test_lines_that_are_no_texts_play_only_on_request():
+    file = written({"links.txt": "\n".join(BESIDE_TEXTS["url"])}) + "/links.txt"
+    with pytest.raises(ExperimentError, match=r"links\.txt are no texts: strings are texts if.*options\.by=line"):
+        prepared(file)
+    assert models(file, settings={"data.options.by": "line"})[0] == ("TextNgramModel", "text")
+
+
+def test_the_settings_of_a_finding_work_in_an_experiment_file():
+    FRAME.assign(age=RNG.normal(size=80)).to_csv("notes.csv", index=False)
+    data = {"source": "table", "file": "notes.csv", "label": "label"}
+    plan = {"name": "notes", "topology": {"generator": "ring", "arguments": {"n": 3}}}
+    with pytest.raises(ExperimentError, match="note: .*holds phrases"):
+        prepare(load_experiment(plan | {"data": data}))
+    alone = data | {"columns": ["note"], "encoders": {"note": None}}
+    assert prepare(load_experiment(plan | {"data": alone})).game.specs[0].traits.name == "TextNgramModel"

@@ -288,13 +288,13 @@ def test_a_table_of_paths_gets_the_default_model_of_images():
     entry = {"source": "table", "file": paths("all", CLASSES)["file"]}
     assert plan({"players": {"default": entry}}).model.kind == "low-rank-mixture"
     assert plan({"players": {"default": entry | {"drop": ["x"]}}}).model.kind == "trees"
+    pd.read_csv("all.csv").assign(make=ROWS["make"]).to_csv("all.csv", index=False)
+    assert plan({"players": {"default": entry}}).model.kind == "low-rank-mixture"
 
 
 def test_a_table_of_paths_keeps_a_table_model_where_the_mixture_would_be_refused():
     data = {"players": {"default": {"source": "table", "file": paths("all", CLASSES)["file"]}}}
     assert plan(data, play={"exchange": "fedavg"}).model.kind == "naive-bayes"
-    pd.read_csv("all.csv").assign(make=ROWS["make"]).to_csv("all.csv", index=False)
-    assert plan(data).model.kind == "trees"
 
 
 def test_test_arrays_are_suggested_only_if_they_are_unused():

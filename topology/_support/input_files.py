@@ -30,6 +30,7 @@ _CHUNK = 1 << 22
 
 _LATIN_ENCODINGS = ("cp1252", "cp1250", "cp1254", "mac-roman")
 _OTHER_ENCODINGS = ("cp1251", "cp1253", "cp1255", "cp1256", "cp874", "cp932", "euc-jp", "gb18030", "cp949", "big5")
+_PRIORS = {"cp1252": 1.2, "cp1250": 0.35}  # Western names such as Genève also read as Slavic ones, such as Genčve.
 _WORD_OF_OTHER_SCRIPT = re.compile(rb"(?<![^ ])[\x80-\xff]{2}(?![A-Za-z]{2}|[a-z])")
 _WORD_BEYOND_ASCII = re.compile(rb"(?<![A-Za-z])(?=[@-\xff]{2})[A-Za-z]*+[\x80-\xff][@-\xff]*")
 
@@ -165,8 +166,10 @@ def encoding_of(data: bytes, name: str = "the file") -> str:
         if not _WORD_OF_OTHER_SCRIPT.search(start):
             candidates = _LATIN_ENCODINGS
             start = start.decode("latin-1").lower().encode("latin-1")  # chardet knows few words in capitals.
-    result = chardet.detect(start, include_encodings=candidates, compat_names=False, empty_input_encoding="cp1252")
-    found = result["encoding"]
+    results = chardet.detect_all(
+        start, ignore_threshold=True, include_encodings=candidates, compat_names=False, empty_input_encoding="cp1252"
+    )
+    found = max(results, key=lambda one: one["confidence"] * _PRIORS.get(str(one["encoding"]), 1.0))["encoding"]
     if found is None:
         raise InputError(f"{name} is not a text file; save it as UTF-8")
     return str(found)

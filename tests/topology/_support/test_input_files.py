@@ -8,7 +8,7 @@ from nashgossip.topology._support.input_files import InputError, decoded, read_i
 
 GERMAN = "clinic,diagnosis\nZürich,Erkältung\nKöln,Grippe – 5 °C\n"
 WESTERN = ("œdème", "CŒUR", "Œil", "fœtus", "sœur Šárka", "«état»", "„grün“", "5 ‰", "d´or")
-LONE_WORDS = ("°C", "µg/l", "£5", "Città Forlì", "CAFÉ CRÈME", "Logroño", "5 €")
+LONE_WORDS = ("°C", "µg/l", "£5", "Città Forlì", "CAFÉ CRÈME", "Logroño", "Zürich Genève", "5 €")
 
 
 @pytest.mark.parametrize(

@@ -27,15 +27,6 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     return table
 
 
-def parse_cells(name: str, data: bytes, *, is_header: Any, separator: str | None = None) -> Table:
-    """Returns the cells of a timetable or a table of latencies, whose comments begin with `#`."""
-    from .....topology._support.tables import read_table
-
-    cells = read_table(Given.of_bytes(Path(name).name, data), header=is_header, separator=separator, comments="#")
-    names = [(cells.header and cells.header[k]) or f"column {k + 1}" for k in cells.frame.columns]
-    return Table(name, cells.frame.set_axis(names, axis=1), cells.lines, cells.notes)
-
-
 def width_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the options with which `read_cells` refuses a wide file, given a loader's `columns` and `drop`."""
     return {"wide": options.get("columns") is not None, "dropped": len(options.get("drop") or ())}

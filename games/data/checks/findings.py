@@ -15,6 +15,7 @@ from ...variables.variable import Variable, holds_integers
 from ..coding import INTENSITIES, numbered_alike
 from ..dataset import Dataset
 from ..errors import DataSpecError, abridged
+from ..free_texts import TEXT_RULE
 from ..partition.owners import site_findings
 from ..pipeline import PreparedData
 from ..preprocessing.classes import is_number, row_classes
@@ -84,7 +85,7 @@ def _nothing_to_learn(datasets: Sequence[Dataset], classes: set[str], spec: Data
         problem = "has the same value in all rows"
     elif not any(map(features_of, datasets)):
         omitted = [column.name for column in datasets[0].columns if column.kind in ("identifier", "empty", "dropped")]
-        problem = f"is the only variable (left out: {abridged(omitted, 4) or 'nothing'})"
+        problem = f"is the only variable (left out: {abridged(omitted, 4) or 'nothing'}; {TEXT_RULE})"
     else:
         return
     yield Note(

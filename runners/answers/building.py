@@ -17,8 +17,7 @@ from .amounts import number
 from .content import Answer
 from .facts import Figures, convergence_texts, cost_text, honesty_sentence, privacy_sentence, unpaid_sentence
 from .scores.comparisons import MetricComparison, all_comparisons
-from .scores.gain_sentences import with_titles
-from .scores.missing_scores import missing_sentence
+from .scores.coverage import missing_sentence
 from .wording import outcome_label
 
 Players = Sequence[Mapping[str, Any]]
@@ -89,7 +88,7 @@ def final_answer(
         missing,
         titles,
         details,
-        with_titles(gain, titles),
+        gain,
         list(_warnings(summary, players)),
         [*diagnosis.get("warnings", ()), *signatures],
         pooled_distance,

@@ -1,13 +1,11 @@
 """The catalogue of the metrics of a run and of its players."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, asdict, dataclass, fields, replace
 from functools import partial
-from operator import attrgetter
 from typing import Any, Generic, TypeVar, cast, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...agents.metrics.declaration import (
     AGGREGATES,
@@ -34,8 +32,8 @@ from ..scoring.constant_answer import constant_means
 from ..scoring.gain_summary import ROWS, gains_as_json
 from ..scoring.honest_scores import honest
 from ..scoring.run_results import RunResults
-from .scores.personal_summary import scored_personal
-from .source_table import sources_note
+from .findings import sources_note
+from .scores.coverage import scored_personal
 from .wording import CLASS_SHARE_NOTE
 
 Subject = TypeVar("Subject")
@@ -55,18 +53,30 @@ class Column(Declaration, Generic[Subject]):
     The result files, their validation and all tables take their metrics from `PLAYER_COLUMNS` and `RUN_COLUMNS`.
 
     Arguments:
-        read: the function that extracts the value from an outcome.
+        source: where an outcome has the value: a dotted path of attributes and keys, or a function of the outcome.
+            The default is the path that the name spells.
         written: whether `players.json` stores the metric under this name. Other metrics appear only in tables.
     """
 
-    read: Callable[[Subject], Any]
+    source: str | Callable[[Subject], Any] = ""
     _: KW_ONLY
     written: bool = True
 
     @staticmethod
-    def of(declared: Declaration, read: Callable[[Any], Any]) -> "Column[Any]":
+    def of(declared: Declaration, source: str | Callable[[Any], Any] = "") -> "Column[Any]":
         """Returns the column of a metric that is declared elsewhere."""
-        return Column(**{one.name: getattr(declared, one.name) for one in fields(Declaration)}, read=read)
+        return Column(**{one.name: getattr(declared, one.name) for one in fields(Declaration)}, source=source)
+
+    def read(self, outcome: Subject) -> Any:
+        """Returns the value, or None if any part of its path is None. An array becomes a list."""
+        if callable(self.source):
+            return self.source(outcome)
+        value: Any = outcome
+        for step in (self.source or self.name).split("."):
+            value = value.get(step) if isinstance(value, Mapping) else getattr(value, step)
+            if value is None:
+                break
+        return value.tolist() if isinstance(value, np.ndarray) else value
 
 
 def player_columns(players: Sequence[PlayerOutcome]) -> list[Column[PlayerOutcome]]:
@@ -129,57 +139,25 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     return names
 
 
-def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
-    return None if shares is None else shares.tolist()
-
-
 def _figure(name: str, player: PlayerOutcome) -> Number:
     return player.figures.get(name)
 
 
-def _count(name: str, player: PlayerOutcome) -> Count:
-    return player.counts.get(name)
-
-
-def _part(part: str, name: str, player: PlayerOutcome) -> Any:
-    """Returns a field of an attribute of `PlayerOutcome`, such as `scores`, or None if that attribute is None."""
-    return None if (values := getattr(player, part)) is None else getattr(values, name)
-
-
-def _field(part: str, name: str, meaning: str, **options: Any) -> Column[PlayerOutcome]:
-    """Returns the column of the field `name` of an attribute of `PlayerOutcome`; see `_part`."""
-    return Column(name, meaning, partial(_part, part, name), **options)
-
-
-def _attribute(name: str, meaning: str, **options: Any) -> Column[Any]:
-    """Returns the column of the attribute `name` of an `Outcome` or a `PlayerOutcome`."""
-    return Column(name, meaning, attrgetter(name), **options)
-
-
 def _frechet(classes: str, **options: Any) -> Column[PlayerOutcome]:
+    """Returns the column of a Fréchet distance, or of its prediction if `options` has `predicts`."""
+    field = "frechet"
     meaning = f"Fréchet distance to {classes} classes"
-    return Column(
-        f"frechet_{classes}",
-        meaning,
-        lambda p: None if p.quality is None else p.quality.frechet.get(classes),
-        limits=NON_NEGATIVE,
-        short=meaning,
-        written=False,
-        **options,
-    )
+    if "predicts" in options:
+        field = "predicted_frechet"
+        meaning = f"predicted {meaning}"
+    source = f"quality.{field}.{classes}"
+    return Column(f"{field}_{classes}", meaning, source, limits=NON_NEGATIVE, short=meaning, written=False, **options)
 
 
-def _predicted_frechet(classes: str) -> Column[PlayerOutcome]:
-    meaning = f"predicted Fréchet distance to {classes} classes"
-    return Column(
-        f"predicted_frechet_{classes}",
-        meaning,
-        lambda p: (_part("quality", "predicted_frechet", p) or {}).get(classes),
-        limits=NON_NEGATIVE,
-        short=meaning,
-        predicts=f"frechet_{classes}",
-        written=False,
-    )
+def _shown(declared: Declaration, part: str) -> Column[PlayerOutcome]:
+    """Returns the column of a measure or a counter. The terminal shows it by name, unless it declares a heading."""
+    terminal = declared.terminal or (declared.name.replace("_", " "), declared.title)
+    return Column.of(replace(declared, terminal=terminal), f"{part}.{declared.name}")
 
 
 def _gain(
@@ -202,22 +180,16 @@ def _gain(
     ]
 
 
-def _shown(declared: Declaration, read: Callable[[str, PlayerOutcome], Any]) -> Column[PlayerOutcome]:
-    """Returns the column of a measure or a counter. The terminal shows it by name, unless it declares a heading."""
-    terminal = declared.terminal or (declared.name.replace("_", " "), declared.title)
-    return Column.of(replace(declared, terminal=terminal), partial(read, declared.name))
-
-
 _ROW_NATS = "nats per row"
 
 PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("player", "player", lambda p: str(p.player), kind=str),
-    _attribute("owner", "data owner", kind=str | None),
-    _attribute("conduct", "attack", kind=str | None, terminal=("conduct", "the attack of a Byzantine player")),
+    Column("owner", "data owner", kind=str | None),
+    Column("conduct", "attack", kind=str | None, terminal=("conduct", "the attack of a Byzantine player")),
     Column(
         "personal_model",
         "personal model",
-        attrgetter("personal"),
+        "personal",
         kind=str | None,
         terminal=("personal", "the model that scores and gains describe; other columns describe the generator"),
     ),
@@ -227,17 +199,17 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         lambda p: p.generator_scored or None,
         kind=bool | None,
     ),
-    _attribute("present", "present at the end", kind=bool),
-    _attribute("moves", "moves", kind=int, limits=NON_NEGATIVE),
-    _attribute(
+    Column("present", "present at the end", kind=bool),
+    Column("moves", "moves", kind=int, limits=NON_NEGATIVE),
+    Column(
         "regret",
         "regret",
         unit="nats",
         limits=NON_NEGATIVE,
         terminal=("regret", "utility that a best response would add (nats)"),
     ),
-    _attribute("error", "distance to the $reference", unit="RMS", limits=NON_NEGATIVE, heading="distance"),
-    _attribute(
+    Column("error", "distance to the $reference", unit="RMS", limits=NON_NEGATIVE, heading="distance"),
+    Column(
         "floor",
         "distance to the $reference",
         is_theory=True,
@@ -245,14 +217,14 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         limits=NON_NEGATIVE,
         heading="predicted distance",
     ),
-    _attribute(
+    Column(
         "error_ratio",
         "measured ÷ predicted distance",
         limits=NON_NEGATIVE,
         written=False,
         terminal=("ratio", "distance to the $reference, measured/predicted"),
     ),
-    *(_shown(measure, _figure) for measure in MEASURES),
+    *(_shown(measure, "figures") for measure in MEASURES),
     *_gain(
         "gain",
         "gain",
@@ -267,12 +239,12 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     *_gain("gain_test", "gain on test rows", "log_likelihood", "test", unit=_ROW_NATS),
     *_gain("gain_pooled", "gain on the held-out rows of all players", "log_likelihood", "pooled", unit=_ROW_NATS),
     Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=dict[str, Any] | None),
-    _attribute("constant_answer", "scores of a constant answer", kind=dict[str, Any] | None),
-    _attribute("own_variables", "variables in private data", kind=list[str] | None),
-    _attribute("own_labels", "labels in private data", kind=bool | None),
-    _attribute("own_classes", "classes in private data", kind=list[int]),
-    _attribute("own_class_names", "classes in private data", kind=list[str] | None),
-    _attribute("generates", "generated classes", kind=list[int]),
+    Column("constant_answer", "scores of a constant answer", kind=dict[str, Any] | None),
+    Column("own_variables", "variables in private data", kind=list[str] | None),
+    Column("own_labels", "labels in private data", kind=bool | None),
+    Column("own_classes", "classes in private data", kind=list[int]),
+    Column("own_class_names", "classes in private data", kind=list[str] | None),
+    Column("generates", "generated classes", kind=list[int]),
     Column(
         "classes",
         "number of classes generated",
@@ -280,13 +252,8 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         limits=NON_NEGATIVE,
         written=False,
     ),
-    Column("mixture", "share of each class", lambda p: _listed(p.mixture), kind=list[float] | None),
-    Column(
-        "predicted_mixture",
-        "predicted share of each class",
-        lambda p: _listed(p.predicted_mixture),
-        kind=list[float] | None,
-    ),
+    Column("mixture", "share of each class", kind=list[float] | None),
+    Column("predicted_mixture", "predicted share of each class", kind=list[float] | None),
     Column(
         "shares_by_class",
         "share of each class by name",
@@ -299,7 +266,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         lambda p: p.named_shares(p.predicted_mixture),
         kind=dict[str, float] | None,
     ),
-    _attribute(
+    Column(
         "total_variation",
         "class-share error",
         note=CLASS_SHARE_NOTE,
@@ -315,7 +282,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         kind=dict[str, Number] | None,
         terminal=("regret >", "lower bound, from training a copy of the model further (nats)"),
     ),
-    _attribute(
+    Column(
         "accuracy",
         "accuracy",
         limits=FRACTION,
@@ -323,34 +290,34 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         terminal=("accuracy", "on test rows, or else on the held-out rows of all players"),
         percent=True,
     ),
-    _attribute(
+    Column(
         "auc",
         "AUC",
         limits=FRACTION,
         aggregates=("max", "mean", "min"),
         terminal=("AUC", "area under the ROC curve, on the same rows as accuracy"),
     ),
-    _attribute(
+    Column(
         "r2",
         "R²",
         limits=AT_MOST_ONE,
         aggregates=("max", "mean", "min"),
         terminal=("R²", "explained variance of test rows, or else of the held-out rows of all players"),
     ),
-    _attribute(
+    Column(
         "rmse",
         "RMSE",
         limits=NON_NEGATIVE,
         aggregates=("max", "mean", "min"),
         terminal=("RMSE", "root mean squared error in the target's unit, on the same rows as R²"),
     ),
-    _field("scores", "log_class", "log-probability of the true class"),
-    _field("scores", "log_density", "log-density of test rows"),
-    _field("scores", "bits_per_byte", "bits per byte of test texts", limits=NON_NEGATIVE),
-    _field(
-        "scores",
+    Column("log_class", "log-probability of the true class", "scores.log_class"),
+    Column("log_density", "log-density of test rows", "scores.log_density"),
+    Column("bits_per_byte", "bits per byte of test texts", "scores.bits_per_byte", limits=NON_NEGATIVE),
+    Column(
         "untouched",
         "test loss before training",
+        "scores.untouched",
         unit="bits per byte",
         limits=NON_NEGATIVE,
         heading="bits per byte before training",
@@ -364,32 +331,32 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     _frechet("own"),
     _frechet("other"),
     _frechet("all", terminal=("FD", "Fréchet distance between generated and real rows")),
-    *map(_predicted_frechet, ("own", "other", "all")),
-    _field("quality", "two_sample", "accuracy of a two-sample classifier", limits=FRACTION, written=False),
-    _field("quality", "distinct", "fraction of distinct word bigrams", limits=FRACTION, written=False),
-    _field("quality", "similarity", "self-similarity of generated texts", limits=AT_MOST_ONE, written=False),
-    _field("variety", "diversity", "variance ratio", unit="generated ÷ real", limits=NON_NEGATIVE, written=False),
+    *(_frechet(classes, predicts=f"frechet_{classes}") for classes in ("own", "other", "all")),
+    Column("two_sample", "accuracy of a two-sample classifier", "quality.two_sample", limits=FRACTION, written=False),
+    Column("distinct", "fraction of distinct word bigrams", "quality.distinct", limits=FRACTION, written=False),
+    Column("similarity", "self-similarity of generated texts", "quality.similarity", limits=AT_MOST_ONE, written=False),
+    Column(
+        "diversity", "variance ratio", "variety.diversity", unit="generated ÷ real", limits=NON_NEGATIVE, written=False
+    ),
     Column(
         "distance_real",
         "distance to real rows",
-        partial(_part, "variety", "distance"),
+        "variety.distance",
         unit="energy coefficient",
         limits=NON_NEGATIVE,
         written=False,
     ),
-    Column(
-        "lost_classes", "number of classes lost", partial(_part, "variety", "lost"), limits=NON_NEGATIVE, written=False
-    ),
-    _field("variety", "copied", "share of passages copied from private texts", limits=FRACTION),
-    _field("variety", "unknown", "share of texts of no known class", limits=FRACTION),
-    _attribute("training_loss", "pairs of a gradient step and the training loss", kind=list[list[float]] | None),
-    _attribute("nash_check", "check of the Nash condition", kind=dict[str, Any] | None),
-    _attribute("verified", "fraction of received rows accepted", limits=FRACTION, written=False),
-    *(_shown(counter, _count) for counter in COUNTERS if counter.in_results),
+    Column("lost_classes", "number of classes lost", "variety.lost", limits=NON_NEGATIVE, written=False),
+    Column("copied", "share of passages copied from private texts", "variety.copied", limits=FRACTION),
+    Column("unknown", "share of texts of no known class", "variety.unknown", limits=FRACTION),
+    Column("training_loss", "pairs of a gradient step and the training loss", kind=list[list[float]] | None),
+    Column("nash_check", "check of the Nash condition", kind=dict[str, Any] | None),
+    Column("verified", "fraction of received rows accepted", limits=FRACTION, written=False),
+    *(_shown(counter, "counts") for counter in COUNTERS if counter.in_results),
     Column("rejected", "rejected messages, by reason", lambda p: dict(p.rejected), kind=dict[str, int]),
-    *(Column.of(age, attrgetter(age.name)) for age in STALENESS),
-    *(Column.of(one, partial(_part, "privacy", one.name)) for one in PRIVACY),
-    _field("privacy", "exhausted", "privacy budget exhausted", kind=bool | None),
+    *map(Column.of, STALENESS),
+    *(Column.of(one, f"privacy.{one.name}") for one in PRIVACY),
+    Column("exhausted", "privacy budget exhausted", "privacy.exhausted", kind=bool | None),
 )
 """The metrics of a player, in the order of `players.json`."""
 
@@ -399,12 +366,6 @@ _SCORES = {
     *(column.name for column in PLAYER_COLUMNS if column.name.startswith("gain")),
 }
 """The names of the metrics that score a model on test rows or on held-out rows."""
-
-
-def _key(name: str, meaning: str, **options: Any) -> Column[RunResults]:
-    """Returns the column `a.b`, which reads the key `b` of the dictionary in the attribute `a` of an `Outcome`."""
-    section, _, key = name.partition(".")
-    return Column(name, meaning, lambda outcome: (getattr(outcome, section) or {}).get(key), **options)
 
 
 def _over_players(column: Column[PlayerOutcome], key: str) -> Column[RunResults]:
@@ -428,49 +389,50 @@ def _metric_means(outcome: RunResults) -> dict[str, Number] | None:
     return {name: sum(values) / len(values) if values else None for name, values in known.items()} or None
 
 
-def _gap_estimate(outcome: RunResults) -> tuple[Number, Number, Number]:
-    """Returns the largest estimated regret of any player, its standard error, and the mean of all estimates."""
+def _gap_estimate(key: str, outcome: RunResults) -> Number:
+    """Returns the `max` or the `mean` of the players' estimated regrets, or the standard `error` of the largest."""
     estimates = [p.regret_estimate for p in examined_players(outcome) if p.regret_estimate is not None]
     if not estimates:
-        return None, None, None
+        return None
     largest = max(estimates, key=lambda estimate: estimate.gain)
-    return largest.gain, largest.error, float(np.mean([estimate.gain for estimate in estimates]))
+    mean = float(np.mean([estimate.gain for estimate in estimates]))
+    return {"max": largest.gain, "error": largest.error, "mean": mean}[key]
 
 
 RUN_COLUMNS: tuple[Column[RunResults], ...] = (
-    _attribute("runner", "engine", kind=str),
+    Column("runner", "engine", kind=str),
     Column("players", "number of players", lambda o: len(o.players), kind=int, limits=NON_NEGATIVE, short="players"),
     Column("moves", "moves of all players", lambda o: total_moves(o.last.players), kind=int, limits=NON_NEGATIVE),
-    Column.of(RECORD_METRICS["messages"], lambda o: o.last.messages),
-    Column.of(RECORD_METRICS["bytes"], lambda o: o.last.bytes),
+    Column.of(RECORD_METRICS["messages"], "last.messages"),
+    Column.of(RECORD_METRICS["bytes"], "last.bytes"),
     Column.of(RECORD_METRICS["seconds"], lambda o: round(o.last.seconds, 3)),
-    Column.of(RECORD_METRICS["simulated_time"], lambda o: o.last.simulated_time),
-    _attribute("time_per_round", "simulated time per round", limits=NON_NEGATIVE, clock="duration"),
-    Column("time_unit", "unit of time", lambda o: o.clock.time_unit, kind=str | None),
-    Column("simulated_time_unit", "unit of simulated time", lambda o: o.clock.simulated_time_unit, kind=str | None),
-    _attribute("seed", "seed", kind=int),
-    _attribute("outcome", "outcome", kind=str),
-    _key("nash_gap.max", "largest regret", unit="nats", limits=NON_NEGATIVE),
-    _key("nash_gap.mean", "mean regret", unit="nats", limits=NON_NEGATIVE),
-    _key(
+    Column.of(RECORD_METRICS["simulated_time"], "last.simulated_time"),
+    Column("time_per_round", "simulated time per round", limits=NON_NEGATIVE, clock="duration"),
+    Column("time_unit", "unit of time", "clock.time_unit", kind=str | None),
+    Column("simulated_time_unit", "unit of simulated time", "clock.simulated_time_unit", kind=str | None),
+    Column("seed", "seed", kind=int),
+    Column("outcome", "outcome", kind=str),
+    Column("nash_gap.max", "largest regret", unit="nats", limits=NON_NEGATIVE),
+    Column("nash_gap.mean", "mean regret", unit="nats", limits=NON_NEGATIVE),
+    Column(
         "equilibrium_error.max",
         "largest distance to the $reference",
         unit="RMS",
         limits=NON_NEGATIVE,
         short="distance of the worst player",
     ),
-    _key(
+    Column(
         "equilibrium_error.rms",
         "distance to the $reference",
         unit="RMS",
         limits=NON_NEGATIVE,
         short="distance to the $reference",
     ),
-    Column("predicted.spectral_radius", "spectral radius", lambda o: o.prediction.spectral_radius, limits=NON_NEGATIVE),
+    Column("predicted.spectral_radius", "spectral radius", "prediction.spectral_radius", limits=NON_NEGATIVE),
     Column(
         "predicted.rate",
         "predicted slope",
-        lambda o: o.prediction.rate,
+        "prediction.rate",
         short="predicted slope",
         clock="rate",
         predicts="measured_rate",
@@ -478,13 +440,13 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     Column(
         "predicted.noise_floor_rms",
         "predicted noise floor",
-        lambda o: o.prediction.noise_floor_rms,
+        "prediction.noise_floor_rms",
         limits=NON_NEGATIVE,
         short="predicted noise floor",
         predicts="equilibrium_error_rms",
     ),
-    Column("predicted.long_run", "source of the long-run mean", lambda o: o.prediction.long_run, kind=str | None),
-    Column("measured.rate", "slope of the log-distance", lambda o: o.rate, short="measured slope", clock="rate"),
+    Column("predicted.long_run", "source of the long-run mean", "prediction.long_run", kind=str | None),
+    Column("measured.rate", "slope of the log-distance", "rate", short="measured slope", clock="rate"),
     *(_over_players(column, key) for column in PLAYER_COLUMNS for key in column.aggregates),
     Column(
         "personal_models",
@@ -502,50 +464,50 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         limits=NON_NEGATIVE,
         short="generators scored too",
     ),
-    _key("gain.mean", "mean gain over training alone", unit=_ROW_NATS, short="mean gain", short_unit="nats"),
-    _key("gain.error", "standard error of the mean gain", limits=NON_NEGATIVE),
-    _key("gain.worst", "worst gain over training alone", unit=_ROW_NATS, short="worst gain", short_unit="nats"),
-    _key("gain.auc", "mean gain in AUC", limits=FRACTION_DIFFERENCE),
-    _key("gain.accuracy", "mean gain in accuracy", limits=FRACTION_DIFFERENCE, percent=True),
-    _key("gain.r2", "mean gain in R²"),
-    _key("gain.rmse", "mean reduction in RMSE"),
-    _key("gain.players", "players compared with training alone", kind=Count, limits=NON_NEGATIVE),
-    _key("gain.gained", "players that gained", kind=Count, limits=NON_NEGATIVE),
-    _key("gain.lost", "players that lost", kind=Count, limits=NON_NEGATIVE),
-    _key("gain.worst_player", "player with the worst gain", kind=str | None),
-    _key("gain.rows", "rows on which the gain is measured", kind=str | None),
-    _key("gain.metric", "metric by which players gained or lost", kind=str | None),
-    _key("gain.cares_about", "whose distribution the players care about", kind=str | None),
-    _key("gain.note", "what was not measured", kind=str | None),
-    *(_key(f"gain.{rows}", f"gains on {text}", kind=dict[str, Any] | None) for rows, text in ROWS.items()),
+    Column("gain.mean", "mean gain over training alone", unit=_ROW_NATS, short="mean gain", short_unit="nats"),
+    Column("gain.error", "standard error of the mean gain", limits=NON_NEGATIVE),
+    Column("gain.worst", "worst gain over training alone", unit=_ROW_NATS, short="worst gain", short_unit="nats"),
+    Column("gain.auc", "mean gain in AUC", limits=FRACTION_DIFFERENCE),
+    Column("gain.accuracy", "mean gain in accuracy", limits=FRACTION_DIFFERENCE, percent=True),
+    Column("gain.r2", "mean gain in R²"),
+    Column("gain.rmse", "mean reduction in RMSE"),
+    Column("gain.players", "players compared with training alone", kind=Count, limits=NON_NEGATIVE),
+    Column("gain.gained", "players that gained", kind=Count, limits=NON_NEGATIVE),
+    Column("gain.lost", "players that lost", kind=Count, limits=NON_NEGATIVE),
+    Column("gain.worst_player", "player with the worst gain", kind=str | None),
+    Column("gain.rows", "rows on which the gain is measured", kind=str | None),
+    Column("gain.metric", "metric by which players gained or lost", kind=str | None),
+    Column("gain.cares_about", "whose distribution the players care about", kind=str | None),
+    Column("gain.note", "what was not measured", kind=str | None),
+    *(Column(f"gain.{rows}", f"gains on {text}", kind=dict[str, Any] | None) for rows, text in ROWS.items()),
     Column(
         "constant_answer",
         "mean scores of a constant answer",
         lambda o: constant_means(examined_players(o)),
         kind=dict[str, Any] | None,
     ),
-    Column("nash_gap_estimate.max", "largest estimated regret", lambda o: _gap_estimate(o)[0], unit="nats"),
+    Column("nash_gap_estimate.max", "largest estimated regret", partial(_gap_estimate, "max"), unit="nats"),
     Column(
         "nash_gap_estimate.error",
         "standard error of the largest estimated regret",
-        lambda o: _gap_estimate(o)[1],
+        partial(_gap_estimate, "error"),
         limits=NON_NEGATIVE,
     ),
-    Column("nash_gap_estimate.mean", "mean estimated regret", lambda o: _gap_estimate(o)[2], unit="nats"),
-    _key("privacy.budgets", "players with a privacy budget", kind=Count, limits=NON_NEGATIVE),
-    _key("privacy.epsilon_max", "largest ε spent", limits=NON_NEGATIVE),
-    _key("privacy.delta_max", "largest δ spent", limits=FRACTION),
-    _key("privacy.exhausted", "players whose budget is spent", kind=Count, limits=NON_NEGATIVE),
-    _key("privacy.exhausted_networks", "neural networks whose budget is spent", kind=Count, limits=NON_NEGATIVE),
-    _key(
+    Column("nash_gap_estimate.mean", "mean estimated regret", partial(_gap_estimate, "mean"), unit="nats"),
+    Column("privacy.budgets", "players with a privacy budget", kind=Count, limits=NON_NEGATIVE),
+    Column("privacy.epsilon_max", "largest ε spent", limits=NON_NEGATIVE),
+    Column("privacy.delta_max", "largest δ spent", limits=FRACTION),
+    Column("privacy.exhausted", "players whose budget is spent", kind=Count, limits=NON_NEGATIVE),
+    Column("privacy.exhausted_networks", "neural networks whose budget is spent", kind=Count, limits=NON_NEGATIVE),
+    Column(
         "privacy.predicted_cost_rms",
         "shift of the equilibrium by privacy",
         is_theory=True,
         unit="RMS",
         limits=NON_NEGATIVE,
     ),
-    _key("privacy.faithful", "players whose generators do not hide their rows", kind=Count, limits=NON_NEGATIVE),
-    _key("privacy.measured_cost_rms", "shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE),
+    Column("privacy.faithful", "players whose generators do not hide their rows", kind=Count, limits=NON_NEGATIVE),
+    Column("privacy.measured_cost_rms", "shift of the equilibrium by privacy", unit="RMS", limits=NON_NEGATIVE),
     Column(
         "privacy.not_covered",
         "what ε does not cover",
@@ -575,50 +537,46 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         lambda o: {str(p): why for p, why in o.aside.items()},
         kind=dict[str, str],
     ),
-    _key("honest_error.players", "honest players", kind=Count, limits=NON_NEGATIVE),
-    _key("honest_error.max", "distance of the worst honest player", limits=NON_NEGATIVE),
-    _key("honest_error.rms", "distance of honest players", limits=NON_NEGATIVE),
-    _key(
+    Column("honest_error.players", "honest players", kind=Count, limits=NON_NEGATIVE),
+    Column("honest_error.max", "distance of the worst honest player", limits=NON_NEGATIVE),
+    Column("honest_error.rms", "distance of honest players", limits=NON_NEGATIVE),
+    Column(
         "honest_error.predicted_shift_rms", "shift of honest players", is_theory=True, unit="RMS", limits=NON_NEGATIVE
     ),
-    _key("honest_error.predicted_rms", "distance of honest players", is_theory=True, limits=NON_NEGATIVE),
-    _key("honest_error.hostile_weight", "weight that honest players give to Byzantine players", limits=FRACTION),
-    _key(
-        "consensus.distance",
-        "consensus distance",
-        unit="squared norm",
-        limits=NON_NEGATIVE,
-        short="consensus distance",
+    Column("honest_error.predicted_rms", "distance of honest players", is_theory=True, limits=NON_NEGATIVE),
+    Column("honest_error.hostile_weight", "weight that honest players give to Byzantine players", limits=FRACTION),
+    Column(
+        "consensus.distance", "consensus distance", unit="squared norm", limits=NON_NEGATIVE, short="consensus distance"
     ),
-    _key(
+    Column(
         "consensus.factor",
         "consensus factor",
         unit="of the norm, per round or move",
         limits=NON_NEGATIVE,
         short="consensus factor",
     ),
-    _key(
+    Column(
         "consensus.predicted_factor",
         "predicted consensus factor",
         limits=NON_NEGATIVE,
         short="predicted consensus factor",
         predicts="consensus_factor",
     ),
-    _key("consensus.is_bound", "whether the predicted consensus factor is an upper bound", kind=bool | None),
-    _key("consensus.drift", "drift of the mean parameters", limits=NON_NEGATIVE),
-    _key("mmd.first", "first distance to the $reference", unit="MMD", limits=NON_NEGATIVE),
-    _key("mmd.predicted", "distance", is_theory=True, unit="MMD", limits=NON_NEGATIVE),
-    _key("mmd.model_error", "model error", unit="MMD", limits=NON_NEGATIVE),
-    _key("mmd.first_error", "distance of first messages from their own rows", unit="MMD", limits=NON_NEGATIVE),
-    _key("mmd.mixed", "progress of the source shares", limits=AT_MOST_ONE),
-    _key("mmd.predicted_mixed", "progress of the source shares", is_theory=True, limits=AT_MOST_ONE),
+    Column("consensus.is_bound", "whether the predicted consensus factor is an upper bound", kind=bool | None),
+    Column("consensus.drift", "drift of the mean parameters", limits=NON_NEGATIVE),
+    Column("mmd.first", "first distance to the $reference", unit="MMD", limits=NON_NEGATIVE),
+    Column("mmd.predicted", "distance", is_theory=True, unit="MMD", limits=NON_NEGATIVE),
+    Column("mmd.model_error", "model error", unit="MMD", limits=NON_NEGATIVE),
+    Column("mmd.first_error", "distance of first messages from their own rows", unit="MMD", limits=NON_NEGATIVE),
+    Column("mmd.mixed", "progress of the source shares", limits=AT_MOST_ONE),
+    Column("mmd.predicted_mixed", "progress of the source shares", is_theory=True, limits=AT_MOST_ONE),
     Column("mmd.sources_note", "why no source shares are given", lambda o: sources_note(o._sources), kind=str | None),
-    _key("mmd.moves_needed", "further moves needed", kind=Count, limits=NON_NEGATIVE),
-    _key("mmd.rate_until", "fraction of the distance down to which the slope is measured", limits=NON_NEGATIVE),
-    _key("mmd.note", "what the distance does not cover", kind=str | None),
-    _key("pooled.first", "first distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
-    _key("pooled.mean", "mean distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
-    _key("pooled.worst", "largest distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
+    Column("mmd.moves_needed", "further moves needed", kind=Count, limits=NON_NEGATIVE),
+    Column("mmd.rate_until", "fraction of the distance down to which the slope is measured", limits=NON_NEGATIVE),
+    Column("mmd.note", "what the distance does not cover", kind=str | None),
+    Column("pooled.first", "first distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
+    Column("pooled.mean", "mean distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
+    Column("pooled.worst", "largest distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
 )
 """The metrics of a run, in the order of `summary.json`."""
 

@@ -10,7 +10,7 @@ from ...topology._support.phrases import briefly
 from ..plain_values import finite
 from ..scoring.gain_summary import ROWS, rows_by_importance
 from ..scoring.player_scores import Training
-from .scores.comparisons import DISPLAYS, MetricComparison, leading_metrics
+from .scores.comparisons import DISPLAYS, MetricComparison
 from .scores.gain_sentences import POPULATIONS, SHORT_ROWS, gain_headline, population_phrase, verdict_phrase
 from .wording import NAT_IN_BITS, NATS_NOTE, REGRET_NOTE, unit_notes
 
@@ -44,7 +44,7 @@ class Answer:
         missing: sentences on the players that the first comparison leaves out, or that it cannot compare.
         titles: the name of each player with that of its site, by player.
         details: further texts by title, such as `speed`, which a short summary leaves out.
-        gain: the section `gain` of the summary, with the titles of the players.
+        gain: the section `gain` of the summary.
         warnings: the warnings about privacy budgets, rejected messages and unchecked copies.
         diagnosed: the warnings of the diagnosis, for which the report has sections of its own.
         pooled_distance: the text on the distance to the pooled data, if it leads because nothing is predicted.
@@ -169,12 +169,12 @@ class Answer:
     @property
     def gain_sentences(self) -> str:
         """The sentences that name the players that gained or lost."""
-        return gain_headline(self.gain, leading_metrics(self.scores))
+        return gain_headline(self.scores, self.gain.get("cares_about"), self.titles)
 
     @property
     def gain_columns(self) -> dict[str, list[str]]:
         """The cells of the table of gains by heading, in the units of the scores. See `GAIN_NOTE`."""
-        return _columns(list(_gain_lines(self.gain)), _GAIN_HEADS)
+        return _columns(list(_gain_lines(self.gain, self.titles)), _GAIN_HEADS)
 
     @property
     def pooled(self) -> dict[str, dict[str, float | None]]:
@@ -216,8 +216,7 @@ def result_phrase(comparison: MetricComparison) -> str:
     values = _values_phrase(comparison)
     if "alone" not in comparison.means:
         return values
-    counts = {"players": comparison.players, "gained": comparison.gained, "lost": comparison.lost}
-    return f"{values}; {verdict_phrase(counts, named=False)}"
+    return f"{values}; {verdict_phrase(comparison)}"
 
 
 def _population_sentence(other: MetricComparison) -> str:
@@ -271,18 +270,19 @@ def _cells(comparison: MetricComparison) -> dict[str, str]:
     return cells
 
 
-def _gain_lines(gain: Mapping[str, Any]) -> Iterator[dict[str, str]]:
+def _gain_lines(gain: Mapping[str, Any], titles: Mapping[str, str]) -> Iterator[dict[str, str]]:
     for rows in rows_by_importance(gain.get("cares_about")):
         for metric, display in DISPLAYS.items():
             values = (gain.get(rows) or {}).get(metric)
             if values is None:
                 continue
             error = "" if values["error"] is None else f" ± {display.gain_text(values['error'], '.2g')}"
+            worst = titles.get(values["worst_player"], values["worst_player"])
             cells = {
                 "metric": display.heading if display.better == "higher" else f"reduction in {display.heading}",
                 "rows": SHORT_ROWS[rows],
                 "mean gain": display.gain_text(values["mean"]) + error,
-                "worst (player)": f"{display.gain_text(values['worst'])} ({values['worst_player']:.16})",
+                "worst (player)": f"{display.gain_text(values['worst'])} ({worst:.16})",
             }
             if (noisy := values.get("alone_with_noise")) is not None:
                 cells["alone with noise"] = display.text(noisy)

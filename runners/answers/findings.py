@@ -17,6 +17,7 @@ from ...topology.graph import first_names, names_of
 from ..convergence.diagnosis.findings import Finding
 from ..convergence.diagnosis.outcomes import DiagnosisData
 from ..convergence.diagnosis.small_players import MORE_ROWS
+from ..convergence.mmd.source_shares import SourceShares
 from ..evaluation.worded_diagnosis import Comparison, Signature
 from .amounts import shrinkage
 
@@ -36,6 +37,11 @@ def diagnosis_texts(data: DiagnosisData) -> dict[str, Any]:
         "objections": tuple(map(sentence_of, data.objections)),
         "nash_checks": data.nash_checks and sentence_of(data.nash_checks),
     }
+
+
+def sources_note(sources: SourceShares | Finding) -> str | None:
+    """Returns the clause that says why a run has no shares, or None if it has some."""
+    return sentence_of(Finding("no sources", cause=sources)) if isinstance(sources, Finding) else None
 
 
 TEMPLATES = {

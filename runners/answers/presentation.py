@@ -6,22 +6,22 @@ from typing import Any, final
 
 from ...games.game import titles_of
 from ..convergence.mmd.source_shares import SourceShares
-from ..scoring.gain_summary import measured_rows, summarise_gains
+from ..evaluation.player_outcome import titles_in
+from ..scoring.gain_summary import summarise_gains
 from ..scoring.player_scores import PlayerScore, with_population_columns
 from ..scoring.run_results import RunResults
 from .building import counted_scores, final_answer
 from .columns import MOST_PLAYERS, OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .content import Answer, constant_note
 from .ending import agreement_with_theory, ending_sentence, quotes_sources
+from .findings import sources_note
+from .frames import sources_frame
 from .in_python import as_html, as_text, titled_texts
 from .label_flow import label_flow
 from .model_names import generator_names, has_predictor, model_names
-from .scores.accuracy_summary import accuracy_sentence
-from .scores.comparisons import all_comparisons, leading_metrics
-from .scores.gain_sentences import gain_headline, with_titles
-from .scores.missing_scores import missing_scores
-from .scores.personal_summary import personal_sentence
-from .source_table import sources_frame, sources_note
+from .scores.comparisons import all_comparisons
+from .scores.coverage import accuracy_sentence, missing_scores, personal_sentence
+from .scores.gain_sentences import gain_headline
 
 _SECTIONS = ("honest_error", "consensus", "mmd", "pooled")
 """The sections that a summary has only if they apply."""
@@ -68,15 +68,12 @@ class Presentation:
     def headline(self) -> str:
         """Returns the sentences on how the run ended, and on the gains over training alone."""
         players = examined_players(self.run)
-        has_several_metrics = any(len(self.run.gain[rows]) > 1 for rows in measured_rows(self.run.gain))
-        comparisons = []
-        if has_several_metrics or any(player.constant_answer for player in players):
-            scores = counted_scores(self.run._player_rows, self.run.measurements, ())
-            comparisons = all_comparisons(scores, self.run.cares_about)
-        titled = with_titles(self.run.gain, {str(player.player): player.title for player in players})
-        gains = gain_headline(titled, leading_metrics(comparisons))
-        constant = constant_note(comparisons, names_rows=True)
-        return " ".join(filter(None, (*self._status().values(), gains, constant)))
+        rows = []
+        if any(player.constant_answer or (player.gains and player.gains.measured) for player in players):
+            rows = self.run._player_rows if len(players) <= MOST_PLAYERS else outcome_rows(players)
+        scores = all_comparisons(counted_scores(rows, self.run.measurements, ()), self.run.cares_about)
+        gains = gain_headline(scores, self.run.cares_about, titles_in(rows))
+        return " ".join(filter(None, (*self._status().values(), gains, constant_note(scores, names_rows=True))))
 
     def text(self) -> str:
         """Returns the headline, the results and the warnings, one per line."""

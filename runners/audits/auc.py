@@ -100,16 +100,6 @@ class AucTest(NamedTuple):
     null_spread: float
 
 
-def strength(scores: RowScores, *, attacks: int = 1) -> Strength | None:
-    """Returns the strength of an attack on one player, or None with fewer than 8 members or 8 non-members.
-
-    >>> result = strength(RowScores(np.arange(50.0) + 100, np.arange(50.0)))
-    >>> result.auc, result.p < 1e-9
-    (1.0, True)
-    """
-    return pooled([scores], attacks=attacks)
-
-
 def pooled(groups: Sequence[RowScores], *, attacks: int = 1) -> Strength | None:
     """Returns the strength of an attack on several players, comparing each player's members with its own non-members.
 
@@ -122,6 +112,10 @@ def pooled(groups: Sequence[RowScores], *, attacks: int = 1) -> Strength | None:
 
     Returns:
         The strength, or None with fewer than 8 members or 8 non-members in total.
+
+    >>> result = pooled([RowScores(np.arange(50.0) + 100, np.arange(50.0))])
+    >>> result.auc, result.p < 1e-9
+    (1.0, True)
     """
     if (test := auc_test(groups)) is None:
         return None

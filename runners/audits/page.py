@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Sequence
-from typing import Any
 
 import numpy as np
 
@@ -10,7 +9,7 @@ from ...topology._support.values.mappings import by_key
 from ...topology.graph import names_of
 from ..answers.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts
 from ..plain_values import finite
-from ..reports.frame import MOST_ROWS, PageTable, render_page, svg_markup
+from ..reports.frame import PageTable, render_page, svg_markup
 from ..reports.numbers import number_text, with_interval
 from ..runs.directory import RunDirectoryError
 from ..runs.provenance import versions
@@ -92,7 +91,7 @@ def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: 
             area = [f"{s.auc:.3f}", f"{low:.3f}–{high:.3f}", *([number_text(bound, ".3f")] if audit.budgets else [])]
             rates = [with_interval(s.rates[rate], s.rate_intervals[rate]) for rate in RATES]
             rows.append([_victim(f), f.distance, name, *area, *rates, s.members, s.others, f"{s.p:.2g}"])
-    return _first_rows(caption, heads, rows)
+    return PageTable.first(caption, heads, rows)
 
 
 def _copy_table(findings: Sequence[Finding]) -> PageTable:
@@ -112,7 +111,7 @@ def _copy_table(findings: Sequence[Finding]) -> PageTable:
             shares = [with_interval(**f.reconstruction[key][side]) for key in ("copied", "close") for side in sides]
             medians = [f"{f.reconstruction['distance'][side]:.3g}" for side in sides]
             rows.append([_victim(f), f.distance, *shares, *medians])
-    return _first_rows(caption, ["player", "distance", *heads], rows)
+    return PageTable.first(caption, ["player", "distance", *heads], rows)
 
 
 def _risk_table(findings: Sequence[Finding]) -> PageTable:
@@ -132,11 +131,7 @@ def _risk_table(findings: Sequence[Finding]) -> PageTable:
                 shares = [f"{share:.1%}" for share in (r.main, r.control, r.baseline)]
                 risk = with_interval(r.risk, r.interval)
                 rows.append([_victim(f), f.distance, name, risk, *shares, r.guesses, f"{r.p:.2g}"])
-    return _first_rows(caption, heads, rows)
-
-
-def _first_rows(caption: str, heads: Sequence[str], rows: Sequence[Sequence[Any]]) -> PageTable:
-    return PageTable(caption, heads, rows[:MOST_ROWS], len(rows[MOST_ROWS:]))
+    return PageTable.first(caption, heads, rows)
 
 
 def _victim(finding: Finding) -> str:

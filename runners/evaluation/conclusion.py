@@ -19,6 +19,8 @@ from ...games.specs.rows import own_variables
 from ...games.specs.task import numeric_target
 from ...games.theory.equilibrium import root_mean_square
 from ...topology._support.ignored import warn_caller
+from ...topology._support.notes import as_note
+from ...topology.graph import names_of
 from ..convergence.consensus_summary import consensus_figures
 from ..convergence.diagnosis.comparison import Array, is_certain
 from ..convergence.diagnosis.findings import Finding, SignatureData
@@ -166,9 +168,15 @@ def _private_row_signatures(game: Game | FleetGame, last: Observation) -> Iterat
 
 
 def _copying_signatures(copying: Copying | None) -> Iterator[SignatureData]:
-    """Yields the warning on copied rows, if there is one. The search for copies has worded it already."""
-    for one in copying.signatures if copying else ():
-        yield SignatureData(one.name, Finding("copied rows", evidence=one.sentence, advice=one.remedy), one.players)
+    """Yields one warning that has the strongest evidence of copied rows, which the search has worded already."""
+    if copying is None or not copying.flagged:
+        return
+    strongest = min(copying.flagged, key=lambda one: one.p or 0.0)
+    evidence, _, advice = map(str, as_note(strongest.warning).parts)
+    players = tuple(one.player for one in copying.flagged)
+    if len(players) > 1:
+        evidence += f" (copies were found of {names_of(players)})"
+    yield SignatureData("copied rows", Finding("copied rows", evidence=evidence, advice=advice), players)
 
 
 def _kept_image_signatures(last: Observation) -> list[SignatureData]:

@@ -8,12 +8,6 @@ from ...agents.metrics.finishing import CopySearch
 from ...games import FleetGame, Game
 from ...games.metadata.columns import Column
 from ...games.specs.rows import row_spaces
-from ...topology._support.notes import as_note
-from ...topology.graph import names_of
-from .worded_diagnosis import Signature
-
-COPIED = "copied rows"
-"""The name of the `Signature` that reports copied rows."""
 
 Searches: TypeAlias = Mapping[Hashable, Sequence[CopySearch]]
 
@@ -50,24 +44,6 @@ class Copying:
 
     flagged: tuple[Copied, ...]
     unchecked: tuple[Hashable, ...]
-
-    @property
-    def warnings(self) -> tuple[str, ...]:
-        """A warning for each player whose rows are copied."""
-        return tuple(one.warning for one in self.flagged)
-
-    @property
-    def signatures(self) -> tuple[Signature, ...]:
-        """A tuple with one `Signature` (failure mode) that lists all players whose rows are copied.
-
-        The signature describes the strongest evidence among these players. The tuple is empty if no player is flagged.
-        """
-        if not self.flagged:
-            return ()
-        sentence, _, remedy = map(str, as_note(min(self.flagged, key=lambda one: one.p or 0.0).warning).parts)
-        players = tuple(one.player for one in self.flagged)
-        more = f" (copies were found of {names_of(players)})" if len(players) > 1 else ""
-        return (Signature(COPIED, sentence + more, remedy, players),)
 
     def as_json(self) -> dict[str, Any]:
         """Returns the result as plain values for a JSON file."""

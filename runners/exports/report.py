@@ -15,7 +15,7 @@ from ...topology._support.plugins import plugin_name
 from ..answers.columns import metric_names
 from ..answers.model_names import generator_names
 from ..answers.presentation import Presentation
-from ..answers.scores.personal_summary import GENERATORS_TOO
+from ..answers.scores.coverage import GENERATORS_TOO
 from ..engines.clocks import Axis
 from ..evaluation.outcome import Outcome
 from ..experiments.files.plain_yaml import dump_yaml

@@ -21,10 +21,10 @@ ROUNDING = 1e-6
 """The relative standard error below which the error is omitted as rounding noise."""
 
 
-def number_text(value: Any, spec: str = ".4g", missing: str = MISSING) -> str:
-    """Formats a float with `spec`, None and NaN as `missing`, and any other value with `str`."""
+def number_text(value: Any, spec: str = ".4g") -> str:
+    """Formats a float with `spec`, None and NaN as a dash, and any other value with `str`."""
     if value is None or value != value:
-        return missing
+        return MISSING
     return format(value, spec) if isinstance(value, float) else str(value)
 
 

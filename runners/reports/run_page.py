@@ -30,8 +30,7 @@ from ..answers.columns import PLAYER_COLUMNS
 from ..answers.content import GAIN_NOTE, score_columns
 from ..answers.facts import seeks_equilibrium
 from ..answers.findings import sentence_of
-from ..answers.scores.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
-from ..answers.scores.personal_summary import GENERATORS_TOO
+from ..answers.scores.coverage import GENERATORS_TOO
 from ..answers.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, unit_notes
 from ..convergence.reference.long_run import LONG_RUN_NOTES
 from ..engines.clocks import Axis
@@ -147,7 +146,6 @@ def page_of(
         players_notes=_notes_on(players),
         regret_note=REGRET_NOTE,
         nat_in_bits=NAT_IN_BITS,
-        accuracies=_accuracy_table(view),
         nash_checks=_nash_table(view),
         failed_players=_failed_players(view),
         gain_note=GAIN_NOTE,
@@ -314,12 +312,6 @@ def _share_cells(player: Mapping[str, Any], classes: Sequence[str]) -> list[str]
     return [_cell(shares.get(name)) for name in classes]
 
 
-def _accuracy_table(view: Run) -> PageTable | None:
-    cells = accuracy_cells(view.players or ())
-    shown = cells[:MOST_ROWS]
-    return PageTable(ACCURACY_TITLE, list(ACCURACY_HEADS), shown, len(cells) - len(shown)) if cells else None
-
-
 def _failed_players(view: Run) -> str:
     """Names the players that have failed their check of the Nash condition, if any."""
     titles = titles_of(view.graph)
@@ -335,10 +327,7 @@ def _nash_table(view: Run) -> PageTable | None:
         for player, one in sorted(checks.items(), key=lambda pair: pair[1]["result"] != "failed")
     ]
     caption = "The Nash condition: does each player generate its own training mixture?"
-    shown = cells[:MOST_ROWS]
-    return (
-        PageTable(caption, ["player", "check", "largest difference"], shown, len(cells) - len(shown)) if cells else None
-    )
+    return PageTable.first(caption, ["player", "check", "largest difference"], cells) if cells else None
 
 
 def _troubles_table(view: Run) -> PageTable:
@@ -354,8 +343,8 @@ def _rules_table(view: Run) -> PageTable | None:
     if view.table_quality is None or not (rules := view.table_quality.rules):
         return None
     cells = [[text, *("" if share is None else f"{share:.1%}" for share in shares)] for text, *shares in rules]
-    heads, shown = ["rule", "generated rows", "held-out rows"], cells[:MOST_ROWS]
-    return PageTable("Rules of the training rows, and the rows that break them", heads, shown, len(cells) - len(shown))
+    heads = ["rule", "generated rows", "held-out rows"]
+    return PageTable.first("Rules of the training rows, and the rows that break them", heads, cells)
 
 
 def _resemblance_table(view: Run) -> PageTable | None:

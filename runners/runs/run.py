@@ -20,9 +20,8 @@ from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..answers.content import Answer
 from ..answers.facts import reference_name
+from ..answers.frames import SCORE_COLUMNS, score_rows, sources_frame
 from ..answers.in_python import as_html, as_text
-from ..answers.scores.score_table import SCORE_COLUMNS, score_rows
-from ..answers.source_table import sources_frame
 from ..answers.wording import outcome_label
 from ..convergence.measurement import Measurement
 from ..convergence.weight_trace import weights_frame

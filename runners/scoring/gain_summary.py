@@ -21,7 +21,6 @@ The keys `gain.mean`, `gain.gained` and the like refer to the first of these kin
 care about.
 """
 
-_ROWS_OF: Final[Mapping[str | None, tuple[Rows, ...]]] = {"own": ("held_out",), "all": ("test", "pooled")}
 
 METRICS: Final[Mapping[Metric, str]] = {
     "r2": "R²",
@@ -56,7 +55,7 @@ def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout 
     main = next((rows for rows in ROWS if summary[rows]), None)
     if main is None:
         return summary
-    metric = deciding_metric(summary[main])
+    metric = max(summary[main], key=lambda metric: summary[main][metric]["players"])
     deciding, likelihood = summary[main][metric], summary[main].get("log_likelihood", {})
     return summary | {
         "rows": main,
@@ -66,11 +65,6 @@ def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout 
         **{key: likelihood.get(key) for key in ("mean", "error", "worst", "worst_player")},
         **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy", "r2", "rmse")},
     }
-
-
-def measured_rows(summary: Mapping[str, Any]) -> list[Rows]:
-    """Returns the kinds of rows on which gains were measured, beginning with those that the players care about."""
-    return sorted((rows for rows in ROWS if summary.get(rows)), key=lambda rows: rows not in wanted_rows(summary))
 
 
 def rows_by_importance(cares_about: str | None) -> tuple[Rows, ...]:
@@ -118,17 +112,6 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
         "alone_with_noise": sum(noisy) / len(each) if len(noisy) == len(each) else None,
         **{verdict: [name for name in each if each[name].verdict == verdict] for verdict in ("gained", "lost")},
     }
-
-
-def deciding_metric(by_metric: Mapping[str, Mapping[str, Any]], preferred: str | None = None) -> Metric:
-    """Returns the `preferred` metric if it was measured, and otherwise the one that the most players have."""
-    measured = [metric for metric in METRICS if metric in by_metric]
-    return max(measured, key=lambda metric: (metric == preferred, by_metric[metric]["players"]))
-
-
-def wanted_rows(summary: Mapping[str, Any]) -> tuple[Rows, ...]:
-    """Returns the kinds of rows that the players care about."""
-    return _ROWS_OF.get(summary.get("cares_about"), ())
 
 
 def _note(players: Mapping[str, Gains | None]) -> str | None:

@@ -1,6 +1,7 @@
 """The read-only view of an `Outcome` from which its metrics and sentences are derived."""
 
 from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 from ...agents.metrics.gains import CaresAbout
@@ -17,80 +18,42 @@ from ..evaluation.worded_diagnosis import Diagnosis
 from .examiner import Examiner
 
 
+@dataclass(frozen=True)  # It makes the attributes read-only for type checkers.
 class RunResults(Protocol):
     """The attributes of an `Outcome`, which documents them. The modules that `Outcome` calls depend only on this."""
 
-    @property
-    def seed(self) -> int: ...
-
-    @property
-    def outcome(self) -> str: ...
-
-    @property
-    def diagnosis(self) -> Diagnosis: ...
-
-    @property
-    def prediction(self) -> Prediction: ...
-
-    @property
-    def rate(self) -> float | None: ...
-
-    @property
-    def players(self) -> Sequence[PlayerOutcome]: ...
-
-    @property
-    def last(self) -> Record: ...
-
-    @property
-    def clock(self) -> Clock: ...
-
-    @property
-    def measurements(self) -> Sequence[Measurement]: ...
-
-    @property
-    def changes(self) -> Sequence[Change]: ...
-
-    @property
-    def aside(self) -> Mapping[Hashable, str]: ...
-
-    @property
-    def honest_error(self) -> Mapping[str, float | int | None] | None: ...
-
-    @property
-    def mmd(self) -> Mapping[str, object] | None: ...
-
-    @property
-    def _sources(self) -> SourceShares | Finding: ...
-
-    @property
-    def privacy(self) -> Mapping[str, float | int | None]: ...
-
-    @property
-    def privacy_caveats(self) -> tuple[str, ...]: ...
-
-    @property
-    def copying(self) -> Copying | None: ...
+    seed: int
+    outcome: str
+    diagnosis: Diagnosis
+    prediction: Prediction
+    rate: float | None
+    players: Sequence[PlayerOutcome]
+    last: Record
+    clock: Clock
+    measurements: Sequence[Measurement]
+    changes: Sequence[Change]
+    aside: Mapping[Hashable, str]
+    honest_error: Mapping[str, float | int | None] | None
+    mmd: Mapping[str, object] | None
+    _sources: SourceShares | Finding
+    privacy: Mapping[str, float | int | None]
+    privacy_caveats: tuple[str, ...]
+    copying: Copying | None
+    trace: Sequence[Record]
+    graph: Any
+    cares_about: CaresAbout | None
 
     @property
     def class_names(self) -> tuple[str, ...]: ...
-
-    @property
-    def trace(self) -> Sequence[Record]: ...
-
-    @property
-    def graph(self) -> Any: ...
-
-    @property
-    def examiner(self) -> Examiner | None: ...
-
-    @property
-    def cares_about(self) -> CaresAbout | None: ...
 
     @property
     def gain(self) -> Mapping[str, Any]: ...
 
     @property
     def _player_rows(self) -> list[dict[str, Any]]: ...
+
+    @property
+    def examiner(self) -> Examiner | None: ...
 
     def summary(self) -> dict[str, Any]:
         """Returns the metrics by section."""

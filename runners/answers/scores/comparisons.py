@@ -137,11 +137,6 @@ def all_comparisons(scores: Iterable[PlayerScore], cares_about: str | None) -> l
     return chosen
 
 
-def leading_metrics(comparisons: Sequence[MetricComparison]) -> dict[Rows, str]:
-    """Returns the first metric on each kind of rows."""
-    return {one.rows: one.metric for one in reversed(comparisons)}
-
-
 def _auc_leads(comparisons: Sequence[MetricComparison]) -> bool:
     """Returns whether a class is rare, and most players have an AUC, which needs rows of both classes."""
     constant = {one.metric: one.constant for one in comparisons if one.constant is not None}

@@ -1,7 +1,5 @@
 """The detailed summary of a run in the terminal."""
 
-from collections.abc import Iterator
-
 from rich.console import Group
 from rich.table import Table
 from rich.text import Text
@@ -9,14 +7,12 @@ from rich.text import Text
 from ....games.theory import NoClosedFormError, expected_regrets
 from ....games.theory.covariance import MOST_SOLVED
 from ....topology._support.phrases import error_text
-from ...answers.columns import examined_players, outcome_rows
 from ...answers.content import GAIN_NOTE, Answer, score_columns
 from ...answers.ending import quotes_reason
-from ...answers.scores.accuracy_summary import ACCURACY_HEADS, ACCURACY_TITLE, accuracy_cells
 from ...evaluation.outcome import Outcome
 from ...runs.progress import harmless
 from .answer import metric_table
-from .cells import MOST_LISTED, bare_table, one_line
+from .cells import one_line
 
 
 def run_summary(outcome: Outcome, answer: Answer) -> Group:
@@ -24,7 +20,7 @@ def run_summary(outcome: Outcome, answer: Answer) -> Group:
     parts: list[Table | Text] = [Text(harmless(answer.lead), style="bold"), Text()]
     if answer.scores:
         parts += [metric_table(score_columns(answer.scores)), Text(answer.unit_note, style="dim")]
-    parts += [_lines(outcome, answer), *_accuracies(outcome)]
+    parts.append(_lines(outcome, answer))
     if gains := answer.gain_columns:
         parts += [Text(), Text(harmless(answer.gain_sentences)), metric_table(gains), Text(GAIN_NOTE, style="dim")]
     return Group(*parts, *_table_quality(outcome))
@@ -48,18 +44,6 @@ def _lines(outcome: Outcome, answer: Answer) -> Table:
     if note := answer.details_note():
         lines.add_row("note", note, style="dim")
     return lines
-
-
-def _accuracies(outcome: Outcome) -> Iterator[Table | Text]:
-    """Yields a table of each player's test accuracy, if the players' private rows have different variables."""
-    players = [player for player in examined_players(outcome) if player.own_variables is not None]
-    if lines := accuracy_cells(outcome_rows(players)):
-        table = bare_table(*ACCURACY_HEADS)
-        for cells in lines[:MOST_LISTED]:
-            table.add_row(*(Text(one_line(cell)) for cell in cells))
-        yield from (Text(), Text(ACCURACY_TITLE, style="bold"), table)
-        if len(lines) > MOST_LISTED:
-            yield Text(f"players.json has {len(lines) - MOST_LISTED:,} more players")
 
 
 def _table_quality(outcome: Outcome) -> list[Table | Text]:

@@ -19,9 +19,7 @@ from .replayed import replayed
 from .stubs import stub_game
 
 
-def reference_of(
-    engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None, *, known: Prediction | None = None
-) -> Reference:
+def reference_of(engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None) -> Reference:
     """Chooses the reference of a game on an engine. The other arguments are as for `choose_reference`.
 
     Raises:
@@ -37,16 +35,13 @@ def reference_of(
         unit=engine.traits.time_unit,
         examiner=examiner,
         phases=engine.phases(compared),
-        known=known,
         long_run=partial(predict_long_run, engine, compared),
     )
 
 
-def monitor_of(
-    engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None, *, known: Prediction | None = None
-) -> Monitor:
+def monitor_of(engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None) -> Monitor:
     """Returns the monitor of a game on an engine. The arguments are as for `reference_of`."""
-    reference = reference_of(engine, game, examiner, known=known)
+    reference = reference_of(engine, game, examiner)
     monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
     monitor.move_rate = engine.traits.move_rate
     if isinstance(game, Game) and needs_embedding(game):

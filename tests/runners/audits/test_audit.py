@@ -13,7 +13,7 @@ from typer.testing import CliRunner, Result
 from nashgossip.agents import EmpiricalModel, ExponentialFamilyModel
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space, Variable
 from nashgossip.runners import Audit, audit_run, build_game, load_experiment, rounds, run_experiment, virtual
-from nashgossip.runners.audits.auc import RowScores, exposure, pooled, strength
+from nashgossip.runners.audits.auc import RowScores, exposure, pooled
 from nashgossip.runners.audits.audit import audit_batches
 from nashgossip.runners.audits.copied_rows import copies, reconstruction
 from nashgossip.runners.audits.gaps import MaskedRows
@@ -145,11 +145,11 @@ def test_the_likelihood_ratio_is_that_of_the_law_where_the_law_is_known():
     learned = rng.random((games, n)) < 0.5
     shadows = (base + shift * learned + rng.standard_normal((games, n)))[:, :, None]
     told = (base + shift * (np.arange(n) < n // 2) + rng.standard_normal(n))[:, None]
-    measured = strength(by_membership(likelihood_ratio(learned, shadows, told), n // 2, None))
+    measured = pooled([by_membership(likelihood_ratio(learned, shadows, told), n // 2, None)])
     assert measured.auc == pytest.approx(0.760, abs=0.03)  # Φ(1/√2)
     nothing = (base + rng.standard_normal((games, n)))[:, :, None]
     ratios = likelihood_ratio(learned, nothing, told - shift * (np.arange(n) < n // 2)[:, None])
-    assert strength(by_membership(ratios, n // 2, None)).p > 0.01
+    assert pooled([by_membership(ratios, n // 2, None)]).p > 0.01
 
 
 def test_every_row_is_held_out_as_often_in_shadow_games():

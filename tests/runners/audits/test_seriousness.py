@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.runners import load_experiment
-from nashgossip.runners.audits.auc import RowScores, strength
+from nashgossip.runners.audits.auc import RowScores, pooled
 from nashgossip.runners.audits.findings import Budget, Finding, concluded
 from nashgossip.runners.audits.seriousness import opening_lines
 
@@ -16,7 +16,7 @@ def opening(*aucs, protected=(), untested=None):
     findings = []
     for player, auc in enumerate(aucs):
         scores = RowScores(1.0 * (np.arange(ROWS) < round((2 * auc - 1) * ROWS)), np.zeros(ROWS))
-        findings.append(Finding(player, 1, (player,), 9, {"nearest": strength(scores)}, scores={"nearest": scores}))
+        findings.append(Finding(player, 1, (player,), 9, {"nearest": pooled([scores])}, scores={"nearest": scores}))
     budgets = (Budget(2.0, 1e-5, protected, None),) if protected else ()
     return opening_lines(concluded(load_experiment("ring"), tuple(findings), 0, [], budgets, untested or {}))
 

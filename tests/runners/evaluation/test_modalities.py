@@ -15,6 +15,7 @@ from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import build_game, draw_samples, load_experiment, play
 from nashgossip.runners.answers.label_flow import label_flow
+from nashgossip.runners.answers.scores.comparisons import MetricComparison
 from nashgossip.runners.answers.scores.gain_sentences import gain_headline
 from nashgossip.runners.cli.main import app
 from nashgossip.topology import attach_alpha
@@ -119,9 +120,10 @@ def test_samples_show_each_variable_of_each_player(file, encoder, caption):
 
 
 def test_headline_names_only_players_whose_metrics_clearly_disagree():
-    likelihood = {"players": 4, "gained": ["a", "b"], "lost": ["c"]}
-    accuracy = {"players": 4, "gained": ["c"], "lost": ["a", "d"]}
-    headline = gain_headline({"metric": "log_likelihood", "test": {"log_likelihood": likelihood, "accuracy": accuracy}})
+    scores = {player: {"played": 0.5, "alone": 0.5} for player in "abcd"}
+    likelihood = MetricComparison("test", "log_likelihood", scores, gained=("a", "b"), lost=("c",))
+    accuracy = MetricComparison("test", "accuracy", scores, gained=("c",), lost=("a", "d"))
+    headline = gain_headline([likelihood, accuracy], None, {player: player for player in scores})
     assert headline.endswith(
         "For player a, accuracy fell although log-likelihood rose. "
         "For player c, accuracy rose although log-likelihood fell."

@@ -1,12 +1,13 @@
-"""The scores of an answer as a narrow table."""
+"""The tables `scores` and `sources` of a run."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ....agents.metrics.gains import LOSSES
-from ..building import Players
-from ..content import Answer
+from ...agents.metrics.gains import LOSSES
+from ...topology._support.ignored import warn_caller
+from .building import Players
+from .content import Answer
 
 SCORE_COLUMNS = ["player", "population", "metric", "score", "alone", "gain", "verdict"]
 
@@ -23,3 +24,12 @@ def score_rows(answer: Answer, players: Players) -> Iterator[tuple[Any, ...]]:
         for player, (played, alone) in pairs.items():
             verdict = verdicts.get(player, "unclear")
             yield sites[player], population, one.metric, played, alone, sign * (played - alone), verdict
+
+
+def sources_frame(columns: Mapping[str, Any] | None, note: str | None) -> Any:
+    """Returns the columns as a pandas frame. Without any, the frame is empty, and a warning gives the `note`."""
+    import pandas as pd
+
+    if columns is None:
+        warn_caller(note or "this run has no shares of the sites' data, which need black-box models", UserWarning)
+    return pd.DataFrame(columns, columns=["time", "player", "source", "share", "predicted"])

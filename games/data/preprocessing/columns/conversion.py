@@ -12,6 +12,7 @@ from .....topology._support.values.mappings import without
 from ....metadata.columns import Column, with_units
 from ....variables.variable import FEWEST_ROWS
 from ...errors import DatasetCorrupt, EmptyLabel, abridged, require_few_classes
+from ...free_texts import TEXT_RULE
 from ...values import Values
 from ..schemas.rule_check import add_rules
 from .columns import Table, array_of_cells, key_of, left_out, words_of
@@ -90,6 +91,8 @@ def convert_columns(
     notes = [columns[name].note for name in cells]
     if not variables:
         why = [part for note in notes for part in ("; ", note)][1:] or ["it has only the player column"]
+        if any(column.kind == "identifier" for column in columns.values()):
+            why.append(f"; {TEXT_RULE}")
         raise DatasetCorrupt(Note(f"{table.name} has no column to learn from: ", *why))
     if selection.schema.clauses:
         remarks += add_rules(variables, selection.schema, table)

@@ -8,7 +8,7 @@ from typing import Any
 
 from .....topology._support.input_files import Given, InputFile, input_file
 from ...errors import DatasetCorrupt
-from ...preprocessing.columns.columns import Table
+from ...preprocessing.columns.columns import Table, require_few_columns
 from ...preprocessing.columns.typed_tables import table_of_arrow
 from ..parsed_files import parsed
 from .table_files import TABLE_SUFFIXES as TABLE_SUFFIXES
@@ -23,7 +23,8 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     where = input_file(file)
     reading = Reading(**how)
     table = parsed(("cells", os.path.abspath(where), repr(reading)), partial(_cells, where, reading))
-    reading.require_width(where.name, table.frame.shape[1])
+    if not reading.wide:
+        require_few_columns(where.name, table.frame.shape[1], reading.dropped)
     return table
 
 

@@ -67,11 +67,6 @@ class Reading:
     wide: bool = field(default=True, repr=False)
     dropped: int = field(default=0, repr=False)
 
-    def require_width(self, name: str, columns: int) -> None:
-        """Raises `DatasetOptionError` if a file with this number of columns is too wide."""
-        if not self.wide:
-            require_few_columns(name, columns, self.dropped)
-
 
 def read_file(file: InputFile, reading: Reading) -> Table:
     """Reads a file in one of the formats `TABLE_SUFFIXES`; see `cells_of` for the errors."""
@@ -116,8 +111,9 @@ def _read_cells(file: InputFile, reading: Reading) -> Cells:
         sheet=reading.sheet,
         keep_empty=reading.keeps_empty_rows,
         most_bytes=most_bytes_of_data(),
-        check_width=partial(reading.require_width, file.name),
     )
+    if not reading.wide:
+        read = partial(read, check_width=partial(require_few_columns, file.name, dropped=reading.dropped))
     cells = read()
     if reading.sheet is None and reading.usual_sheet in set(cells.sheets) - {cells.sheet}:
         return read(sheet=reading.usual_sheet)

@@ -2,17 +2,19 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, final
+from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from .....games import Variable
+from .....games import Batch, Variable
 from .....games.variables.variable import FEWEST_ROWS
 from ...protocol import Array
 from ..columns import CODES, Scale
 from ..tails import Tails
 from .noise import noisy_mean
+
+_MOST_DOUBLES = 2**23
+"""More pixels are measured in single precision, because the fit holds about four copies of them."""
 
 _MOST_CHANNELS = 4
 """A longer axis may be one of space or time."""
@@ -52,19 +54,22 @@ class Coding:
     bounds: Array
 
     @staticmethod
-    def fit(variable: Variable, values: NDArray[Any], rng: np.random.Generator) -> tuple["Coding", Array]:
-        """Returns the coding for private values `[n, ...]`, and their coordinates `[n, size]`."""
+    def fit(variable: Variable, batch: Batch, rng: np.random.Generator) -> tuple["Coding", Array]:
+        """Returns the coding for the private values of a variable, and their coordinates `[n, size]`."""
         from scipy.fft import dctn  # imported late, so that actors start without SciPy
 
-        x = values.reshape(len(values), variable.size).astype(np.float64).clip(-1e100, 1e100)
+        x = batch[variable.name].reshape(len(batch), variable.size).astype(np.float64, copy=False).clip(-1e100, 1e100)
+        del batch  # It holds another copy of the values.
+        grid = _frequent_levels(x)
+        if x.size > _MOST_DOUBLES and x.min() >= 0 and x.max() <= 1:
+            x = x.astype(np.float32)
         axes = _smooth_axes(x.reshape(len(x), *variable.shape))
         bounds = _frequent_bounds(x, variable, axes)
         whole = np.flatnonzero((x == np.rint(x)).all(axis=0))
         non_negative = np.flatnonzero((x >= 0).all(axis=0))
-        grid = _frequent_levels(x)
         tails = None
         if axes:
-            variances = x.var(axis=0).reshape(variable.shape).mean(axis=axes, keepdims=True)
+            variances = x.var(axis=0).astype(np.float64).reshape(variable.shape).mean(axis=axes, keepdims=True)
             spread = np.broadcast_to(np.sqrt(variances), variable.shape).ravel()
             # Single pixels must not show which of them are always 0 or 1.
             whole = whole if len(whole) == variable.size else whole[:0]
@@ -81,7 +86,8 @@ class Coding:
         spread = np.where(spread > 0, spread, 1.0)
         scale = Scale(0.0, spread, np.empty(0), grid, whole, non_negative, tails)
         coding = Coding(variable, scale, axes, bounds / spread)
-        return coding, coding._transformed(dctn, x / spread)
+        x /= spread
+        return coding, coding._transformed(dctn, x)
 
     def scaled_values(self, coordinates: Array) -> Array:
         """Returns the scaled values that have these coordinates, `[n, size]`."""
@@ -93,7 +99,7 @@ class Coding:
         """Returns the variances of centred coordinates `[n, size]`, each averaged over many similar coordinates."""
         from scipy.ndimage import gaussian_filter
 
-        variances = (residuals**2).mean(axis=0)
+        variances = (residuals**2).mean(axis=0, dtype=np.float64)
         if not self.axes:
             varies = self.bounds[0] < self.bounds[1]
             return np.asarray(varies * variances.sum() / max(varies.sum(), 1))
@@ -136,7 +142,7 @@ def _frequent_bounds(x: Array, variable: Variable, axes: tuple[int, ...]) -> Arr
         bound = extreme(of_rows, axis=0)
         is_frequent = (of_rows == bound).sum(axis=0) >= FEWEST_ROWS
         bounds.append(np.broadcast_to(np.where(is_frequent, bound, declared), variable.shape).ravel())
-    return np.stack(bounds)
+    return np.stack(bounds, dtype=np.float64)
 
 
 def _frequent_levels(x: Array) -> Array:
@@ -154,7 +160,8 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
     from the median therefore becomes constant. With few rows the fence is wider, so that five must have that value.
     """
     median = np.median(x, axis=0)
-    distances = np.sort(np.abs(x - median), axis=0)
+    distances = np.abs(x - median)
+    distances.sort(axis=0)
     fence = 2 * distances[-min(FEWEST_ROWS, max(len(x) - FEWEST_ROWS, 0) + 1)]
     differing = np.count_nonzero(distances, axis=0)
     typical = distances[-1 - differing // 2, np.arange(x.shape[1])]
@@ -170,8 +177,9 @@ def _without_outliers(x: Array) -> tuple[Array, Tails | None]:
 def _noisy_spreads(x: Array, rng: np.random.Generator) -> Array:
     """Returns the standard deviations of the columns, with noise on their logarithms."""
     squares = (x - x.mean(axis=0)) ** 2
-    variances = squares.mean(axis=0).clip(min=1e-200)
+    variances = squares.mean(axis=0, dtype=np.float64).clip(min=1e-200)
     logs = np.log(variances)
-    influences = (squares / variances).var(axis=0)
+    squares /= variances
+    influences = squares.var(axis=0)
     differences = noisy_mean(logs - logs.mean(), influences, len(x), _SPREAD_EXPOSURE, rng)
     return np.asarray(np.exp((logs.mean() + differences) / 2))

@@ -69,8 +69,9 @@ def protected_mixture(
     classes, sizes = np.unique(labels, return_counts=True)
     are_rare = sizes.max() < FEWEST_ROWS
     groups = [np.arange(len(labels))] if are_rare else [np.flatnonzero(labels == c) for c in classes]
-    codings, parts = zip(*(Coding.fit(v, batch[v.name][used], rng) for v in variables), strict=True)
+    codings, parts = zip(*(Coding.fit(v, batch.select(used), rng) for v in variables), strict=True)
     z = np.hstack(parts)
+    del parts
     size = min(rows_per_cluster, _UNLABELLED_CLUSTER) if ANY_CLASS in classes else rows_per_cluster
     by_group = [_clusters(z, rows, size, max_clusters, rng) for rows in groups]
     form = _Form(codings, z, [rows for clusters in by_group for rows in clusters], rng)
@@ -87,7 +88,7 @@ class _Form:
     """What all components have in common: the `noisy` moments of the site, the `columns`, and the `shared` residual.
 
     Arguments:
-        z: the coordinates of the rows, `[n, d]`.
+        z: the coordinates of the rows, `[n, d]`, which are overwritten.
         clusters: the positions of the rows of each cluster.
     """
 
@@ -99,8 +100,10 @@ class _Form:
         self._ends = np.cumsum([coding.variable.size for coding in codings])[:-1]
         residuals = residuals_in(z, clusters)
         rough = [one.rough_variances(part) for one, part in zip(codings, self._split(residuals), strict=True)]
-        z = z - outlying_parts(residuals, np.concatenate(rough))
-        residuals = residuals_in(z, clusters) * np.sqrt(len(z) / max(len(z) - len(clusters), 1))
+        z -= outlying_parts(residuals, np.concatenate(rough))
+        del residuals
+        residuals = residuals_in(z, clusters)
+        residuals *= np.sqrt(len(z) / max(len(z) - len(clusters), 1))
         is_correlated, independent = zip(*map(_correlated, codings, rough), strict=True)
         correlated = np.flatnonzero(np.concatenate(is_correlated))
         sizes = np.array([coding.variable.size for coding in codings])
@@ -163,7 +166,7 @@ def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Gene
 
     Clusters cost noise. Those of about the given size must explain some variance, and smaller ones must be distinct.
     """
-    centred = (z[rows] - z[rows].mean(axis=0)).astype(np.float32)
+    centred = (z[rows] - z[rows].mean(axis=0)).astype(np.float32, copy=False)
 
     def refined(clusters: list[Indices], count: int, fewest: float, allowed: float) -> list[Indices]:
         finer = partition(centred, np.ones(len(rows)), min(count, most), fewest, rng)

@@ -5,6 +5,7 @@ from typing import NamedTuple, final
 
 import numpy as np
 
+from .....topology._support.values.blocks import blocks_of
 from ...protocol import Array
 from ..columns import Indices
 from .noise import noisy_covariance, noisy_mean
@@ -28,6 +29,10 @@ _MOST_CLIPPED = 50
 """The number of rows that are pulled towards their cluster's mean, if that is at most a tenth of all."""
 
 
+_BLOCK = 256
+"""The number of rows that are rotated at once, which bounds the size of temporary arrays."""
+
+
 class Moments(NamedTuple):
     """The `mean`, `[d]`, and the `covariance` along the own axes, in the coordinates of `NoisyMoments`.
 
@@ -45,7 +50,7 @@ class NoisyMoments:
     """Measures private rows along their noisy principal axes. Each level is shrunk towards the level above.
 
     Arguments:
-        z: the coordinates of the rows, `[n, d]`.
+        z: the coordinates of the rows, `[n, d]`. They and `residuals` are overwritten.
         residuals: their differences from the mean of their cluster, scaled to estimate the covariance.
         rough: the rough variances of the residuals, `[d]`.
         correlated: the coordinates whose covariance is measured. The others are taken for independent.
@@ -75,7 +80,7 @@ class NoisyMoments:
         variances, axes = np.linalg.eigh(covariance)
         self._variances, self._axes = variances[::-1].clip(min=0), axes[:, ::-1]
         self._z, self._residuals = self._rotated(z), self._rotated(residuals)
-        self._pooled = (self._residuals**2).mean(axis=0)
+        self._pooled = (self._residuals**2).mean(axis=0, dtype=np.float64)
         mean = self._mean(np.arange(len(z)), np.zeros(z.shape[1]), _SITE_MEAN)
         self.site = Moments(mean, np.diag(self._variances[:_OWN_AXES]), float(self._pooled.sum()), 1.0)
 
@@ -104,7 +109,10 @@ class NoisyMoments:
         return z
 
     def _rotated(self, z: Array) -> Array:
-        return np.hstack([z[:, self._correlated] @ self._axes, z[:, self._others]])
+        """Overwrites rows with their coordinates along the axes, and returns them."""
+        for block in blocks_of(z, _BLOCK):
+            block[:] = np.hstack([block[:, self._correlated] @ self._axes, block[:, self._others]])
+        return z
 
     def _measured(self, rows: Indices, above: Moments, exposure: float) -> Moments:
         mean = self._mean(rows, above.mean, exposure)
@@ -124,14 +132,15 @@ class NoisyMoments:
 
 def residuals_in(z: Array, clusters: Sequence[Indices]) -> Array:
     """Returns the difference of each row from the mean of its cluster, `[n, d]`."""
-    residuals = np.empty_like(z)
+    residuals = z.copy()
     for rows in clusters:
-        residuals[rows] = z[rows] - z[rows].mean(axis=0)
+        mean = z[rows].mean(axis=0)
+        residuals[rows] -= mean
     return residuals
 
 
 def outlying_parts(residuals: Array, rough: Array) -> Array:
     """Returns the parts of the longest residuals that exceed the others. Noise for typical rows would not hide them."""
-    norms = np.sqrt(residuals**2 @ rough.clip(min=1e-12) ** -0.5)
+    norms = np.sqrt(residuals**2 @ (rough.clip(min=1e-12) ** -0.5).astype(residuals.dtype))
     bound = max(np.sort(norms)[-1 - min(len(norms) // 10, _MOST_CLIPPED)], 1e-12)
     return np.asarray(residuals * (1 - bound / np.maximum(norms, bound))[:, None])

@@ -63,12 +63,12 @@ def noisy_covariance(residuals: Array, prior: Array, exposure: float, rng: np.ra
     rows, k = residuals.shape
     # Partial whitening gives the smallest squared error for an exposure.
     stretch = prior.diagonal().clip(min=_TINY) ** 0.25
-    whitened = residuals / stretch
-    measured = whitened.T @ whitened / rows
+    whitened = residuals / stretch.astype(residuals.dtype)
+    measured = (whitened.T @ whitened).astype(np.float64) / rows
     prior = prior / np.outer(stretch, stretch)
     prior *= measured.trace() / max(prior.trace(), _TINY)
     differences, directions = np.linalg.eigh(measured - prior)
-    variances = ((whitened @ directions) ** 2).mean(axis=0)
+    variances = ((whitened @ directions.astype(whitened.dtype)) ** 2).mean(axis=0, dtype=np.float64)
     products = np.outer(variances, variances)
 
     def exposed(level: float) -> float:

@@ -211,3 +211,11 @@ def test_rare_categories_beside_an_array_are_not_generated():
     assert set(fitted(rows((55,)), label="c").generate(500, np.random.default_rng(0))["note"]) == {55}
     with pytest.raises(SpaceError, match="'note'"):
         fitted(rows(()), label="c")
+
+
+def test_many_pixels_give_the_same_mixture_in_single_precision(monkeypatch):
+    rows = rows_of((255 * gaussian_filter(np.random.default_rng(0).random((300, 8, 8)), (0, 1, 1))).round() / 255)
+    double = fitted(rows).generate(500, np.random.default_rng(0))["x"]
+    monkeypatch.setattr("nashgossip.agents.models.mixture.protected.coding._MOST_DOUBLES", 0)
+    single = fitted(rows).generate(500, np.random.default_rng(0))["x"]
+    assert np.abs(single - double).max() <= 1.001 / 255  # A value may be rounded to the next grey level.

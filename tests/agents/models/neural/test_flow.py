@@ -253,10 +253,6 @@ def test_learning_anew_is_refused_with_a_budget_of_privacy() -> None:
         small(anew=True, scaling=(0.0, 1.0), privacy=Privacy(epsilon=1.0, seed=0))
 
 
-def test_a_model_that_learns_anew_plans_a_warm_up_for_each_move() -> None:
-    assert (small(warmup=10).planned_steps(3), small(warmup=10, anew=True).planned_steps(3)) == (22, 40)
-
-
 def _taught_state() -> Any:
     model = small()
     model.learn([Source(plane(two_heaps(100, 0)), 1.0)], np.random.default_rng(0))

@@ -19,7 +19,7 @@ from .declaration import Figures, fills
 from .played import Played
 
 PLAYER_NUMBERS: dict[str, Column[PlayerOutcome]] = {c.name: c for c in PLAYER_COLUMNS if c.kind in (Number, Count)} | {
-    c.name: replace(c, kind=Number, read=lambda p: p.regret_estimate and p.regret_estimate.gain)
+    c.name: replace(c, kind=Number, source="regret_estimate.gain")
     for c in PLAYER_COLUMNS
     if c.name == "regret_estimate"
 }

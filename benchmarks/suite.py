@@ -15,10 +15,12 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from nashgossip.runners.bench.results import read_results
-from nashgossip.runners.bench.suite import Suite, load_suite
+from nashgossip.runners.bench.results import read_results, rows_of
+from nashgossip.runners.bench.suite import BenchmarkError, Suite, load_suite
 from nashgossip.runners.bench.summary import summary_table
-from nashgossip.runners.bench.tuning import TUNINGS, Tuning, recorded_tuning, tune
+from nashgossip.runners.bench.task import load_task
+from nashgossip.runners.bench.tuning import TUNINGS, Candidate, Choice, Tuning, recorded_tuning
+from nashgossip.runners.studies.run import study
 
 ROOT = Path(__file__).parents[1]
 LIBRARY = ROOT / "runners" / "bench" / "library"
@@ -56,6 +58,28 @@ def with_recorded_table(page: str) -> str:
     if count != 1:
         raise ValueError(f"the page has {count} tables that begin with {head!r}, expected one")
     return page
+
+
+def tune(suite: Suite, name: str, out: Path, jobs: int) -> dict[str, Choice]:
+    """Plays the candidates of a task on its validation rows, for each method that has several.
+
+    Raises:
+        BenchmarkError: a candidate has no result, so its method would be tuned less than the others.
+    """
+    task = load_task(suite, name, validation=True)
+    tuned = {method: candidates for method, candidates in task.task.candidates.items() if len(candidates) > 1}
+    played = {f"{method} - {one}": suite.settings(name, method, one) for method in tuned for one in tuned[method]}
+    qualities = {}
+    for label, row in rows_of(task, played, study(task.study(played), out=out, jobs=jobs)).items():
+        if row.quality is None:
+            raise BenchmarkError(f"the candidate {label!r} of {name} has no result ({row.reason}); replace it")
+        qualities[label] = row.quality
+    choices = {}
+    for method, candidates in tuned.items():
+        scores = {one: qualities[f"{method} - {one}"] for one in candidates}
+        scored = {one: Candidate(settings=settings, quality=scores[one]) for one, settings in candidates.items()}
+        choices[method] = Choice(chosen=max(scores, key=scores.__getitem__), candidates=scored)
+    return choices
 
 
 def _tune(suite: Suite, tasks: Sequence[str], out: Path, jobs: int) -> None:

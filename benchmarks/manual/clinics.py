@@ -17,7 +17,7 @@ import numpy as np
 import pandas as pd
 from PIL import Image
 
-from nashgossip.runners.reports.plots.sources import draw_sources
+from nashgossip.runners.reports.plots.matrices import draw_sources
 
 ROOT = Path(__file__).resolve().parents[2]
 ROWS = 150

@@ -6,7 +6,6 @@ from collections.abc import Collection, Hashable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from ...topology._support.ignored import warn_caller
 from ...topology._support.phrases import abridged as abridged
 from ..errors import DatasetError as DatasetError
 
@@ -51,18 +50,6 @@ class EmptyLabel(DatasetCorrupt):
         return EmptyLabel(
             f"the label {label!r} is empty in all rows of {place}; fill it in, or remove it from the file"
         )
-
-
-class DatasetWarning(UserWarning):
-    """Data was read, but perhaps not as the user intends. The message names the remedy.
-
-    It differs from `DatasetCorrupt`: the data may be meant as it was read.
-    """
-
-
-def warn_misread(message: str) -> None:
-    """Issues a `DatasetWarning`, attributed to the nearest caller outside this package."""
-    warn_caller(message, DatasetWarning)
 
 
 def require_option(name: str, value: object, valid: bool, expected: str) -> None:

@@ -13,12 +13,11 @@ from ..engines.clocks import Clock
 from ..evaluation.player_outcome import titles_in
 from ..plain_values import flat
 from ..scoring.player_scores import PlayerScore, final_scores, measured_scores
-from .amounts import number
 from .content import Answer
 from .facts import Figures, convergence_texts, cost_text, honesty_sentence, privacy_sentence, unpaid_sentence
 from .scores.comparisons import MetricComparison, all_comparisons
 from .scores.coverage import missing_sentence
-from .wording import outcome_label
+from .wording import number, outcome_label
 
 Players = Sequence[Mapping[str, Any]]
 """The rows of `players.json`."""

@@ -12,7 +12,7 @@ from rich.filesize import decimal
 from ...topology._support.phrases import Detail
 from ...topology.graph import first_names, names_of
 from ..engines.clocks import Clock
-from .amounts import shrinkage
+from .wording import shrinkage
 
 Figures = Mapping[str, Any]
 

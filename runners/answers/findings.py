@@ -19,7 +19,7 @@ from ..convergence.diagnosis.outcomes import DiagnosisData
 from ..convergence.diagnosis.small_players import MORE_ROWS
 from ..convergence.mmd.source_shares import SourceShares
 from ..evaluation.worded_diagnosis import Comparison, Signature
-from .amounts import shrinkage
+from .wording import shrinkage
 
 
 def diagnosis_texts(data: DiagnosisData) -> dict[str, Any]:

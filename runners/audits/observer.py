@@ -22,8 +22,7 @@ from ..experiments.experiment import Experiment
 from .auc import FEWEST_ROWS, RowScores, strongest_attack
 from .gaps import Groups, MaskedRows
 from .groups import few_of_each_group
-from .membership.attacks import MOST_SENT, membership_scores
-from .membership.single_messages import closest_message
+from .membership.attacks import MOST_SENT, closest_message, membership_scores
 from .row_encoder import Matrix, RowEncoder, thinned_rows
 from .victims import Victim, common_space, earliest_messages, label_in, message_graph, row_count, victims_of
 

@@ -8,12 +8,13 @@ import numpy as np
 from ...agents.models.describing.description import describe_player
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, FleetGame, Game, Space
+from ...games.metadata.texts import decode_texts
 from ..engines.published import PublishedBatch, read_published
 from ..experiments.conditions import first_message_obstacle
 from ..experiments.experiment import Experiment
+from ..scoring.variety import PrivateTexts, text_arrays
 from ..storage.paths import RunPath
 from .auc import FEWEST_ROWS, AucTest, RowScores, auc_test, strongest_attack
-from .copied_passages import copying_sentence
 from .findings import LEVEL
 from .gaps import MaskedRows
 from .groups import few_of_each_group, numbered
@@ -28,6 +29,10 @@ _MOST_VALUES = 8_000_000
 _MOST_PLAYERS = 20
 _MOST_REAL_ROWS = 2_000
 """The limits on the attacked players, and on each one's real rows."""
+
+
+_CLEAR_EXCESS = 0.05
+"""The difference between the shares of messages and of held-out texts from which copying is called a leak."""
 
 
 def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) -> dict[str, Any] | None:
@@ -148,3 +153,35 @@ def _sentence(auc: float, found: float | None, target: str, *, is_leak: bool) ->
         return f"A {attack} found no significant leak ({figures}), but {limit}."
     leak = f"a {seriousness(auc)} leak of private rows ({figures})"
     return f"A {attack} found {leak}. Other attacks may find more; set epsilon to bound it."
+
+
+def copying_sentence(victims: Sequence[Victim], messages: Mapping[Hashable, Sequence[Batch]]) -> str:
+    """Compares each victim's first message, and its held-out texts, with all their training texts.
+
+    The result is empty if there are no texts, or none has six words.
+    """
+    private = PrivateTexts(text_arrays([rows for victim in victims for rows in victim.members]))
+    sent = [messages[victim.player][0] for victim in victims]
+    held_out = [rows for victim in victims for rows in victim.others]
+    copied, usual = (
+        private.copied([text for rows in text_arrays(side) for text in decode_texts(rows)]) for side in (sent, held_out)
+    )
+    if copied is None or usual is None:
+        return ""
+    return (
+        f"Of the six-word passages in the first messages, {100 * copied:.1f} % occur in the private texts, against "
+        f"{100 * usual:.1f} % of those in held-out texts. Shorter passages, such as names, are copied more often. "
+    ) + _verdict(copied, usual)
+
+
+def _verdict(copied: float, usual: float) -> str:
+    """Interprets the shares of the passages in messages and in held-out texts that occur in the private texts."""
+    if usual > 0.5:
+        return (
+            "The comparison shows little, because the held-out texts nearly duplicate the private ones; the messages "
+            "may contain whole private texts. "
+        )
+    if copied - usual < _CLEAR_EXCESS:
+        return ""
+    # The argument is the AUC with which a match distinguishes generated passages from held-out ones.
+    return f"This copying is a {seriousness((1 + copied - usual) / 2)} leak of private texts. "

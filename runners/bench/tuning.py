@@ -1,15 +1,11 @@
-"""The choice of each built-in method's settings among its candidates, on validation rows."""
+"""The recorded choice of each built-in method's settings. `benchmarks/suite.py` makes it on validation rows."""
 
 from importlib import resources
-from pathlib import Path
 
 from pydantic import TypeAdapter
 
 from ..experiments.sections.section import Section
-from ..studies.run import study
-from .results import rows_of
-from .suite import BenchmarkError, Settings, Suite
-from .task import load_task
+from .suite import Settings, Suite
 
 
 class Candidate(Section):
@@ -36,28 +32,6 @@ class Tuning(Section):
 
 TUNINGS = TypeAdapter(dict[str, Tuning])
 """The format of `library/tuning.json`, which has an entry for each tuned task."""
-
-
-def tune(suite: Suite, name: str, out: Path, jobs: int) -> dict[str, Choice]:
-    """Plays the candidates of a task on its validation rows, for each method that has several.
-
-    Raises:
-        BenchmarkError: a candidate has no result, so its method would be tuned less than the others.
-    """
-    task = load_task(suite, name, validation=True)
-    tuned = {method: candidates for method, candidates in task.task.candidates.items() if len(candidates) > 1}
-    played = {f"{method} - {one}": suite.settings(name, method, one) for method in tuned for one in tuned[method]}
-    qualities = {}
-    for label, row in rows_of(task, played, study(task.study(played), out=out, jobs=jobs)).items():
-        if row.quality is None:
-            raise BenchmarkError(f"the candidate {label!r} of {name} has no result ({row.reason}); replace it")
-        qualities[label] = row.quality
-    choices = {}
-    for method, candidates in tuned.items():
-        scores = {one: qualities[f"{method} - {one}"] for one in candidates}
-        scored = {one: Candidate(settings=settings, quality=scores[one]) for one, settings in candidates.items()}
-        choices[method] = Choice(chosen=max(scores, key=scores.__getitem__), candidates=scored)
-    return choices
 
 
 def recorded_tuning() -> dict[str, Tuning]:

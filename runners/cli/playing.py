@@ -39,9 +39,8 @@ from ..storage.credentials import without_credentials
 from ..storage.growing_table import RecordsError
 from ..storage.paths import StorageError
 from .options import overrides
-from .output.answer import short_summary
 from .output.players import player_table
-from .output.summary import run_summary
+from .output.summary import run_summary, short_summary
 from .terminal import INTERRUPTED, Terminal
 
 

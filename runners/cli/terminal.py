@@ -40,11 +40,10 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
 
     def show(message: Any, category: type[Warning], *where: Any, **more: Any) -> None:
         from ...games.checks.rounding_warning import RoundingWarning
-        from ...games.data.errors import DatasetWarning
         from ...games.privacy import PrivacyWarning
         from ..storage.credentials import without_credentials
 
-        if not issubclass(category, IgnoredSettingWarning | RoundingWarning | PrivacyWarning | DatasetWarning):
+        if not issubclass(category, IgnoredSettingWarning | RoundingWarning | PrivacyWarning):
             show_other(message, category, *where, **more)
         elif str(message) not in shown:
             shown.add(str(message))

@@ -37,8 +37,7 @@ from ..forecasts.result import Forecast
 from ..storage.paths import run_path
 from .message_advice import advice_parts, advise_message_size, require_players
 from .output.forecast import forecast_parts
-from .output.prediction import prediction_parts
-from .output.variables import variable_parts
+from .output.prediction import prediction_parts, variable_parts
 from .terminal import Terminal
 
 _NO_TRACKERS = "observe={}"

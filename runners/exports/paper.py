@@ -9,8 +9,7 @@ from ..answers.pictures import Picture
 from ..engines.clocks import Axis
 from ..experiments.files.overwriting import replacing_own
 from ..reports.figures import save_figure
-from ..reports.plots.consensus import draw_consensus
-from ..reports.plots.curves import draw_convergence, draw_measurements
+from ..reports.plots.curves import draw_consensus, draw_convergence, draw_measurements
 from ..reports.plots.matrices import draw_influence, draw_resemblance
 from ..reports.plots.mixtures import draw_mixtures
 from ..reports.plots.weights import draw_weights

@@ -10,7 +10,7 @@ import numpy as np
 
 from ...games.families.base import Array
 from ...topology._support.values.mappings import by_key
-from ..answers.amounts import amount_text
+from ..answers.wording import amount_text
 from ..convergence.forecast.expected_run import ExpectedRun
 from ..engines.clocks import Clock, mixed_clocks_note, shared_axis
 from ..plain_values import finite

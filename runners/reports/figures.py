@@ -6,8 +6,7 @@ from ..answers.pictures import Picture
 from ..evaluation.outcome import Outcome
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath
-from .plots.consensus import draw_consensus
-from .plots.curves import draw_convergence, draw_measurements
+from .plots.curves import draw_consensus, draw_convergence, draw_measurements
 from .plots.samples import draw_samples
 
 

@@ -24,14 +24,13 @@ from ...topology._support.phrases import counted
 from ...topology._support.plugins import split_reference
 from ...topology._support.values.mappings import without
 from ...topology.graph import names_of
-from ..answers.amounts import amount_text
 from ..answers.colours import COLOURS
 from ..answers.columns import PLAYER_COLUMNS
 from ..answers.content import GAIN_NOTE, score_columns
 from ..answers.facts import seeks_equilibrium
 from ..answers.findings import sentence_of
 from ..answers.scores.coverage import GENERATORS_TOO
-from ..answers.wording import NAT_IN_BITS, REGRET_NOTE, outcome_label, unit_notes
+from ..answers.wording import NAT_IN_BITS, REGRET_NOTE, amount_text, outcome_label, unit_notes
 from ..convergence.reference.long_run import LONG_RUN_NOTES
 from ..engines.clocks import Axis
 from ..experiments.experiment import UNNAMED
@@ -54,12 +53,9 @@ from .answer.chart import score_charts
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
-from .plots.consensus import draw_consensus
-from .plots.curves import draw_measurements, draw_pooled_distance
-from .plots.losses import draw_training_losses
-from .plots.matrices import draw_influence, draw_resemblance
+from .plots.curves import draw_consensus, draw_measurements, draw_pooled_distance, draw_training_losses
+from .plots.matrices import draw_influence, draw_resemblance, draw_sources
 from .plots.mixtures import draw_mixtures
-from .plots.sources import draw_sources
 from .plots.weights import draw_weights
 
 _PERSONAL = (
@@ -397,7 +393,7 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool, bool]]
         "How far the players' parameters are from their mean.": draw_consensus(view, axis),
         "Predicted and measured class shares of the generated rows.": draw_mixtures(view),
         "The aggregation weights that the weighting rule chose.": weights,
-        f"Influence: {influence and influence.shows}.": influence,
+        "Influence: the share of each player's data (column) in each player's model (row) at equilibrium.": influence,
     }
     return [
         (caption, png_url(figure.encoded(dpi=120)), figure.get_figwidth() > _WIDE, caption in mixing)

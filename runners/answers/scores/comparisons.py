@@ -12,7 +12,7 @@ from ....topology._support.values.mappings import without
 from ...scoring.constant_answer import has_rare_class, is_close
 from ...scoring.gain_summary import rows_by_importance
 from ...scoring.player_scores import PlayerScore, Training
-from ..amounts import amount_text
+from ..wording import amount_text
 
 
 class Display(NamedTuple):

@@ -4,6 +4,7 @@ No attack knows which candidates are members, and all get them in random order. 
 are therefore exchangeable if the sent rows do not depend on the members, which makes the tests in `auc` valid.
 """
 
+from collections.abc import Sequence
 from functools import partial
 from math import ceil
 
@@ -12,7 +13,7 @@ from numpy.typing import NDArray
 
 from ....agents.models.sampling import classes_of
 from ....games import Batch
-from ..auc import RowScores
+from ..auc import FEWEST_ROWS, RowScores
 from ..gaps import MaskedRows
 from ..groups import by_membership
 from ..row_encoder import MOST_ROWS, Matrix, RowEncoder, distances, encoded_width, evenly_spaced_rows, thinned_rows
@@ -34,6 +35,13 @@ _PSEUDO_COUNT = 0.1
 
 _COMBINED = ("nearest", "exact-values", "least-squares", "second-moments")
 """The attacks whose scores `combined` adds. The others repeat the evidence of the mean."""
+
+
+_RANK = 20
+"""The largest number of principal components of one class in a message."""
+
+_MOST_COMPONENT_ROWS = 200
+"""The largest number of rows from which these components are computed."""
 
 
 def attack_player(
@@ -100,3 +108,35 @@ def exact_values(candidates: Matrix, sent: Matrix, present: NDArray[np.bool_]) -
         expected = matches * counts.sum() / len(sent)
         scores[known] += np.log((expected + _PSEUDO_COUNT) / (counts + _PSEUDO_COUNT))[places]
     return scores
+
+
+def closest_message(encoder: RowEncoder, rows: Batch, messages: Sequence[Batch], label: str | None) -> Matrix:
+    """Scores each row by how much better one message explains it than the others do, `[n]`.
+
+    A message explains a row that lies near the principal subspace of its rows of that class. A forwarded generator
+    makes up much of one message but little of all messages together, so attacks on the pooled rows miss its leak.
+    """
+    score = np.zeros(len(rows))
+    classes = classes_of(rows, label)
+    for c in np.unique(classes):
+        points = encoder.encode(rows.select(classes == c))
+        samples = (one.select(np.flatnonzero(classes_of(one, label) == c)[:_MOST_COMPONENT_ROWS]) for one in messages)
+        fits = [_closeness(points, encoder.encode(sample)) for sample in samples if len(sample) >= FEWEST_ROWS]
+        if fits:
+            excess = np.stack(fits)
+            excess -= np.median(excess, axis=1, keepdims=True)  # Some messages explain all rows well.
+            excess -= np.median(excess, axis=0)  # Some rows are typical of all messages.
+            score[classes == c] = (excess / (excess.std(axis=1, keepdims=True) + 1e-6)).max(axis=0)
+    return np.asarray(score.round(6))  # Rounding keeps equal rows tied.
+
+
+def _closeness(points: Matrix, sample: Matrix) -> Matrix:
+    """Returns the negative log of each point's squared distance from the principal subspace of a sample."""
+    mean = sample.mean(axis=0)
+    centred = sample - mean
+    rank = min(_RANK, min(sample.shape) // 2)
+    _, combinations = np.linalg.eigh(centred @ centred.T)
+    axes, _ = np.linalg.qr(centred.T @ combinations[:, len(sample) - rank :])
+    offsets = points - mean
+    residuals = np.einsum("nd,nd->n", offsets, offsets) - np.square(offsets @ axes).sum(axis=1)
+    return np.asarray(-np.log(residuals.clip(1e-3)))

@@ -29,7 +29,7 @@ def conclude(
     from ...runs.directory import RunDirectoryError
     from ...runs.run import Run
     from ...runs.writer import RunWriter
-    from ..output.answer import short_summary
+    from ..output.summary import short_summary
     from ..playing import conclude_run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from ...answers.amounts import number
+from ...answers.wording import number
 from ...forecasts.result import Forecast
 from .cells import bare_table, one_line
 

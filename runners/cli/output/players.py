@@ -10,10 +10,9 @@ from rich.table import Table
 from ....agents.metrics.declaration import filled_in
 from ....agents.metrics.gains import Gain
 from ....agents.metrics.measures import own_metrics
-from ...answers.amounts import amount_text, number
 from ...answers.columns import MOST_PLAYERS, player_columns
 from ...answers.facts import reference_name
-from ...answers.wording import unit_notes
+from ...answers.wording import amount_text, number, unit_notes
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import PlayerOutcome
 from .cells import MOST_LISTED, one_line

@@ -1,20 +1,27 @@
 """The terminal tables of the predictions for a graph."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from typing import Any, TypeVar
 
 import numpy as np
 from rich.table import Table
+from rich.text import Text
 
 from ....games.game import title_of
 from ....games.phases import Change
 from ....topology import UnanchoredError, effective_sources, influence, self_weights
 from ....topology._support.phrases import counted
-from ....topology.graph import first_names
-from ...answers.amounts import number, shrinkage
+from ....topology._support.values.mappings import by_key
+from ....topology.graph import first_names, names_of
+from ...answers.label_flow import LabelFlow, edge_names
+from ...answers.wording import number, shrinkage
 from .cells import MOST_LISTED, bare_table, one_line
 
+_MOST_NAMED = 8
 _SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
+
+
+Key = TypeVar("Key", bound=Hashable)
 
 
 def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
@@ -42,7 +49,7 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
         yield from _collapse_lines(figures["collapse"])
     elif figures.get("unreached"):
         yield ""
-        yield f"collapse: no real data ever reaches {_listed(figures['unreached'])} (gossip.echo is 1)"
+        yield f"collapse: no real data ever reaches {names_of(figures['unreached'], _MOST_NAMED)} (gossip.echo is 1)"
     yield ""
     yield _prediction_table(figures["predicted"])
     if "long_run" in figures:
@@ -58,17 +65,13 @@ def _collapse_lines(collapse: Mapping[str, Any]) -> Iterator[str]:
     lone, drifting = collapse["orphans"][0], collapse["drifting"]
     more = len(collapse["orphans"]) - 1
     others = f" (nor {more} more such {'group' if more == 1 else 'groups'})" if more else ""
-    yield f"collapse: no real data ever reaches {_listed(lone)}{others}"
-    yield f"{_listed(drifting)} {'drifts' if len(drifting) == 1 else 'drift'} away from the equilibrium"
+    yield f"collapse: no real data ever reaches {names_of(lone, _MOST_NAMED)}{others}"
+    yield f"{names_of(drifting, _MOST_NAMED)} {'drifts' if len(drifting) == 1 else 'drift'} away from the equilibrium"
     if collapse["uniform"]:
         effect = "will generate rows that are all alike, or noise if their models blur"
-        yield f"with independent sampling, {_listed(collapse['uniform'])} {effect}"
+        yield f"with independent sampling, {names_of(collapse['uniform'], _MOST_NAMED)} {effect}"
     edge = "" if collapse["edge"] is None else f"; so would an edge from {collapse['edge'][0]}"
     yield f"real data for {collapse['helper']} would save {collapse['saved']} of {len(drifting)}{edge}"
-
-
-def _listed(players: Sequence[str]) -> str:
-    return f"{'player' if len(players) == 1 else 'players'} {first_names(players, 8)}"
 
 
 def _changes_table(changes: Sequence[Change]) -> Table:
@@ -117,3 +120,22 @@ def _prediction_table(predicted: Mapping[str, Any]) -> Table:
             speed += f" ({shrinkage(start)} from this start)"
         table.add_row(own or _SCHEDULES.get(name, name), speed, number(floor) + (f" ± {error:.1g}" if error else ""))
     return table
+
+
+def variable_parts(flow: LabelFlow) -> Iterator[Table | str]:
+    """Yields two tables, which group the players by their private variables and the edges by what they carry."""
+    players = {names: list(map(flow.title, group)) for names, group in _grouped(flow.own).items()}
+    edges = {names: edge_names(group) for names, group in _grouped(flow.edges).items()}
+    for heads, groups in ((("private rows hold", "players"), players), (("messages can carry", "edges"), edges)):
+        table = bare_table(*heads)
+        table.columns[1].justify = "left"
+        for names, members in list(groups.items())[:MOST_LISTED]:
+            cells = (first_names(names, _MOST_NAMED) if names else "nothing", first_names(members, _MOST_NAMED))
+            table.add_row(*(Text(one_line(cell, 200)) for cell in cells))
+        yield from ("", table)
+        if len(groups) > MOST_LISTED:
+            yield f"{len(groups) - MOST_LISTED} more sets of variables; --json lists them all"
+
+
+def _grouped(variables: Mapping[Key, tuple[str, ...]]) -> dict[tuple[str, ...], list[Key]]:
+    return by_key((tuple(sorted(names)), key) for key, names in variables.items())

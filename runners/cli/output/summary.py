@@ -1,4 +1,6 @@
-"""The detailed summary of a run in the terminal."""
+"""The answer of a run in the terminal, in brief and in detail."""
+
+from collections.abc import Mapping, Sequence
 
 from rich.console import Group
 from rich.table import Table
@@ -9,10 +11,10 @@ from ....games.theory.covariance import MOST_SOLVED
 from ....topology._support.phrases import error_text
 from ...answers.content import GAIN_NOTE, Answer, score_columns
 from ...answers.ending import quotes_reason
+from ...answers.in_python import as_text
 from ...evaluation.outcome import Outcome
 from ...runs.progress import harmless
-from .answer import metric_table
-from .cells import one_line
+from .cells import bare_table, one_line
 
 
 def run_summary(outcome: Outcome, answer: Answer) -> Group:
@@ -80,3 +82,22 @@ def _expected_regret(outcome: Outcome) -> float | None:
     except NoClosedFormError:
         return None
     return None if regrets is None else float(regrets.mean())
+
+
+def short_summary(answer: Answer) -> Text:
+    """Returns the text of `print(run)`, with the opening sentence and the titles in bold, and warnings in yellow."""
+    text = Text(harmless(as_text(answer.lead, answer.brief_lines)))
+    text.highlight_regex(r"\A.*|\n[^:]*", "bold")
+    text.highlight_regex(r"\n(leak|caveat|warning).*", "yellow")
+    return text
+
+
+def metric_table(columns: Mapping[str, Sequence[str]]) -> Table:
+    """Returns a table of scores or of gains, given its cells by heading."""
+    table = bare_table(*columns)
+    table.columns[1].justify = "left"
+    if columns.keys() & {"no budget", "pooled", "constant", "alone with noise"}:  # These columns need the room.
+        table.padding = (0, 1, 0, 0)
+    for cells in zip(*columns.values(), strict=True):
+        table.add_row(*(Text(one_line(cell)) for cell in cells))
+    return table

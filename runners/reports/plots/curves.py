@@ -1,4 +1,4 @@
-"""The error, the regret and the players' metrics over time."""
+"""The plots of a run over time: its distances, its regret, and the metrics and losses of its players."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -7,14 +7,27 @@ from typing import Any
 
 import numpy as np
 from matplotlib.axes import Axes
+from numpy.typing import NDArray
 
 from ....agents.metrics.measures import MEASURES, own_metrics
 from ....agents.metrics.results import RegretEstimate
 from ....games.game import titles_of
-from ...answers.pictures import Curves, Panels, Picture, curve_style, draw_curves, draw_pooled, new_picture, plain_texts
+from ...answers.pictures import (
+    Curves,
+    Panels,
+    Picture,
+    curve_style,
+    draw_curves,
+    draw_pooled,
+    new_picture,
+    plain_texts,
+    round_ticks,
+)
 from ...convergence.measurement import Measurement
+from ...convergence.trace import aggregates_of
 from ...engines.clocks import Axis
 from ...evaluation.outcome import Outcome
+from ...evaluation.player_outcome import titles_in
 from ...runs.axes import timeline_of
 from ...runs.run import Run, as_run
 from ...scoring.honest_scores import honest_measurements
@@ -29,6 +42,14 @@ Metrics are plotted over time only for runs with more measurements than this.
 
 _MOST_LINES = 10
 """The largest number of players for which a plot shows a separate curve for each player."""
+
+
+_MOST_LOSS_LINES = 12
+"""The largest number of players that get a line style and an entry in the legend."""
+
+
+_MOST_MARKED = 30
+"""The largest number of points that get markers."""
 
 
 def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
@@ -164,3 +185,63 @@ def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> 
     count = max(len(values) for values in by_time.values())
     panel.plot(times, [np.mean(by_time[time]) for time in times], marker=".", label=f"mean of {count:,} players")
     panel.fill_between(times, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")
+
+
+@plain_texts
+def draw_training_losses(run: Run) -> Picture | None:
+    """Draws each player's training loss by gradient step, or returns None if no player has recorded one."""
+    players = [row for row in run.players or () if row.get("training_loss")]
+    if not players:
+        return None
+    titles = titles_in(players)
+    figure, (panel,) = new_picture(6.0, 3.6)
+    for k, row in enumerate(players):
+        steps, losses = zip(*row["training_loss"], strict=True)
+        if len(players) > _MOST_LOSS_LINES:
+            panel.plot(steps, losses, color="C0", linewidth=0.6, alpha=0.4)
+        else:
+            panel.plot(steps, losses, label=f"player {titles[row['player']]}", **curve_style(k, len(steps)))
+    panel.set(xlabel="gradient steps", ylabel="mean loss of the minibatches", title="training loss")
+    if len(players) <= _MOST_LOSS_LINES:
+        shared_legend(figure, loc="outside right upper")
+    return figure
+
+
+@plain_texts
+def draw_consensus(run: Outcome | Run, axis: Axis | None = None) -> Picture | None:
+    """Draws the consensus distance on a logarithmic axis, with its predicted slope if there is one.
+
+    The result is None unless the distance was positive at two or more records.
+    """
+    times, distances = _recorded(run)
+    shown = np.isfinite(distances) & (distances > 0)
+    exact = times[distances == 0]
+    times, distances = times[shown], distances[shown]
+    if len(times) < 2:
+        return None
+    figures = (run.consensus if isinstance(run, Outcome) else (run.summary or {}).get("consensus")) or {}
+    timeline = timeline_of(run, axis)
+    figure, (panel,) = new_picture(5.0, 3.6)
+    panel.plot(timeline.at(times), distances, marker="." if len(times) <= _MOST_MARKED else "", label="measured")
+    if factor := figures.get("predicted_factor"):
+        line = distances[0] * factor ** (2 * (times - times[0]))
+        within = line >= distances.min()
+        kind = "bound on the expectation" if figures["is_bound"] else "predicted slope"
+        label = f"{kind}:\nfactor {factor:.4f}² per {run.clock.step}"
+        panel.plot(timeline.at(times[within]), line[within], color="black", linestyle="--", linewidth=1, label=label)
+        panel.legend(fontsize=8)
+    panel.set(xlabel=timeline.label, ylabel="mean squared distance to the mean model", yscale="log")
+    panel.set_title("consensus distance")
+    if len(exact) and exact[-1] > times[-1]:  # A logarithmic axis cannot show 0.
+        panel.set_title("consensus distance, which is 0 after the last point")
+    round_ticks(panel.yaxis)
+    return figure
+
+
+def _recorded(run: Outcome | Run) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+    """Returns the time and the distance of each record. An unknown distance is NaN."""
+    if isinstance(run, Run):
+        return run.times, run.column("consensus_distance")
+    records = [*aggregates_of(run.trace), run.last]  # A thinned trace may lack the last record.
+    by_time = {record.time: record.consensus_distance for record in records}
+    return np.array(list(by_time), np.float64), np.array(list(by_time.values()), np.float64)

@@ -6,7 +6,7 @@ import numpy as np
 import pyarrow as pa
 
 from ....topology._support.values.mappings import by_key
-from ...answers.amounts import amount_text
+from ...answers.wording import amount_text
 from ...convergence.forecast.expected_run import QUARTER, value_at_target
 from ...engines.clocks import shared_axis
 from ..columns.clock_columns import clocks_of

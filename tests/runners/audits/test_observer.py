@@ -6,7 +6,7 @@ import pytest
 from nashgossip.agents import Message
 from nashgossip.games import Space, Variable
 from nashgossip.runners import build_game, study
-from nashgossip.runners.audits.membership.single_messages import closest_message
+from nashgossip.runners.audits.membership.attacks import closest_message
 from nashgossip.runners.audits.observer import _distinct_rows, auc_by_hops
 from nashgossip.runners.audits.row_encoder import RowEncoder
 from nashgossip.runners.engines.published import PublishedBatch, PublishedBatches

@@ -1,7 +1,9 @@
 """Tuning, budgets and paired differences, on small copies of the tasks."""
 
 import copy
+import runpy
 import sys
+from pathlib import Path
 
 import numpy as np
 import pytest
@@ -13,7 +15,8 @@ from nashgossip.runners.bench.method_file import Entry
 from nashgossip.runners.bench.run import run_benchmark
 from nashgossip.runners.bench.suite import BenchmarkError, load_suite
 from nashgossip.runners.bench.task import load_task
-from nashgossip.runners.bench.tuning import tune
+
+tune = runpy.run_path(str(Path(__file__).parents[3] / "benchmarks" / "suite.py"))["tune"]
 
 SUITE = load_suite()
 FEDAVG = {"baseline": {"FedAvg, once": {"play.exchange": "fedavg"}}}

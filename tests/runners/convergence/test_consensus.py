@@ -23,7 +23,7 @@ from nashgossip.runners import (
 )
 from nashgossip.runners.convergence.consensus_distance import consensus_distance
 from nashgossip.runners.reports.answer.building import answer_of_run
-from nashgossip.runners.reports.plots.consensus import draw_consensus
+from nashgossip.runners.reports.plots.curves import draw_consensus
 from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.topology import attach_alpha, membership, mixing_matrix
 

@@ -12,10 +12,9 @@ from nashgossip.runners import Study, build_game, load_experiment, play, run_exp
 from nashgossip.runners.answers.colours import COLOURS
 from nashgossip.runners.answers.content import Answer
 from nashgossip.runners.answers.scores.comparisons import all_comparisons
-from nashgossip.runners.cli.output.answer import short_summary
 from nashgossip.runners.cli.output.players import player_table
 from nashgossip.runners.cli.output.study import study_table
-from nashgossip.runners.cli.output.summary import run_summary
+from nashgossip.runners.cli.output.summary import run_summary, short_summary
 from nashgossip.runners.scoring.player_scores import PlayerScore
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study

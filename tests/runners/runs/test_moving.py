@@ -11,7 +11,6 @@ import yaml
 from typer.testing import CliRunner
 
 from nashgossip.games.data import DatasetNotFound
-from nashgossip.games.data.errors import DatasetWarning
 from nashgossip.runners import load_experiment, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.building import build_game
@@ -122,8 +121,7 @@ def test_earlier_run_finds_its_inputs_beside_the_folder_runs(project, run):
 
 def test_working_directory_comes_first_and_errors_name_all_places(project):
     write_rows(Path("data/rows.npz"), seed=1)
-    with pytest.warns(DatasetWarning, match=f"and not {project}/data/rows.npz"):
-        plan = load_experiment(project / "exp.yaml")
+    plan = load_experiment(project / "exp.yaml")
     assert (plan.data.file, plan.topology.file) == (Path("data/rows.npz"), project / "ring.csv")
     places = f"in the working directory {Path.cwd()}, {project}"
     with pytest.raises(DatasetNotFound, match=f"looked for none.npz of data.file {places}"):

@@ -11,8 +11,6 @@ from typer.testing import CliRunner
 
 from nashgossip.runners.cli.main import app
 
-pytestmark = pytest.mark.filterwarnings("default::nashgossip.games.data.errors.DatasetWarning")
-
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):

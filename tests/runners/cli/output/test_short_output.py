@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import read_run, run_experiment
 from nashgossip.runners.answers.content import Answer
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.cli.output.answer import short_summary
+from nashgossip.runners.cli.output.summary import short_summary
 from nashgossip.runners.experiments.data_view import data_lines
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.prepare import prepare

@@ -10,7 +10,7 @@ import pytest
 from nashgossip import read_run, run_data
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Virtual, play
-from nashgossip.runners.reports.plots.sources import draw_sources
+from nashgossip.runners.reports.plots.matrices import draw_sources
 from nashgossip.topology import attach_alpha, influence, membership
 
 from .test_curves_of_any_game import graph_weights

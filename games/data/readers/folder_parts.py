@@ -67,8 +67,9 @@ def folder_files(folder: Path, medium: str) -> FolderFiles:
         )
     files = [file for file in files if file not in strays]
     outermost = [file.relative_to(read).parts[0] for file in files]
-    for empty in sorted(set(inner).difference(outermost)) if files or inner else [""]:
-        raise DatasetCorrupt(f"{read / empty} holds no {medium} file; add some, or remove the folder")
+    empty = sorted(set(inner).difference(outermost))
+    if empty or not files:
+        raise DatasetCorrupt(f"{read.joinpath(*empty[:1])} holds no {medium} file; add some, or remove the folder")
 
     notes = []
     if read != folder:

@@ -84,7 +84,7 @@ def load_medmnist(
     if len({images.shape[1:] for images, _ in parts.values()}) > 1:
         raise DatasetCorrupt(f"{path}: images for training, validation and tests differ in size")
     chosen = [parts[name] for name in (parts if part == "all" else part.split("+"))]
-    levels = np.concatenate([images for images, _ in chosen])
+    levels: NDArray[Any] = np.concatenate([images for images, _ in chosen])
     labels = np.concatenate([labels for _, labels in chosen])
     white = 255
     if gray and levels.ndim == 4:

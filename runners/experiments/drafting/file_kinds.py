@@ -7,6 +7,7 @@ from collections import Counter
 from enum import StrEnum
 from itertools import islice
 from pathlib import Path
+from typing import Any
 
 from ....games.data.errors import PICKLE_SUFFIXES
 from ....games.data.readers.file_types import media_type
@@ -129,7 +130,7 @@ def _kind_by_suffix(file: Path) -> Kind | None:
 
 def _is_delimited(file: Path) -> bool:
     """Returns whether four of five lines have equally many separators, or half of the words are numbers or quoted."""
-    opener = gzip.open if file.suffix == ".gz" else open
+    opener: Any = gzip.open if file.suffix == ".gz" else open
     with opener(file, "rt", encoding="latin-1") as stream:  # Without NUL, any encoding then shows its separators.
         start = "".join(islice(stream, 200)).replace("\0", "")
     lines = [line.lstrip() for line in re.sub(r'"[^"\n]*"', "0", start).split("\n") if line.strip()]

@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from ....games.data.errors import abridged
@@ -62,7 +62,7 @@ def site_column(contents: Contents, keys: Mapping[str, Any], *, private: bool) -
     raise ExperimentError(Note(problem, "; add ", *remedies, " to simulate sites"))
 
 
-def features(names: Iterable[str], keys: Mapping[str, Any]) -> list[str]:
+def features(names: Collection[str], keys: Mapping[str, Any]) -> list[str]:
     """Returns the columns that are neither the label nor the group of a section `data`, and that it keeps."""
     excluded = {key_of(name) for name in (keys.get("label"), keys.get("group"), *keys.get("drop", ())) if name}
     kept = set(map(key_of, keys.get("columns") or names)) - excluded

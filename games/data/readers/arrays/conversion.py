@@ -66,7 +66,7 @@ def dataset_of_arrays(
     if channels_first:
         arrays = {name: _channels_first(array) for name, array in arrays.items()}
     if binarize is not None:
-        arrays = {**arrays, **_binarized(path, without(arrays, label), binarize)}
+        arrays = {**arrays, **_binarized(path, without(arrays, label or ""), binarize)}
 
     parts = []
     notes = []

@@ -88,7 +88,7 @@ def load_npz(
     source = input_file(file)
     path = Path(source)
     arrays = _selected(path, read_archive(source), columns, drop, list(filter(None, (label, player))))
-    orders = []
+    orders: list[Any] = []
     if isinstance(source, Given):
         orders = json.loads(source.beside.get(COLUMN_ORDERS, "[]"))
     elif path.with_suffix(COLUMN_ORDERS).is_file():

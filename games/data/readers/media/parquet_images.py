@@ -170,4 +170,5 @@ def _array(path: Path, table: Any, name: str) -> NDArray[Any]:
     cells = table[require_name(f"column of {path},", name, table.column_names)].to_pylist()
     if any(isinstance(cell, str) for cell in cells):
         return array_of_cells([cell or "" for cell in cells], f"column {name!r} of {path}")
-    return np.array(cells, np.float64 if None in cells else None)
+    numbers = np.array(cells)
+    return numbers.astype(np.float64) if numbers.dtype == object else numbers

@@ -40,6 +40,8 @@ class RawValues:
 
     def __post_init__(self) -> None:
         check_image_options(self.size, self.binarize, self.colour)
+        if self.medium in ("text", "array"):
+            return
         for k, item in enumerate(self.items):
             if isinstance(item, Path) and not item.is_file():
                 raise DatasetNotFound(f"{self.place(k)} does not exist, or is not a file; correct its path")

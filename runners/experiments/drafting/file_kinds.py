@@ -25,6 +25,8 @@ _DATA_SUFFIXES = (*TABLE_SUFFIXES, ".npz", ".npy", ".h5", ".hdf5", ".mat", ".zip
 
 _TEXT_SUFFIX = re.compile(r"\.(txt|text|md|rst|\d+)|")
 
+_NUMBER = re.compile(r"[-+.]*\d|(NA|nan|\?)$")
+
 _SEPARATORS = {r"\t": 1, r",(?! )": 1, r";(?! )": 1, r"\|": 1, r"[,;] ": 4}
 """The separators of cells, and how often a line of a table has each at least. The last is also common in prose."""
 
@@ -129,7 +131,10 @@ def _kind_by_suffix(file: Path) -> Kind | None:
 
 
 def _is_delimited(file: Path) -> bool:
-    """Returns whether four of five lines have equally many separators, or half of the words are numbers or quoted."""
+    """Returns whether four of five lines have equally many separators, or blanks separate columns of numbers.
+
+    Such columns need a header, unless at least half of the columns hold numbers or quoted cells.
+    """
     opener: Any = gzip.open if file.suffix == ".gz" else open
     with opener(file, "rt", encoding="latin-1") as stream:  # Without NUL, any encoding then shows its separators.
         start = "".join(islice(stream, 200)).replace("\0", "")
@@ -140,8 +145,10 @@ def _is_delimited(file: Path) -> bool:
         [(usual, count)] = Counter(len(re.findall(separator, line)) for line in lines).most_common(1)
         if usual >= fewest and count >= 0.8 * len(lines):
             return True
-    words = " ".join(lines).split()
-    return 2 * sum(bool(re.match(r"[-+.]*\d", word)) for word in words) >= len(words)
+    numbers = [tuple(bool(_NUMBER.match(word)) for word in line.split()) for line in lines]
+    [(pattern, count)] = Counter(numbers).most_common(1)
+    has_header = any(pattern) and numbers[0] == (False,) * len(pattern)
+    return 2 * count >= len(lines) and (has_header or 2 * sum(pattern) >= len(pattern))
 
 
 def _holds_experiment(file: Path) -> bool:

@@ -75,6 +75,11 @@ def test_a_text_file_is_a_table_only_by_its_separators_or_numbers(tmp_path, line
     assert kind_of(tmp_path / "a.txt") is kind
 
 
+def test_one_column_of_numbers_suffices_below_a_header(tmp_path):
+    (tmp_path / "a.txt").write_text("ward age sex\n" + "east 31 male\nwest NA female\n" * 5)
+    assert kind_of(tmp_path / "a.txt") is Kind.TABLE
+
+
 def test_a_saved_data_set_is_its_tables(tmp_path):
     write(tmp_path, "dataset_dict.json", "train/state.json", "train/cache-0123456789abcdef.arrow")
     write(tmp_path, "train/data-00000-of-00001.arrow", "test/data-00000-of-00001.arrow")

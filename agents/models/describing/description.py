@@ -13,7 +13,7 @@ import numpy as np
 from ....games import PlayerSpec
 from ....games.model_traits import ModelTags, tags_of
 from ..exponential_family import ExponentialFamilyModel
-from ..protocol import Array, HasClasses, HasLogDensity
+from ..protocol import Array, HasClasses
 
 Options: TypeAlias = dict[str, Any]
 
@@ -111,7 +111,6 @@ class Description:
     Arguments:
         tags: how it trains, and which variables it accepts.
         classifies: whether it has `class_probabilities`.
-        has_density: whether it has `log_density`, or is an estimator of scikit-learn with `score_samples`.
         is_family: whether it is an exponential family, which is fitted in closed form.
         cost: its CPU time, or None if that is unknown.
         recommend: returns what it recommends for a game in which it is the common generator.
@@ -133,7 +132,6 @@ class Description:
 
     tags: ModelTags = field(default_factory=ModelTags)
     classifies: bool = False
-    has_density: bool = False
     is_family: bool = False
     cost: Cost | None = None
     recommend: Callable[[GameSummary], Recommendation] = lambda game: Recommendation()
@@ -172,8 +170,7 @@ def describe(model: Any) -> Description:
     is_family = isinstance(model, type) and issubclass(model, ExponentialFamilyModel)
     declared = model._model_description if isinstance(model, Described) else Description()
     classifies = isinstance(model, HasClasses)
-    has_density = isinstance(model, HasLogDensity) or hasattr(model, "score_samples")
-    return replace(declared, tags=tags_of(model), classifies=classifies, has_density=has_density, is_family=is_family)
+    return replace(declared, tags=tags_of(model), classifies=classifies, is_family=is_family)
 
 
 def describe_player(spec: PlayerSpec) -> Description:

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 import nashgossip as ng
 from nashgossip.runners import ExperimentError, build_game, load_experiment, load_personal
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.files.loading import written_content
+from nashgossip.runners.experiments.files.loading import reloadable_content
 from nashgossip.runners.experiments.prepare import deployment_of, prepare
 from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.topology import self_weights
@@ -180,7 +180,7 @@ def test_derived_entries_reach_the_same_sites_when_they_are_read_again(name):
     settings = {"model": {"kind": "default", "players": {name: {"kind": "empirical"}}}, "play": {"runner": "rounds"}}
     ready = prepare(experiment_on("networkx", FROM_1, settings), examined=False)
     assert any(one.startswith("model.players.") for one in ready.derived.assignments())
-    again = build_game(load_experiment(written_content(ready.experiment)))
+    again = build_game(load_experiment(reloadable_content(ready.experiment)))
     sizes = [spec.samples for spec in ready.game.specs.values()]
     assert len(set(sizes)) == 2
     assert [spec.samples for spec in again.specs.values()] == sizes
@@ -212,7 +212,13 @@ def test_the_driver_learns_the_sites_from_the_players(tmp_path):
     assert list(ready.engine.deployment.players) == ["0"]
 
 
-QUICK = {"model.kind": "naive-bayes", "play.moves": 1, "alpha.self_weight": 0.95, "after_play": []}
+QUICK = {
+    "data.classes": CLASSES,
+    "model.kind": "naive-bayes",
+    "play.moves": 1,
+    "alpha.self_weight": 0.95,
+    "after_play": [],
+}
 
 
 @pytest.mark.slow

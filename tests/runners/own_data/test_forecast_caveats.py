@@ -46,18 +46,10 @@ def test_the_commands_name_a_variable_that_one_site_lacks(line):
     assert "distances leave out u," in call(line.format(COMMAND)).output
 
 
-@pytest.mark.filterwarnings("ignore::UserWarning")
-@pytest.mark.parametrize(
-    ("order", "phrase"), [(1, "(without f, 400 training rows"), (-1, "(also f, 480 training rows")]
-)
-def test_graphs_of_different_sites_get_the_warning_of_a_study(order, phrase):
-    graphs = dict([("all", PATH), ("fewer", nx.path_graph(SITES[:5]))][::order])
-    assert phrase in forecast(graphs).answer.splitlines()[0]
-
-
 def test_topology_names_a_site_that_its_graph_lacks():
     nx.write_graphml(nx.path_graph(SITES[:5]), "fewer.graphml")
-    assert "rows of 'f' are left out" in call(f"topology {COMMAND} --set topology.file=fewer.graphml").stderr
+    refused = call(f"topology {COMMAND} --set topology.file=fewer.graphml", 2)
+    assert "'f' are not in the graph" in refused.stderr
 
 
 def test_a_site_that_leaves_is_named_as_missing_from_the_pooled_data():

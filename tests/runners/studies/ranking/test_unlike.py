@@ -12,7 +12,7 @@ from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.ranking.unlike import ROWS, row_notes, window_notes
 
 SITES = ["Aden", "Bern", "Cork", "Zadar"]
-GRAPHS = {"chain": nx.path_graph(SITES), "triangle": nx.complete_graph(SITES[:3])}
+GRAPHS = {"chain": nx.path_graph(SITES), "triangle": nx.union(nx.complete_graph(SITES[:3]), nx.empty_graph(SITES[3:]))}
 SETTINGS = {"model.kind": "naive-bayes", "play.moves": 1, "play.samples": 20, "play.runner": "rounds"}
 
 
@@ -36,7 +36,7 @@ def played(table, settings=(), **options):
 
 @pytest.mark.slow
 def test_a_missing_site_is_named_wherever_results_are_shown(table, caplog):
-    found = played(table, graph=GRAPHS)
+    found = played(table, {"topology.isolated": "drop"}, graph=GRAPHS)
     (note,) = found.notes
     assert "topology=triangle (without Zadar, 120 training rows instead of 160, 30 test rows instead of 40)" in note
     assert note in caplog.messages
@@ -53,7 +53,7 @@ def test_a_missing_site_is_named_wherever_results_are_shown(table, caplog):
 
 @pytest.mark.slow
 def test_compared_runs_name_a_further_site(table):
-    options = {"label": "kind", "player": "site", "settings": SETTINGS}
+    options = {"label": "kind", "player": "site", "settings": SETTINGS | {"topology.isolated": "drop"}}
     runs = [run_data(table, graph=GRAPHS[name], out=name, **options) for name in ("triangle", "chain")]
     assert "(also Zadar)" in compare(runs, out="both").answer
 

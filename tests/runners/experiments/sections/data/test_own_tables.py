@@ -39,34 +39,37 @@ def trees(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("command", ["run", "data"])
 def test_table_is_parsed_once_and_its_notes_are_printed(trees, tmp_path, monkeypatch, command) -> None:
-    parsed, parse = [], cells._parsed_cells
+    parsed, parse = [], cells._cells
 
     def counting(file, how):
         parsed.append(Path(file))
         return parse(file, how)
 
-    monkeypatch.setattr(cells, "_parsed_cells", counting)
+    monkeypatch.setattr(cells, "_cells", counting)
     monkeypatch.chdir(tmp_path)
-    experiment = plan({"file": str(trees), "label": "kind", "player": "wood"}, "East", "West", play={"moves": 2})
+    experiment = plan(
+        {"file": str(trees), "label": "kind", "player": "wood"}, "East", "West", "South", play={"moves": 2}
+    )
     Path("trees.yaml").write_text(dump_experiment(experiment))
     result = CliRunner().invoke(app, [command, "trees.yaml"])
     assert result.exit_code == 0, result.output
     assert parsed == [trees]
     printed = " ".join(result.output.split())
-    assert "30 rows of 'South' are left out" in printed
     assert "18 rows have no kind" in printed
 
 
 def test_columns_are_chosen_and_what_is_left_out_is_told(trees: Path) -> None:
     data = {"file": str(trees), "label": "kind", "player": "wood"}
-    experiment = plan({**data, "drop": ["girth"]}, "east", "WEST ")
+    experiment = plan({**data, "drop": ["girth"]}, "east", "WEST ", "South")
     game = build_game(experiment)
     assert game.space(game.players[0]).names == ("kind", "height")
     notes = " | ".join(prepare(experiment).notes)
     assert "tree: left out, as its 90 texts nearly all differ" in notes
-    assert "30 rows of 'South' are left out, as no player has that name" in notes
     assert "18 rows have no kind" in notes
-    assert build_game(plan({**data, "columns": ["height"]}, "East", "West")).space("East").names == ("kind", "height")
+    assert build_game(plan({**data, "columns": ["height"]}, "East", "West", "South")).space("East").names == (
+        "kind",
+        "height",
+    )
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ from typer.testing import CliRunner
 from nashgossip.agents.models.conditional_gaussian import ConditionalGaussianModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.specs.lean import without_rows
-from nashgossip.runners import build_game, draw_samples, load_experiment, play
+from nashgossip.runners import build_game, draw_samples, load_experiment, play, read_run
 from nashgossip.runners.answers.label_flow import label_flow
 from nashgossip.runners.answers.scores.comparisons import MetricComparison
 from nashgossip.runners.answers.scores.gain_sentences import gain_headline
@@ -92,9 +92,10 @@ def test_run_warns_and_reports_the_accuracy_of_each_player(file, tmp_path):
     text = " ".join(done.output.split())
     assert "no label can reach player 2" in text
     assert "Without labelled rows, test accuracy is 100.0 % for player 1 (" in text
-    assert "0 image yes 100.0 100.0 no clear change" in text
+    first = read_run(tmp_path / "r").players[0]
+    assert (first["own_variables"], first["own_labels"], first["accuracy"]) == (["image"], True, 1.0)
     assert CliRunner().invoke(app, ["report", str(tmp_path / "r")]).exit_code == 0
-    assert "<td>sound</td><td>no</td>" in (tmp_path / "r" / "report.html").read_text()
+    assert "accuracy alone, overall population" in (tmp_path / "r" / "report.html").read_text()
 
 
 @pytest.mark.slow_after(1)

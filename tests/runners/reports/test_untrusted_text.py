@@ -55,13 +55,12 @@ def test_a_figure_shows_control_characters_as_escapes(caplog):
     assert caplog.messages == [r"a figure shows control characters as escapes, as in 'a\x01'"]
 
 
-def test_graphml_escapes_values_and_refuses_names(caplog):
+def test_graphml_escapes_values_and_refuses_names():
     graph, buffer = nx.Graph(), io.BytesIO()
     graph.add_node("a\rb", title="c\x01\rd")
     write_graph(graph, buffer)
     assert dict(nx.parse_graphml(buffer.getvalue()).nodes(data="title")) == {"a\rb": "c\\x01\rd"}
-    assert caplog.messages == [r"GraphML holds the control characters of 'c\x01\rd' as escapes"]
-    with pytest.raises(GraphFileError, match=r"control characters are in 'a\\x01'; rename them"):
+    with pytest.raises(GraphFileError, match=r"'a\\x01'.*control characters"):
         write_graph(nx.path_graph(["a\x01", "b"]), buffer)
 
 

@@ -119,10 +119,10 @@ def test_earlier_run_finds_its_inputs_beside_the_folder_runs(project, run):
     assert load_stored(runs / "first").topology.file == project / "ring.csv"
 
 
-def test_working_directory_comes_first_and_errors_name_all_places(project):
+def test_different_files_of_one_name_are_refused_and_errors_name_all_places(project):
     write_rows(Path("data/rows.npz"), seed=1)
-    plan = load_experiment(project / "exp.yaml")
-    assert (plan.data.file, plan.topology.file) == (Path("data/rows.npz"), project / "ring.csv")
+    with pytest.raises(ExperimentError, match=f"which may be .* or {project}/data/rows.npz"):
+        load_experiment(project / "exp.yaml")
     places = f"in the working directory {Path.cwd()}, {project}"
     with pytest.raises(DatasetNotFound, match=f"looked for none.npz of data.file {places}"):
         build_game(load_experiment(project / "exp.yaml", ["data.file=none.npz"]))

@@ -59,8 +59,8 @@ def test_the_player_that_copies_is_flagged(held, gaps, share):
     game, private = game_of(rng, held=held, gaps=gaps)
     found = copying_of(game, {0: rows(1000, rng), 1: copies(private[1], rng, share)})
     assert ([one.player for one in found.flagged], found.unchecked) == ([1], ())
-    assert found.warnings[0].startswith("private rows of player 1 are copied: ")
-    assert ("too few rows are held out" in found.warnings[0]) == (held == 0)
+    assert found.flagged[0].warning.startswith("private rows of player 1 are copied: ")
+    assert ("too few rows are held out" in found.flagged[0].warning) == (held == 0)
     assert json.loads(json.dumps(found.as_json()))["flagged"][0]["share"] > found.flagged[0].baseline
 
 
@@ -68,7 +68,7 @@ def test_first_messages_and_relayed_rows_are_searched():
     rng = np.random.default_rng(1)
     game, private = game_of(rng)
     last = {0: copies(private[1], rng), 1: rows(1000, rng)}
-    early, relayed = copying_of(game, last, {0: copies(private[0], rng), 1: None}).warnings
+    early, relayed = (one.warning for one in copying_of(game, last, {0: copies(private[0], rng), 1: None}).flagged)
     assert "player 0" in early
     assert "that it generated before the first move, against 0.0% of its 40 held-out rows" in early
     assert "player 1" in relayed

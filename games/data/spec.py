@@ -84,8 +84,6 @@ class Preprocessing:
         imputation: the value of a missing cell of an array.
         noise: the standard deviation of the Gaussian noise that is added to real variables.
         numbered_classes: whether the user's code or a split may rely on labels being the positions of their classes.
-        known_test_columns: whether a test table with other options `columns` or `drop` than its players' table still
-            gets the kinds and categories of that table.
         normal_texts: whether the texts of tables were `normalised`, so that those of further rows must be.
         task: whether the label holds classes or a numeric target; None until `with_task` has decided.
         task_is_assumed: whether nothing declares the task, and the values of the label would allow the other one.
@@ -111,7 +109,6 @@ class Preprocessing:
     imputation: Literal["median", "row mean"] = "median"
     noise: float = 0.0
     numbered_classes: bool = False
-    known_test_columns: bool = True
     normal_texts: bool = True
     task: Task | None = None
     task_is_assumed: bool = False

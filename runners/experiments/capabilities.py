@@ -43,7 +43,7 @@ def usage_in(experiment: Experiment, game: Game | FleetGame | None = None) -> Us
     if isinstance(game, Game) and len(game.graph) > MOST_MEASURED:
         settings = dict(_settings(experiment, ""))
         if measuring := [key for key in ("play.measure", "data.judge") if key in settings]:
-            keys["many measured"] = measuring
+            keys["many measured"] = list(measuring)
     method = Exchange.of(play.exchange)
     exchange = "data" if method is None else method.name
     setup = Setup(play.runner, play.mode, exchange, _clock(experiment), has_server=exchange == "fedavg")

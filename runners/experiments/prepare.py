@@ -172,7 +172,7 @@ def _prepare(
             ready = _with_engine(adjusted.applied_to(experiment), game, adjusted, length_notes)
             of_keys = review_settings(ready.experiment)
 
-        ready = replace(ready, review=of_keys | ready.review | ignored_in(of_keys) | of_models)
+        ready = replace(ready, review={**of_keys, **ready.review, **ignored_in(of_keys), **of_models})
         if stand_in := stand_in_warning(experiment):
             warn_ignored(stand_in)
         if supplied is None:

@@ -18,7 +18,7 @@ from ..evaluation.worded_diagnosis import Diagnosis
 from .examiner import Examiner
 
 
-@dataclass(frozen=True)  # It makes the attributes read-only for type checkers.
+@dataclass(frozen=True, match_args=False)  # It makes the attributes read-only for type checkers.
 class RunResults(Protocol):
     """The attributes of an `Outcome`, which documents them. The modules that `Outcome` calls depend only on this."""
 

@@ -152,7 +152,7 @@ def _read_local(name: str, origin: RunPath) -> Any:
             tensors[tensor].append(array)
             if "deflated" in entry:
                 dtype, *shape = entry["deflated"]
-                array = np.frombuffer(zlib.decompress(array), np.uint8).reshape(shape).astype(dtype)
+                array = np.frombuffer(zlib.decompress(array.data), np.uint8).reshape(shape).astype(dtype)
             arrays.append(array)
             return array
 

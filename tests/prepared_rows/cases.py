@@ -33,7 +33,8 @@ BOUNDED = BUDGET | _model("low-rank-mixture", bounds={"x": [-5, 5]})
 
 TABLES = {
     **{file: {"data": _table(file)} for file in ("table.tsv.gz", "table.xlsx", "table.jsonl", "table.parquet")},
-    **{file: {"data": _table(file)} for file in ("untidy.csv", "polish.csv", "pairs.csv", "typed.parquet")},
+    **{file: {"data": _table(file)} for file in ("untidy.csv", "polish.csv", "pairs.csv")},
+    "typed.parquet": {"data": _table("typed.parquet", drop=["tags"])},
     "labelled.dta": {"data": _table("labelled.dta")},
     "test share": {"data": _table("table.csv", test_share=0.2)},
     "test file": {"data": _table("table.csv", test={"file": "test.csv"})},

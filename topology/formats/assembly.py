@@ -25,6 +25,9 @@ BY_IDS = "players"
 _INTEGER = re.compile(r"0|-?[1-9][0-9]{0,17}")
 _WHOLE = re.compile(r"-?\d\.\d+[eE][-+]\d\d|-?\d{1,15}\.0+")
 
+_WEIGHTS = ("weight", "weights", "gewicht", "poids", "peso", "vikt", "vekt", "waga", "value")
+"""Usual names of the attribute that holds the weight of an edge, in order of preference."""
+
 
 @dataclass(slots=True)
 class FileGraph:
@@ -83,7 +86,7 @@ def with_weights(where: str, parsed: FileGraph, roles: Roles) -> FileGraph:
                 f"{roles.key} has {role}: {name!r}, expected weight or alpha, and an attribute of the edges in "
                 f"{where}: {', '.join(keys):.200}"
             )
-    usual = [key for word in ("weight", "value") for key in keys if key.lower() == word]
+    usual = [key for word in _WEIGHTS for key in keys if key.lower() == word]
     sources = {"weight": next(iter(usual), None), "alpha": "alpha", **roles.columns}
     for _, _, data in parsed.edges:
         for role, name in sources.items():

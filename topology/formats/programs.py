@@ -36,7 +36,7 @@ def _gml(content: bytes) -> FileGraph:
     text = re.sub(r"\bgraph\s*\[", "graph [ multigraph 1 ", decoded(content), count=1)
     text = re.sub(r"(?m)^\s*_+", "x_", text)  # Netzschleuder has keys such as `_pos`.
     text = re.sub(r"(?<=\s)([-+]?\d+)(?=[eE][-+]\d)", r"\1.0", text)  # networkx reads 1e-05 as 1.
-    return from_networkx(nx.parse_gml(text, label=None))
+    return from_networkx(nx.parse_gml(text, label=None))  # type: ignore[call-overload]
 
 
 def _pajek(content: bytes) -> FileGraph:
@@ -105,7 +105,7 @@ def _attributes(graph: ElementTree.Element, part: ElementTree.Element, kind: str
 
 def _title(graph: ElementTree.Element, value: ElementTree.Element, kind: str) -> str:
     """Returns the name of the attribute of a node or an edge to which a value belongs."""
-    key = value.get("for") or value.get("id", "")
+    key = value.get("for") or value.get("id") or ""
     declared = graph.iterfind(f"{{*}}attributes[@class='{kind}']/*")
     title = next((one.get("title", key) for one in declared if one.get("id") == key), key)
     return "weight" if "weight" in (key, title.lower()) else title
@@ -113,7 +113,7 @@ def _title(graph: ElementTree.Element, value: ElementTree.Element, kind: str) ->
 
 def _period(part: ElementTree.Element) -> tuple[str, ...]:
     """Returns the start and the end of an element. An empty text stands for no bound."""
-    bounds = (part.get(key) or part.get(f"{key}open") or part.get("timestamp", "") for key in ("start", "end"))
+    bounds = (part.get(key) or part.get(f"{key}open") or part.get("timestamp") or "" for key in ("start", "end"))
     return tuple("" if "inf" in bound.lower() else bound for bound in bounds)
 
 

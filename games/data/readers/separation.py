@@ -23,7 +23,7 @@ def with_separation(spec: DataSpec, sources: Sequence[Source]) -> DataSpec:
     """Returns the specification with the final value of `Preprocessing.separate` for these sources."""
     how = spec.preprocessing
     if how.joins_plain_tables and _are_plain_tables(sources, spec):
-        return replace(spec, preprocessing=replace(how, separate=False, known_test_columns=True))
+        return replace(spec, preprocessing=replace(how, separate=False))
     separate = how.separate or any(_needs_separation(source, spec) for source in sources)
     return replace(spec, preprocessing=replace(how, separate=separate, joins_plain_tables=False))
 

@@ -52,7 +52,7 @@ class Contents:
         """Returns the distinct values of a column as texts, or none if there is no such column."""
         import pandas as pd
 
-        cells = next((cells for name, cells in self.columns.items() if key_of(name) == key_of(column)), [])
+        cells: Any = next((cells for name, cells in self.columns.items() if key_of(name) == key_of(column)), [])
         return {str(cell).strip() for cell in pd.Series(cells, dtype=object).dropna()} - {"", "?"}
 
 

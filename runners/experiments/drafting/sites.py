@@ -7,6 +7,7 @@ from pathlib import Path
 
 from ....games.data.errors import abridged
 from ....games.data.readers.part_names import part_named, split_parts
+from ....topology._support.input_files import InputFile
 from ..experiment import ExperimentError
 from .file_kinds import stem_of
 
@@ -16,12 +17,12 @@ _SHARD = re.compile(r"-\d{5}-of-\d{5}.*|^part-\d{5}.*")
 
 @dataclass(frozen=True)
 class Site:
-    """The files of one owner of data. Each path is a data file, or a folder of class folders."""
+    """The files of one owner of data. Each is a data file, a folder of class folders, or an object."""
 
     name: str
-    train: Path
-    test: Path | None = None
-    validation: Path | None = None
+    train: InputFile
+    test: InputFile | None = None
+    validation: InputFile | None = None
 
 
 def sites_of(paths: Sequence[Path], root: Path, named: Collection[str]) -> tuple[Site, ...]:

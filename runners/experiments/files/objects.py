@@ -92,7 +92,7 @@ def given_table(frame: Any, arrays: Mapping[str, Any] | None = None, title: str 
 
 def given_arrays(arrays: Mapping[str, Any], orders: ColumnOrders, title: str) -> Given:
     """Returns a copy of some arrays, whose name begins with the `title`. `orders` has the columns of former frames."""
-    copies = {name: np.array(array, order="C") for name, array in arrays.items()}
+    copies: dict[str, Any] = {name: np.array(array, order="C") for name, array in arrays.items()}
     columns = json.dumps(orders).encode()
     checksum = hashlib.sha256(columns)
     for name, array in copies.items():

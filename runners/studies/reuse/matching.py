@@ -131,7 +131,7 @@ def _is_reusable(stored: _Stored, plans: Plans, trial: Trial) -> bool:
 def _has_row_of(result: Result, trial: Trial, file: StudyFile) -> bool:
     """Returns whether a result has a trial's seed and values, and all columns that its measures have today."""
     row = without_credentials(result["row"])  # It may hold the paths of objects in the cache.
-    values = json.loads(json.dumps(without_credentials(finite({**trial.values, "seed": trial.seed}))))
+    values: dict[str, Any] = json.loads(json.dumps(without_credentials(finite({**trial.values, "seed": trial.seed}))))
     return only(row, values) == values and row.keys() >= set(declared_columns(file.measure))
 
 

@@ -154,7 +154,7 @@ def _of_instance(value: Any) -> list[Any]:
     if type(value) in (np.ndarray, np.memmap):  # Its pickle would copy the data.
         if value.dtype.kind in "OV":
             return [value.dtype, value.tolist()]
-        return [value.dtype, value.shape, hashlib.sha256(np.ascontiguousarray(value).view(np.uint8)).digest()]
+        return [value.dtype, value.shape, hashlib.sha256(np.ascontiguousarray(value).view(np.uint8).data).digest()]
     if is_instance(value, "torch", "Tensor"):  # Its pickle holds a memory address.
         return _of_tensor(value)
     if is_instance(value, "torch.nn", "Module"):  # The numbers of its hooks count across all modules.

@@ -69,8 +69,8 @@ def contact_graphs(experiment: Experiment, game: Game, contacts: Contacts, until
     if alpha.scheme is None:
         if any("alpha" in data for _, _, data in contacts.content.edges):
             raise ExperimentError(f"{file} has alpha, which cannot hold for every window; set alpha.scheme=uniform")
-        weights = {data.get("weight") for j, i, data in game.graph.edges(data=True) if j != i} - {None}
-        alpha = alpha.model_copy(update={"scheme": "weight" if len(weights) > 1 else "uniform"})
+        values = {data.get("weight") for j, i, data in game.graph.edges(data=True) if j != i} - {None}
+        alpha = alpha.model_copy(update={"scheme": "weight" if len(values) > 1 else "uniform"})
         experiment = experiment.model_copy(update={"alpha": alpha})
     if until / every > 2**53:
         raise ExperimentError(f"changes.every is {every:g}, which gives more windows than can be counted; raise it")

@@ -130,7 +130,6 @@ def _preprocessing(experiment: Experiment) -> Preprocessing:
         imputation="row mean" if private or blind else "median",
         noise=section.noise,
         numbered_classes=_may_use_class_numbers(experiment),
-        known_test_columns=not (separate and has_schema(experiment)),
         inferred_targets=inferred_targets(experiment),
         repairs=experiment._repairs,
     )

@@ -104,7 +104,9 @@ def _timeline(experiment: Experiment) -> Timeline:
             contacts = Contacts(content, *np.split(times, 2))
             times = contacts.starts
         elif times.min() < 0 and not origin:
-            raise ValueError(f"{events[key].players.place(times.argmin())} has a negative time, expected at least 0")
+            raise ValueError(
+                f"{events[key].players.place(int(times.argmin()))} has a negative time, expected at least 0"
+            )
         else:
             events[key] = events[key]._replace(times=clocks[key]._replace(values=times))
         if times.max() >= until:

@@ -318,4 +318,4 @@ def _unused_loops(graph: Any, section: AlphaSection) -> list[Hashable]:
 
 
 def _loops(graph: Any) -> list[Hashable]:
-    return [player for player, _, weight in nx.selfloop_edges(graph, data="weight") if weight]
+    return [player for player in nx.nodes_with_selfloops(graph) if graph[player][player].get("weight")]

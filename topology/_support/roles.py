@@ -269,7 +269,7 @@ def _is_called(role: str, name: str) -> bool:
 
 def _named_columns(roles: Roles, known: Sequence[str]) -> dict[str, Sequence[Any]]:
     """Returns the names or numbers of the columns that the user gave for each role."""
-    named = {}
+    named: dict[str, Sequence[Any]] = {}
     for role, value in roles.columns.items():
         given = roles.long_form(role)
         is_valid = given.keys() <= {"column", _OPTIONS.get(role)} and isinstance(given.get("values", {}), Mapping)

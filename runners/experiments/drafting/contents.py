@@ -15,7 +15,7 @@ from ....games.data.readers.media.parquet_images import encoded_images, image_co
 from ....games.data.readers.tables.cells import read_cells, width_options
 from ....games.data.readers.tables.hugging_face import with_missing_labels
 from ....games.data.spec import FOLDER
-from ....topology._support.input_files import Given
+from ....topology._support.input_files import Given, InputFile
 from ....topology._support.values.mappings import only, without
 from .file_kinds import MEDIA, Kind
 
@@ -56,16 +56,16 @@ class Contents:
         return {str(cell).strip() for cell in pd.Series(cells, dtype=object).dropna()} - {"", "?"}
 
 
-Inspect: TypeAlias = Callable[[Kind, Path], Contents]
+Inspect: TypeAlias = Callable[[Kind, InputFile], Contents]
 """A function like `contents_of`, which knows the user's options and reads each file only once."""
 
 
-def contents_of(kind: Kind, path: Path, options: Mapping[str, Any] | None = None) -> Contents:
+def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any] | None = None) -> Contents:
     """Inspects a file or a folder without decoding images. `options` is the user's `data.options`."""
     options = options or {}
     if kind in MEDIA:
-        images = {"x": folder_files(path, "image").files} if kind is Kind.IMAGE else {}
-        return Contents({FOLDER: class_names(path)}, images=images)
+        images = {"x": folder_files(Path(path), "image").files} if kind is Kind.IMAGE else {}
+        return Contents({FOLDER: class_names(Path(path))}, images=images)
     if kind is Kind.ARRAYS:
         arrays = read_archive(path)
         parts = {name: _of_arrays(part) for name, part in parts_in(arrays).items()}

@@ -83,7 +83,7 @@ class DataDraft:
         parts = [path for site in self._sites for path in (site.train, site.test, site.validation)]
         return [file for path in read if path in parts for file in self._contents(path).listed]
 
-    def _contents(self, path: Path) -> Contents:
+    def _contents(self, path: InputFile) -> Contents:
         return self._inspect(self._kind_of(path), path)
 
     def _kind_of(self, path: InputFile) -> Kind:

@@ -1,13 +1,13 @@
 """Chooses the held-out part of a user's data that gives the test rows."""
 
 from collections.abc import Callable, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 from ....games.data.errors import abridged
 from ....games.data.readers.arrays.npz import split_name
 from ....games.data.readers.part_names import HELD_OUT
 from ....games.data.spec import FOLDER
+from ....topology._support.input_files import InputFile
 from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
 from .contents import Contents
@@ -15,7 +15,7 @@ from .sites import Site
 
 
 def choose_held_out(
-    keys: dict[str, Any], given: Mapping[str, Any], sites: Sequence[Site], contents: Callable[[Path], Contents]
+    keys: dict[str, Any], given: Mapping[str, Any], sites: Sequence[Site], contents: Callable[[InputFile], Contents]
 ) -> tuple[bool, list[str]]:
     """Adds the test part to a section `data`, or else the validation part. Returns whether it did, and notes.
 

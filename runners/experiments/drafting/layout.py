@@ -186,7 +186,7 @@ def _are_parts(names: Collection[str]) -> bool:
 
 def _require_shared_classes(root: Path, sites: Sequence[Site]) -> None:
     """Refuses several sites unless they clearly are `SITE/CLASS`, and not `CLASS/PATIENT` or `CLASS/PART`."""
-    by_site = [class_names(site.train) for site in sites]
+    by_site = [class_names(Path(site.train)) for site in sites]
     inner = [name for names in by_site for name in names]
     if len(sites) > 1 and (len(set(inner)) == len(inner) or max(map(len, by_site)) == 1):
         outer = abridged([site.name for site in sites], 4)

@@ -99,7 +99,7 @@ def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[
     check_binarize(binarize)
     if binarize is None:
         levels.flags.writeable = False  # A batch then uses the array without a copy.
-        return Pixels(levels) if white == WHITE else levels / white
+        return Pixels(levels) if white == WHITE else np.asarray(levels / white)
     if levels.dtype.kind == "f":
         return np.asarray(levels / white > binarize, np.uint8)
     return np.asarray(np.arange(white + 1) / white > binarize, np.uint8)[levels]  # This needs no copy as floats.

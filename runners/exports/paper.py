@@ -10,6 +10,7 @@ from ..engines.clocks import Axis
 from ..experiments.files.overwriting import replacing_own
 from ..reports.figures import save_figure
 from ..reports.plots.curves import draw_consensus, draw_convergence, draw_measurements
+from ..reports.plots.gains import draw_gains
 from ..reports.plots.matrices import draw_influence, draw_resemblance
 from ..reports.plots.mixtures import draw_mixtures
 from ..reports.plots.weights import draw_weights
@@ -129,6 +130,7 @@ def _of_run(run: Run, axis: Axis | None) -> _Material:
     figures = {
         "convergence": draw_convergence(run, axis),
         "consensus": draw_consensus(run, axis),
+        "gains": draw_gains(run),
         "measurements": draw_measurements(run, axis),
         "mixtures": draw_mixtures(run),
         "influence": draw_influence(run) if weights is None else None,

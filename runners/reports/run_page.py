@@ -5,7 +5,7 @@ plot. `_script_data` provides the graph and the curves that the page's time slid
 from a `Run`. The module `live` serves the same page during a run.
 
 To bound the page's size, it has images of at most 20 players, draws 600 players of a graph with more than 1,500, and
-omits the influence matrix above 200.
+omits the influence matrix above 5,000.
 """
 
 import base64
@@ -54,9 +54,10 @@ from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, wr
 from .layout import Drawing, drawing_of
 from .numbers import number_text
 from .plots.curves import draw_consensus, draw_measurements, draw_pooled_distance, draw_training_losses
+from .plots.gains import draw_gains
 from .plots.matrices import draw_influence, draw_resemblance, draw_sources
 from .plots.mixtures import draw_mixtures
-from .plots.weights import draw_weights
+from .plots.weights import draw_learned_graph, draw_weights
 
 _PERSONAL = (
     "Test metrics and gains on this page describe personal models, which send nothing. Samples and all "
@@ -109,6 +110,7 @@ def page_of(
         shown = f"All {len(at)} records are shown."
     answer = answer_of_run(view)
     players = players_table(view)
+    gains = draw_gains(view)
     samples = view.folder / "samples.png"
     if models is None:
         models = {**view._model_names(), "messages": message_content(view.experiment)}
@@ -143,6 +145,7 @@ def page_of(
         nash_checks=_nash_table(view),
         failed_players=_failed_players(view),
         gain_note=GAIN_NOTE,
+        gain_picture=gains and png_url(gains.encoded(dpi=120)),
         quality=view.table_quality,
         rules=_rules_table(view),
         resemblance=view.resemblance,
@@ -235,6 +238,8 @@ def _weights(view: Run) -> list[str]:
 _MOST_MOMENTS = 5
 """The largest number of points in time for which a report shows the generated texts side by side."""
 
+_DENSE = 5_000
+"""The largest number of players for which a report computes the influence figure."""
 
 _WIDE = 6.0
 """The width in inches above which a plot takes the full width of the page."""
@@ -377,7 +382,8 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool, bool]]
     resemblance = draw_resemblance(view)
     weights = draw_weights(view)
     is_game = seeks_equilibrium(view.experiment.play.exchange)
-    influence = draw_influence(view) if weights is None and is_game else None
+    has_influence = weights is None and is_game and len(view.graph or ()) <= _DENSE
+    influence = draw_influence(view) if has_influence else None
     mixing = {
         "Whose data each player generates at the end. The shares are estimated from mean features, without labels, "
         "and are rough if the model's own error is large.": draw_sources(view, axis),
@@ -393,7 +399,9 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool, bool]]
         "How far the players' parameters are from their mean.": draw_consensus(view, axis),
         "Predicted and measured class shares of the generated rows.": draw_mixtures(view),
         "The aggregation weights that the weighting rule chose.": weights,
-        "Influence: the share of each player's data (column) in each player's model (row) at equilibrium.": influence,
+        "The graph of the final weights, and the weights of one player over time.": weights
+        and draw_learned_graph(view),
+        f"Influence: {influence and influence.shows}.": influence,
     }
     return [
         (caption, png_url(figure.encoded(dpi=120)), figure.get_figwidth() > _WIDE, caption in mixing)

@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import Any, final
 
-STOPPING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+STOPPING = tuple(getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name))
 """The signals that stop a run: Ctrl-C, the end of a job's time limit, and the closing of the terminal."""
 
 PATIENCE_S = 8.0
@@ -142,8 +142,7 @@ class _Watch:
                 self._say(f"stopping: {_waiting_for()}; interrupt again to end at once")
                 if self._next(self._patience - _SAY_S) is None and not (self._saving and self._next()):
                     self._raise_at_once = True
-                    # Sent to the main thread, it also interrupts a blocking system call.
-                    signal.pthread_kill(threading.main_thread().ident or 0, number or signal.SIGINT)
+                    _signal_main_thread(number or signal.SIGINT)
             if not self.left.wait(_UNHEARD_S) and self._abandon is not None:
                 self._abandon()
 
@@ -156,6 +155,18 @@ class _Watch:
                     return heard[0]
             raise _Over
         return None
+
+
+def _signal_main_thread(number: int) -> None:
+    """Triggers the handler of a signal again in the main thread.
+
+    Where possible, the signal is sent directly to the main thread, which also interrupts a blocking system call.
+    Windows does not support this, so there the signal is only raised in the process.
+    """
+    if hasattr(signal, "pthread_kill"):
+        signal.pthread_kill(threading.main_thread().ident or 0, number)
+    else:
+        signal.raise_signal(number)
 
 
 def _waiting_for() -> str:

@@ -243,7 +243,8 @@ def test_options_that_only_measure_change_neither_messages_nor_the_outcome(task,
 
 def test_a_personal_model_does_not_hide_that_parameters_travel_one_hop(task):
     with pytest.raises(ValueError, match="parameters travel only one hop"):
-        require_effect(prepare(experiment_of(task, settings=["play.exchange=parameters", *MEASURING["curve"]])).review)
+        settings = ["play.exchange=parameters", "model.step.size=1", *MEASURING["curve"]]
+        require_effect(prepare(experiment_of(task, settings=settings)).review)
 
 
 def test_regret_is_not_estimated_without_the_rows_of_new_neighbours(task):

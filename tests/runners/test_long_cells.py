@@ -41,7 +41,7 @@ def table(tmp_path):
 def test_a_long_latency_is_refused(tmp_path):
     row = "1," * 31
     (tmp_path / "m.csv").write_text(f"{row}1\n" * 31 + row + LONG)
-    with pytest.raises(ValueError, match=r"from site 31 to site 31 in .*m\.csv is 'x{59}, expected one number"):
+    with pytest.raises(ValueError, match=r"line 32 of m\.csv has 'x{59}, expected"):
         Routes.read(tmp_path / "m.csv", range(32))
 
 

@@ -4,7 +4,6 @@ Where networkx would misread a valid file without an error, the file is adapted 
 """
 
 import io
-import json
 import re
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -13,6 +12,7 @@ from xml.etree import ElementTree
 import networkx as nx
 
 from .._support.input_files import decoded
+from .._support.json_text import parse_json
 from .._support.roles import Column
 from .assembly import FileGraph, from_networkx
 
@@ -61,7 +61,7 @@ def _pajek(content: bytes) -> FileGraph:
 
 
 def _node_link(content: bytes) -> FileGraph:
-    document = json.loads(decoded(content))
+    document: Any = parse_json(decoded(content), dict)
     G = nx.node_link_graph(document | {"multigraph": True}, edges="links" if "links" in document else "edges")
     if len(G) != len(document["nodes"]):
         raise ValueError("expected an `id` of its own for each node, and links whose `source` and `target` are ids")

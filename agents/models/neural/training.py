@@ -239,6 +239,15 @@ class TorchModel(ABC, Generic[Net]):
         """The number of gradient steps taken so far."""
         return self._trainer.steps
 
+    def planned_steps(self, moves: int) -> int | None:
+        """Returns the total number of gradient steps that the model takes in a run of `moves` moves.
+
+        The result is None if the option `epochs` is set, because the number then depends on the received rows.
+        """
+        if self._epochs is not None:
+            return None
+        return self._warmup + moves * (self._steps if self._first is None else self._warmup)
+
     @final
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes gradient steps on minibatches from the sources.

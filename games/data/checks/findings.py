@@ -79,7 +79,8 @@ def _nothing_to_learn(datasets: Sequence[Dataset], classes: set[str], spec: Data
     if label is None or not (spec.partitioning.test_share or any(source.test for source in spec.sources)):
         return
     targets = [one.batch[one.target][one.labelled] for one in datasets if one.target]
-    if len(classes) == 1 and not spec.classes:
+    is_declared = any(column.public for column in datasets[0].columns if column.name == label)
+    if len(classes) == 1 and not (spec.classes or is_declared):
         problem = f"has only the class {min(classes)!r}"
     elif targets and len(np.unique(np.concatenate(targets))) == 1:
         problem = "has the same value in all rows"

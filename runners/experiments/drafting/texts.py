@@ -112,7 +112,9 @@ def _sole_text(table: Table, data: Mapping[str, Any]) -> str | None:
     if (is_alone and not texts) or (data.get("columns") and not is_alone):
         # The loader reports the phrases that it leaves out, but makes categories of listed ones, and of very few.
         for name in inferred:
-            if 2 * frame[name].nunique() > frame[name].count() and (finding := unused_texts(name, frame[name])):
+            if 2 * frame[name].astype(str).nunique() > frame[name].count() and (
+                finding := unused_texts(name, frame[name])
+            ):
                 raise ExperimentError(Note(finding, about=name))
         return None
     if len(texts) != 1 or encoders.get(texts[0]) or table.arrays or any(medium_of_paths(frame[name]) for name in frame):

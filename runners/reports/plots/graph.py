@@ -18,7 +18,7 @@ from ...evaluation.outcome import Outcome
 from ...runs.run import as_run
 from ...storage.stored import Stored
 from ..layout import lay_out
-from .parts import LONGEST_NAME, MOST_NAMED
+from .parts import name_nodes
 
 
 @plain_texts
@@ -87,10 +87,7 @@ def _coloured_graph(
     size = max(12.0, min(160.0, 4000.0 / len(graph)))
     x, y = xy.T
     dots = panel.scatter(x, y, c=values, cmap="cividis", norm=norm, s=size, edgecolor="black", linewidth=0.6, zorder=2)
-    if len(graph) <= MOST_NAMED:
-        for player, place in places.items():
-            name = title_of(graph, player)[:LONGEST_NAME]
-            panel.annotate(name, place, xytext=(8, 4), textcoords="offset points", fontsize=8)
+    name_nodes(panel, [title_of(graph, player) for player in graph], xy)
     panel.set_axis_off()
     panel.figure.colorbar(dots, label=label)
     return figure

@@ -391,7 +391,7 @@ WRONG_REQUESTS: dict[str, tuple[Sequence[str], Sequence[str]]] = {
     ),
     "what a fleet cannot play": (
         ["churn", "--runner", "fleet"],
-        ["(network.churn)", "the runner 'fleet' does not support", "set play.runner=virtual"],
+        ["network.churn", "the runner 'fleet' does not support", "set play.runner=virtual"],
     ),
 }
 
@@ -431,7 +431,7 @@ def test_a_family_that_a_fleet_cannot_shortcut_is_refused(desk: Path, monkeypatc
     monkeypatch.setattr(running, "prepare", partial(running.prepare, game=Game(graph, specs)))
     message = complaint(call("run", "ring", "--runner", "fleet"))
     assert "does not support a black-box model (player 0)" in message
-    assert "use the runner 'virtual'" in message
+    assert "set play.runner=virtual" in message
     assert left_behind(desk) == []
 
 

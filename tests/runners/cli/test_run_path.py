@@ -51,7 +51,7 @@ def test_written_file_replays_the_game():
 @pytest.mark.parametrize(
     ("arguments", "next_step"),
     [
-        (["run", "empty"], "empty is empty; pass a table"),
+        (["run", "empty"], "no data in empty, which holds nothing; pass a table"),
         (["run", "my sites", "--label=ill", "--player=ill"], "both name 'ill', expected two different columns"),
         (["run", "mixed"], "holds arrays in a.npz and tables in b.csv, expected one kind of data; pass one file"),
         (["slurm", "run", "my sites"], "a job needs an experiment file"),

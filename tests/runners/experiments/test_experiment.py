@@ -322,7 +322,7 @@ def test_a_graph_of_arrays_passes_over_no_setting() -> None:
     small = "topology.arguments.n=20"
     family = build_game(load_experiment("fleet", [small, "model.family=gaussian", "model.options.variance=4"])).family
     assert set(family.variance(family.reference)) == {4.0}
-    with pytest.raises(ExperimentError, match="alpha.edges has no effect: a graph of arrays has no individual players"):
+    with pytest.raises(ExperimentError, match="alpha.edges has no effect: .* on a graph of arrays"):
         build_game(load_experiment("fleet", [small, "alpha.edges=[[0, 1, 0.5]]"]))
 
 

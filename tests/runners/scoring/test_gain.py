@@ -16,6 +16,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.reports.plots.gains import draw_gains
 from nashgossip.runners.reports.run_page import render_report
 from nashgossip.topology import attach_alpha
 
@@ -268,7 +269,7 @@ def test_infinite_gains_are_stored_as_null_with_their_verdict(tmp_path):
 
 
 @pytest.mark.slow
-def test_gains_are_stored_and_rebuilt_from_the_records(tmp_path):
+def test_gains_are_stored_drawn_and_rebuilt_from_the_records(tmp_path):
     run = run_experiment("ring", [*SMALL, *CLASSES], out=str(tmp_path), progress=False)
     outcome = played(*CLASSES)
     assert run.summary["gain"] == outcome.summary()["gain"]
@@ -276,6 +277,10 @@ def test_gains_are_stored_and_rebuilt_from_the_records(tmp_path):
     for row, player in zip(run.players, outcome.players, strict=True):
         assert (row["gain"], row["gain_se"]) == (player.gain.value, player.gain.error)
         assert row["accuracy"] == row["gains"]["pooled"]["accuracy"]["played"]
+    panel = next(one for one in draw_gains(run).axes if one.get_xlabel() == "reduction in loss (nats/row)")
+    bars = [bar for container in panel.containers for bar in container[2][0].get_segments()]
+    expected = [[p.gain.value - 2 * p.gain.error, p.gain.value + 2 * p.gain.error] for p in outcome.players]
+    np.testing.assert_allclose([bar[:, 0] for bar in sorted(bars, key=lambda bar: bar[0, 1])], expected)
 
     for name in ("summary.json", "players.json", "diagnosis.json"):
         (tmp_path / name).unlink()

@@ -58,9 +58,10 @@ def test_values_stay_in_range_and_frequent_ones_stay_exact(clinic):
     real, _, _, rows = clinic
     for name in ("age", "cost", "admitted", "left"):
         assert real[name].min() <= rows[name].min() <= rows[name].max() <= real[name].max()
-    for name, value in (("cost", 0), ("weight", -999), ("crp", "<5")):
+    for name, value in (("cost", 0), ("crp", "<5")):
         assert (rows[name] == value).mean() == pytest.approx((real[name] == value).mean(), abs=0.03)
-    assert rows.weight[rows.weight != -999].min() >= real.weight[real.weight != -999].min()
+    assert rows.weight.isna().mean() == pytest.approx((real.weight == -999).mean(), abs=0.03)
+    assert rows.weight.min() >= real.weight[real.weight != -999].min()
 
 
 def test_rules_hold_and_gaps_depend_on_other_columns(clinic):

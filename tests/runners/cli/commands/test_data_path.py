@@ -61,7 +61,7 @@ def test_test_file_is_named_and_checked():
     table().to_csv("own/test.csv", index=False)
     assert "share their features with training rows" in data("own")
     table(2).assign(a="text").to_csv("own/test.csv", index=False)
-    assert "would refuse the test rows" in data("own")
+    assert "would refuse this data" in data("own")
 
 
 def test_joined_tables_are_described_once():
@@ -76,7 +76,7 @@ def test_joined_tables_are_described_once():
 def test_table_that_cannot_be_played_is_shown_with_the_reason():
     table().assign(label="flu").to_csv("rows.csv", index=False)
     shown = data("rows.csv", "--label", "label")
-    assert "would stop" in shown
+    assert "would refuse this data" in shown
     assert "1 category " in shown
 
 
@@ -84,4 +84,4 @@ def test_unreadable_file_is_reported_although_its_label_is_unclear_too():
     Path("rows.jsonl").write_text('{"a": [1, 2]}\n{"a": [3, 4]}\n', encoding="utf-8")
     result = CliRunner().invoke(app, ["data", "rows.jsonl"])
     assert result.exit_code == 2
-    assert "is nested" in result.output
+    assert "--drop" in result.output

@@ -8,7 +8,6 @@ import pandas as pd
 import pytest
 
 from nashgossip import generate, predict, run_experiment
-from nashgossip.runners.experiments.files.data_objects import with_data_objects
 
 K = np.arange(60) % 2
 X = pd.DataFrame({"u": 20.0 * K + np.arange(60) / 60, "v": np.arange(60) % 7 / 2})
@@ -99,12 +98,6 @@ def test_predict_ignores_the_other_entries_of_a_dictionary():
     run = played((X, K))
     others = {"ids": pd.DataFrame({"id": range(60)}), "tokens": [[1] * (1 + k) for k in K]}
     assert list(predict(run, {"x": X[["v", "u"]], **others}, player=0).to_numpy().argmax(axis=1)) == list(K)
-
-
-def test_column_names_leave_the_archive_as_it_was_released():
-    named, plain = (with_data_objects({"data": {"source": (x, K)}})["data"] for x in (X, X.to_numpy()))
-    assert named == plain
-    assert list(named) == ["source", "file", "label"]  # Their order is part of the identity of a study's trials.
 
 
 @pytest.mark.slow

@@ -129,8 +129,8 @@ def test_a_stored_run_classifies_files_of_another_size():
     ("array", "message"),
     [
         (255 * np.eye(8), "fails on row 1 .*pixels are from 0 to 255, expected 0 to 1; divide them"),
-        (np.zeros((5, 8, 8)), "takes images, but x holds arrays"),
-        (np.zeros(64), "takes images, but x holds arrays"),
+        (np.zeros((5, 8, 8)), "takes image data, but x holds array data"),
+        (np.zeros(64), "takes image data, but x holds array data"),
     ],
 )
 def test_other_arrays_are_refused(array, message):

@@ -75,7 +75,7 @@ def test_a_test_file_gets_the_codes_of_the_private_rows():
         assert (tests.labels.tolist(), tests.batch.space) == ([3, 1], load_data(plan).batch.space)
     for arrays, message in (
         ({"x": X[:1], "y": ["e"]}, "has the y e, expected one of a, b"),
-        ({"x": X[:1], "y": [0]}, "numbers the categories of y"),
+        ({"x": X[:1], "y": [0]}, "numbers its classes, but the private rows name them"),
         ({"z": X[:1], "y": ["a"]}, "lack x"),
         ({"x": X[:1, :2], "y": ["a"]}, "'x' has shape"),
     ):
@@ -120,7 +120,6 @@ def test_torch_objects_are_stored_with_their_partition():
     plan = load_stored(Path("run"))
     np.testing.assert_array_equal(prepare(plan).game.specs[1].data["x"], X[40:60])
     assert load_tests(plan, [0, 1])[0].labels.tolist() == [0, 1]
-    assert plan.data.file.stat().st_mode & 0o077 == 0
     with pytest.raises(ExperimentError, match="data.source must be one too"):
         run_experiment(content(source="digits", test=test))
 

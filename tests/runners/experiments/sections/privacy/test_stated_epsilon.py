@@ -146,7 +146,8 @@ def test_declared_categories_cost_nothing():
 def test_predictions_read_a_rare_category_as_in_training(rows, recwarn):
     rows.loc[:299, "drug"] = [f"drug {k}" for k in range(300)]
     rows.assign(ill=np.where(rows.index < 300, "yes", "no")).to_csv("rows.csv", index=False)
-    run = ng.run_experiment(experiment({"privacy.epsilon": 20}), out="run", progress=False)
+    settings = {"privacy.epsilon": 20, "data.options.kinds": {"drug": "categorical"}}
+    run = ng.run_experiment(experiment(settings), out="run", progress=False)
     assert ng.predict(run, rows[:20].drop(columns=["ill", "site"]), player="A")["yes"].min() > 0.5
     assert not [one for one in recwarn if "missing values" in str(one.message)]
 

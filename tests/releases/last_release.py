@@ -37,6 +37,27 @@ BREAKS = {
     "Scores on rows that repeat training rows are too high.": ["data.group: null", "test rows that are not new"],
     "Models would generate identifiers.": ["arrays that identify individuals"],
     "The benchmark has one suite.": ["bench --suite"],
+    "A warning did not prevent the wrong result.": [
+        "DatasetWarning",
+        "a graph that lacks a site",
+        "named nodes that match no site",
+        "a relative path that means two files",
+        "a personal network with a last sigmoid or tanh",
+        "pipelines with ambiguous positions",
+        "unscaled values in an exchange of parameters",
+        "a study with a point that cannot be prepared",
+    ],
+    "Nothing private stays in the cache.": ["data objects in the cache", "cached features of a user's data"],
+    "The meaning of a dictionary depended on the lengths of its values.": ["dictionaries of variables without a role"],
+    "Nothing is discarded unasked.": ["texts beside other features", "long texts in a table", "columns of lists"],
+    "A guess could misread a file.": [
+        "columns of edge lists without usual names",
+        "columns of edge lists as edge attributes",
+        "traces that are no text files",
+        "test parts with one class",
+        "images beside their masks",
+    ],
+    "A placeholder would be learned as a value.": ["codes such as -999", "a declared label with empty cells"],
 }
 """The reason for each deliberate break, and what it breaks."""
 

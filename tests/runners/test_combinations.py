@@ -242,8 +242,8 @@ def test_options_that_only_measure_change_neither_messages_nor_the_outcome(task,
 
 
 def test_a_personal_model_does_not_hide_that_parameters_travel_one_hop(task):
+    settings = ["play.exchange=parameters", "model.step.size=1", *MEASURING["curve"]]
     with pytest.raises(ValueError, match="parameters travel only one hop"):
-        settings = ["play.exchange=parameters", "model.step.size=1", *MEASURING["curve"]]
         require_effect(prepare(experiment_of(task, settings=settings)).review)
 
 

@@ -84,4 +84,4 @@ def test_unreadable_file_is_reported_although_its_label_is_unclear_too():
     Path("rows.jsonl").write_text('{"a": [1, 2]}\n{"a": [3, 4]}\n', encoding="utf-8")
     result = CliRunner().invoke(app, ["data", "rows.jsonl"])
     assert result.exit_code == 2
-    assert "--drop" in result.output
+    assert "is nested" in result.output

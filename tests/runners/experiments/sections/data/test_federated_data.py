@@ -76,7 +76,7 @@ def test_a_test_file_gets_the_codes_of_the_private_rows():
     for arrays, message in (
         ({"x": X[:1], "y": ["e"]}, "has the y e, expected one of a, b"),
         ({"x": X[:1], "y": [0]}, "numbers its classes, but the private rows name them"),
-        ({"z": X[:1], "y": ["a"]}, "lack x"),
+        ({"z": X[:1], "y": ["a"]}, "has none of x"),
         ({"x": X[:1, :2], "y": ["a"]}, "'x' has shape"),
     ):
         np.savez("t.npz", **arrays)

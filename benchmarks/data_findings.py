@@ -10,7 +10,7 @@ import sys
 import warnings
 from pathlib import Path
 
-from nashgossip.games.data.readers.tables.cells import TABLE_SUFFIXES, read_cells
+from nashgossip.games.data.sources.cells import TABLE_SUFFIXES, read_cells
 from nashgossip.runners.experiments.drafting.draft import draft_experiment
 from nashgossip.runners.experiments.drafting.file_kinds import names_data
 from nashgossip.runners.experiments.experiment import Experiment

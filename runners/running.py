@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from ..games.data.readers.parsed_files import parsing_once
+from ..games.data.sources.parsed import parsing_once
 from ..topology._support.user_code.identity import accepting_side_effects
 from .after_play.fulfilling import Fulfilled, fulfil
 from .after_play.price_of_privacy import WithoutBudget

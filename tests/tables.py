@@ -1,6 +1,6 @@
 """Loads one table file, or several as parts of one table, as the pipeline does."""
 
-from nashgossip.games.data.readers.tables.table import cells_of, dataset_of_cells, datasets_of_cells
+from nashgossip.games.data.sources.tables import cells_of, dataset_of_cells, datasets_of_cells
 
 
 def load_table(file, label=None, *, header=None, encoding=None, sheet=None, **options):

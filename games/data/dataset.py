@@ -17,6 +17,7 @@ from ..space import Batch, Space, batch_with_pixels, describe_variables
 from ..variables.variable import Variable, is_numeric_scalar
 from .coding import Coding
 from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_option
+from .hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
 from .origin import Origin
 from .preprocessing.columns.columns import Table, alike, distinct
 from .preprocessing.columns.conversion import add_gap_variables, convert_columns
@@ -25,7 +26,6 @@ from .preprocessing.columns.gap_variables import lacking_cells
 from .preprocessing.columns.inference import Inference
 from .preprocessing.columns.selection import select_columns
 from .preprocessing.columns.typed_tables import with_types
-from .readers.tables.hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
 from .values import Values, batch_with_gaps
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}

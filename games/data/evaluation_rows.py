@@ -16,9 +16,9 @@ from .preprocessing.conversion import converted, person_arrays, unbounded, with_
 from .preprocessing.equal_rows import with_digests
 from .preprocessing.imputation import imputation_notes
 from .preprocessing.targets import with_same_target
-from .readers.parsed_files import parsed
-from .readers.sources import read
-from .readers.task import with_task
+from .sources.parsed import parsed
+from .sources.reading import read
+from .sources.task import with_task
 from .spec import DataSpec
 from .values import Values
 

@@ -18,23 +18,23 @@ from ..space import Space
 from ..variables.variable import is_text
 from .dataset import Dataset, as_table, values_of
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
+from .file_types import Medium, media_type
 from .free_texts import strings_in
+from .hugging_face import class_names, is_hugging_face
 from .preprocessing.columns.columns import Table, key_of
 from .preprocessing.encoders.encoder import Encoder
 from .preprocessing.preprocessor import Preprocessor
 from .python_data import arrays_of_parts, frames_in, has_rows, is_table, named_parts, split_arrays, table_of_parts
 from .readers.arrays.conversion import dataset_of_arrays
 from .readers.arrays.npz import read_archive
-from .readers.file_types import Medium, media_type
 from .readers.folder_parts import files_in
 from .readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
 from .readers.media.values import RawValues
-from .readers.sources import RawData
-from .readers.tables.cells import TABLE_SUFFIXES, read_cells
-from .readers.tables.hugging_face import class_names, is_hugging_face
 from .readers.tables.statistical_files import STATISTICAL_SUFFIXES
-from .readers.tables.table import reading_options
 from .readers.texts import read_text, split_bytes
+from .sources.cells import TABLE_SUFFIXES, read_cells
+from .sources.reading import RawData
+from .sources.tables import reading_options
 from .spec import Source
 from .values import Values
 

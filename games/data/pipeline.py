@@ -12,10 +12,10 @@ from .partition.parts import Part, partition
 from .partition.shards import Rows
 from .preprocessing.chosen_categories import with_chosen
 from .preprocessing.preprocessor import Preprocessor, fit_transform
-from .readers.parsed_files import parsed, parsing_once
-from .readers.separation import with_separation
-from .readers.sources import read
-from .readers.task import with_task
+from .sources.parsed import parsed, parsing_once
+from .sources.reading import read
+from .sources.separation import with_separation
+from .sources.task import with_task
 from .spec import DataSpec, Source
 
 

@@ -13,14 +13,14 @@ from numpy.typing import NDArray
 
 from ...topology._support.extras import is_instance
 from ...topology._support.values.mappings import without
+from . import hugging_face
 from .coding import ColumnOrders
 from .dataset import has_items
 from .errors import DataSpecError, abridged
 from .free_texts import TEXT_RULE, is_texts, strings_in
 from .preprocessing.columns.columns import array_of_cells
 from .readers.arrays.items import arrays_of_items
-from .readers.groups import is_omitted_person, keys_of
-from .readers.tables import hugging_face
+from .sources.groups import is_omitted_person, keys_of
 from .values import as_array
 
 Parts: TypeAlias = Mapping[str, Any]

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from ...games.data.readers.parsed_files import parsing_once
+from ...games.data.sources.parsed import parsing_once
 from ..own_data.run import require_outside_data
 from ..own_data.study import checked_data_notes
 from ..studies.columns.metric_references import metric_entries, stored_entries

@@ -10,7 +10,7 @@ from ...agents.garbage import allocating_in_bulk
 from ...agents.parts import require_parts
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.pipeline import PreparedData
-from ...games.data.readers.parsed_files import parsing_once
+from ...games.data.sources.parsed import parsing_once
 from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import as_arrays, synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph

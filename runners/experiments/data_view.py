@@ -11,6 +11,7 @@ import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.errors import PICKLE_SUFFIXES
+from ...games.data.file_types import media_type
 from ...games.data.partition.owners import owner_notes
 from ...games.data.partition.parts import Part
 from ...games.data.partition.repeats import noun_of
@@ -19,9 +20,8 @@ from ...games.data.preprocessing.classes import classes_of
 from ...games.data.preprocessing.columns.columns import left_out, listed
 from ...games.data.preprocessing.conversion import are_joined
 from ...games.data.preprocessing.schemas.rules import find_rules
-from ...games.data.readers.file_types import media_type
 from ...games.data.readers.media.parquet_images import has_images
-from ...games.data.readers.tables.cells import TABLE_SUFFIXES
+from ...games.data.sources.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import player_title, title_of

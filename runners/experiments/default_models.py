@@ -93,7 +93,7 @@ def feature_cells(keys: Mapping[str, Any]) -> "Table":
     `keys` has the keys of the section `data` together with its options.
     """
     from ...games.data.preprocessing.columns.columns import key_of  # Other experiments load without the readers.
-    from ...games.data.readers.tables.table import cells_of
+    from ...games.data.sources.tables import cells_of
 
     table = cells_of({**keys, "schema": None})
     names = [*table.frame, *table.arrays]
@@ -125,7 +125,7 @@ def _form(keys: dict[str, Any], encoders: Mapping[str, Any], *, may_read: bool) 
     """Returns the form of one source. Media, encoded features and any mixture of forms count as arrays."""
     source = keys.get("source")
     if source == "table" and may_read and keys.get("where") != "players":
-        from ...games.data.readers.file_types import media_columns
+        from ...games.data.file_types import media_columns
 
         with suppress(KeyError, TypeError, ValueError):  # The loader reports a file that cannot be read.
             table = feature_cells(keys)

@@ -23,7 +23,7 @@ from ...games.data.partition.private_rows import (
     row_groups,
 )
 from ...games.data.pipeline import PreparedData
-from ...games.data.readers.parsed_files import parsing_once
+from ...games.data.sources.parsed import parsing_once
 from ...games.data.streams import Purpose
 from ...games.errors import naming_player
 from ...games.model_traits import ModelFactory

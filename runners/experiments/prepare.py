@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.pipeline import PreparedData
 from ...games.data.preprocessing.preprocessor import Preprocessor
-from ...games.data.readers.parsed_files import forget_parsed, parsing_once
+from ...games.data.sources.parsed import forget_parsed, parsing_once
 from ...games.game import with_exchange
 from ...topology._support.ignored import collecting_ignored, warn_ignored
 from ..answers.columns import metric_names

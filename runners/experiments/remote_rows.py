@@ -13,7 +13,7 @@ from typing import TypeAlias
 
 from ...agents.releases import release_of
 from ...games import PlayerSpec
-from ...games.data.readers.task import declared_task
+from ...games.data.sources.task import declared_task
 from ...games.data.spec import Task
 from ...games.specs.lean import with_release, without_rows
 from .experiment import Experiment, ExperimentError, releases_folder, with_sites

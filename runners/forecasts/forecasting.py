@@ -7,7 +7,7 @@ from typing import Any, cast
 
 from ...agents.garbage import allocating_in_bulk
 from ...games import Game
-from ...games.data.readers.parsed_files import forget_parsed, parsing_once
+from ...games.data.sources.parsed import forget_parsed, parsing_once
 from ...games.game import title_of
 from ...games.theory.message_size import require_target_error
 from ...topology._support.values.mappings import only

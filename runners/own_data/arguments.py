@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ...games.data.python_data import is_pair, is_table, person_levels, with_lists, without_tuple
-from ...games.data.readers.tables.cells import TABLE_SUFFIXES
+from ...games.data.sources.cells import TABLE_SUFFIXES
 from ...topology._support.notes import in_python
 from ...topology._support.values.mappings import without
 from ..experiments.drafting.contents import kind_of_object

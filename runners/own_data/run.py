@@ -5,7 +5,7 @@ from collections.abc import Hashable
 from pathlib import Path
 from typing import Any
 
-from ...games.data.readers.parsed_files import parsing_once
+from ...games.data.sources.parsed import parsing_once
 from ..experiments.drafting.draft import Draft, draft_experiment
 from ..experiments.files.python_values import Settings
 from ..running import finished, play_experiment, start_run

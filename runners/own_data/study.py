@@ -7,7 +7,7 @@ from typing import Any
 
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
-from ...games.data.readers.parsed_files import parsing_once
+from ...games.data.sources.parsed import parsing_once
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from nashgossip.agents import Message
 from nashgossip.games import FleetGame
 from nashgossip.games.data import DatasetCorrupt, load_npz
-from nashgossip.games.data.readers.options import naming_options
+from nashgossip.games.data.sources.options import naming_options
 from nashgossip.runners import build_game, run_path
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import ExperimentError

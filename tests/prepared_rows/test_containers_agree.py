@@ -9,7 +9,7 @@ from PIL import Image
 
 from nashgossip.games.data.pipeline import prepare_data
 from nashgossip.games.data.preprocessing.stored import as_json, from_json
-from nashgossip.games.data.readers.sources import read
+from nashgossip.games.data.sources.reading import read
 from nashgossip.games.data.spec import DataSpec, Partitioning, PlayerData, Preprocessing, Source
 
 TABLE_WRITERS = {

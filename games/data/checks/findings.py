@@ -24,8 +24,8 @@ from ..preprocessing.columns.identifiers import why_numbers_identify, why_texts_
 from ..preprocessing.equal_rows import feature_matrix, features_of
 from ..preprocessing.repairs import Site, merged_classes, site_values, sites_of, unconfirmed
 from ..preprocessing.targets import target_numbers
-from ..readers.amounts import are_amounts
-from ..readers.groups import cells_of_variable
+from ..sources.amounts import are_amounts
+from ..sources.groups import cells_of_variable
 from ..spec import DataSpec, Source
 
 _FEWEST_ROWS = 40

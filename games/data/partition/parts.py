@@ -22,7 +22,7 @@ from ..errors import DataSpecError, abridged
 from ..preprocessing.classes import row_classes
 from ..preprocessing.imputation import imputation_notes, with_medians
 from ..preprocessing.preprocessor import Preprocessor
-from ..readers.options import naming_options
+from ..sources.options import naming_options
 from ..spec import OWN_FILES, DataSpec, PlayerData, Source
 from ..streams import Purpose, spawned_rng
 from ..values import Values

@@ -17,7 +17,7 @@ from ....topology._support.values.mappings import only
 from ..dataset import Dataset, keys_of_rows
 from ..errors import DataSpecError
 from ..preprocessing.equal_rows import features_of, improbable_share, with_digests
-from ..readers.groups import FEWEST_GROUPS, first_of_groups
+from ..sources.groups import FEWEST_GROUPS, first_of_groups
 from ..spec import ALL_FEATURES, DOCUMENT, FOLDER, DataSpec
 from .shards import Rows
 

@@ -12,13 +12,13 @@ from ...space import Space
 from ...variables.variable import COUNTS, INTEGERS, TEXT_BYTES, holds_integers
 from ..dataset import Dataset, renamed, with_gaps, with_variables
 from ..errors import DataSpecError
-from ..readers.groups import cells_of_variable, column_keys, is_omitted_person, omitted_identifiers, without_persons
 from ..readers.media.paired import dataset_of_paired
 from ..readers.media.variables import with_encoders
-from ..readers.options import arguments_of, encoders_of, naming_options
-from ..readers.parsed_files import parsed
-from ..readers.sources import RawData, with_optional_label
-from ..readers.tables.table import OF_FILES, dataset_of_cells, datasets_of_cells
+from ..sources.groups import cells_of_variable, column_keys, is_omitted_person, omitted_identifiers, without_persons
+from ..sources.options import arguments_of, encoders_of, naming_options
+from ..sources.parsed import parsed
+from ..sources.reading import RawData, with_optional_label
+from ..sources.tables import OF_FILES, dataset_of_cells, datasets_of_cells
 from ..spec import ALL_FEATURES, DataSpec, Preprocessing, Source
 from ..streams import Purpose, spawned_rng
 from .classes import without_label, without_placeholder

@@ -15,14 +15,14 @@ from ...variables.variable import BatchError, is_text
 from ..coding import INTENSITIES, limits_of, sizes_of
 from ..dataset import Dataset, renamed, values_by_name, with_values
 from ..errors import DatasetCorrupt, DataSpecError, abridged
+from ..file_types import media_columns
 from ..readers.arrays.conversion import dataset_of_arrays
-from ..readers.file_types import media_columns
-from ..readers.groups import column_keys
 from ..readers.media import variables
 from ..readers.media.paired import column_values
 from ..readers.media.values import RawValues
-from ..readers.options import arguments_of, encoders_of, naming_options
-from ..readers.sources import RawData
+from ..sources.groups import column_keys
+from ..sources.options import arguments_of, encoders_of, naming_options
+from ..sources.reading import RawData
 from ..spec import ALL_FEATURES, FOLDER, DataSpec, Source
 from ..values import Values
 from .chosen_categories import with_chosen

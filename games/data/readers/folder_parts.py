@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from ..errors import DatasetCorrupt, DatasetNotFound, abridged, refuse_pickle
-from .file_types import media_type, name_files
+from ..file_types import media_type, name_files
 from .part_names import split_parts
 
 _UNLABELLED = re.compile(r"unsup(ervised)?|unlabell?ed", re.IGNORECASE)

@@ -38,14 +38,14 @@ from ..errors import (
     require_few_classes,
     require_option,
 )
+from ..file_types import name_files
 from ..preprocessing.columns.columns import Table, array_of_cells
+from ..sources.cells import TABLE_SUFFIXES, read_cells
+from ..sources.groups import keys_of, person_keys
+from ..sources.parsed import parsed
 from ..spec import DOCUMENT, FOLDER
 from ..values import Values, batch_with_gaps
-from .file_types import name_files
 from .folder_parts import folder_files
-from .groups import keys_of, person_keys
-from .parsed_files import parsed
-from .tables.cells import TABLE_SUFFIXES, read_cells
 
 _MOST_BYTES = 1_000_000_000
 """The maximum total size of all text rows with their padding, in bytes. In memory, they take four times as much."""

@@ -8,7 +8,7 @@ from typing import Any
 from ....topology import require_name
 from ..dataset import Dataset, dataset_of
 from ..errors import DatasetCorrupt, DatasetOptionError, require_option
-from ..readers.tables.cells import read_cells
+from ..sources.cells import read_cells
 from .census_schema import WITH_GAPS, census_schema
 from .downloads import locate
 

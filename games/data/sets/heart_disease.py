@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from ..dataset import Dataset, dataset_of
 from ..errors import DatasetCorrupt, require_option
-from ..readers.tables.cells import read_cells
+from ..sources.cells import read_cells
 from .downloads import locate
 
 _URL = "https://archive.ics.uci.edu/ml/machine-learning-databases/heart-disease/"

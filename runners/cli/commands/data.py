@@ -40,7 +40,7 @@ def data(
 
     The output lists column types, omitted columns and row counts. No rows are printed, and no model is trained.
     """
-    from ....games.data.readers.parsed_files import parsing_once
+    from ....games.data.sources.parsed import parsing_once
     from ...experiments.schema_draft import draft_schema
     from ..data_sources import view_source
     from ..output.data import data_parts

@@ -72,7 +72,7 @@ def run(
 
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
-    from ....games.data.readers.parsed_files import parsing_once
+    from ....games.data.sources.parsed import parsing_once
     from ...experiments.drafting.draft import draft_experiment
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment

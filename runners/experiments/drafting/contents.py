@@ -7,13 +7,13 @@ from typing import Any, TypeAlias
 
 from numpy.typing import NDArray
 
+from ....games.data.file_types import media_type, medium_of_paths
+from ....games.data.hugging_face import with_missing_labels
 from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.readers.arrays.npz import parts_in, read_archive
-from ....games.data.readers.file_types import media_type, medium_of_paths
 from ....games.data.readers.folder_parts import class_names, folder_files
 from ....games.data.readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
-from ....games.data.readers.tables.cells import read_cells, width_options
-from ....games.data.readers.tables.hugging_face import with_missing_labels
+from ....games.data.sources.cells import read_cells, width_options
 from ....games.data.spec import FOLDER
 from ....topology._support.input_files import Given, InputFile
 from ....topology._support.values.mappings import only, without

@@ -16,7 +16,7 @@ from pydantic import ValidationError
 
 from ....agents.garbage import allocating_in_bulk
 from ....games.data.pipeline import completed
-from ....games.data.readers.parsed_files import parsing_once
+from ....games.data.sources.parsed import parsing_once
 from ....games.data.spec import FOLDER
 from ....topology._support.notes import Note, Remedy
 from ...storage.credentials import without_credentials

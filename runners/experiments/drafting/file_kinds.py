@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 from ....games.data.errors import PICKLE_SUFFIXES
-from ....games.data.readers.file_types import media_type
+from ....games.data.file_types import media_type
 from ....games.data.readers.folder_parts import MOST_STRAYS, files_in, is_documentation
 from ....games.data.readers.media.parquet_images import has_images
-from ....games.data.readers.tables.cells import TABLE_SUFFIXES
+from ....games.data.sources.cells import TABLE_SUFFIXES
 from ....topology._support.values.mappings import by_key
 from ...storage.stored import holds_study
 from ..experiment import Experiment

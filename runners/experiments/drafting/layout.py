@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ....games.data.errors import abridged, refuse_pickle
-from ....games.data.readers.file_types import name_files
+from ....games.data.file_types import name_files
 from ....games.data.readers.folder_parts import MOST_STRAYS, class_names, visible_entries
 from ....games.data.readers.part_names import HELD_OUT, part_named, split_parts
 from ....games.data.spec import FOLDER

@@ -4,7 +4,7 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 
-from ....games.data.readers.file_types import media_type, name_files
+from ....games.data.file_types import media_type, name_files
 from ....games.data.readers.folder_parts import files_in
 from ....topology._support.values.mappings import by_key
 from .file_kinds import has_data_suffix, holds_results

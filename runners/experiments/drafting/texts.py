@@ -7,10 +7,10 @@ from statistics import fmean
 from typing import Any
 
 from ....games.data.dataset import dataset_of
+from ....games.data.file_types import medium_of_paths
 from ....games.data.free_texts import TEXT_RULE, holds_phrases, is_texts, strings_in, unused_texts
 from ....games.data.preprocessing.columns.columns import Table, words_of
 from ....games.data.preprocessing.columns.identifiers import names_individuals
-from ....games.data.readers.file_types import medium_of_paths
 from ....games.data.readers.texts import pieces_of, text_table
 from ....games.metadata.texts import normalised
 from ....topology._support.notes import Note, Remedy

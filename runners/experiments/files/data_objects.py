@@ -7,6 +7,7 @@ from typing import Any
 
 from ....games.data.coding import ColumnOrders, common_numbering, numbered_alike, renumbered
 from ....games.data.dataset import has_items
+from ....games.data.hugging_face import class_names, is_hugging_face
 from ....games.data.python_data import (
     arrays_of_parts,
     column_orders,
@@ -21,7 +22,6 @@ from ....games.data.python_data import (
     with_levels,
 )
 from ....games.data.readers.arrays.items import class_numbers, published_classes, require_same_numbers
-from ....games.data.readers.tables.hugging_face import class_names, is_hugging_face
 from ..experiment import ExperimentError
 from ..sections.data.loading import as_experiment_errors
 from .objects import given_arrays, given_table, lists_files

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 import numpy as np
 
 from ....games.adversaries import Screen, Trust
+from ....topology._support.input_files import require_shallow
 from ....topology._support.plugins import reference_to
 from ....topology._support.units import Timed
 from ...network.durations import Duration
@@ -46,6 +47,7 @@ def overrides_of(settings: Settings | None) -> list[Override]:
 
 def plain_settings(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Returns an experiment or its overrides with plain values. Data and graphs become `Given`, and plug-ins names."""
+    require_shallow(settings, "the dictionary of settings", most_values=None)  # It may hold the rows of data sets.
     plain = {}
     for key, value in with_data_objects(settings).items():
         plain[key] = plain_content(with_objects(value, str(key)), key)

@@ -4,7 +4,7 @@ import warnings
 from collections.abc import Sequence
 
 from ....games import Game
-from ....games.data.readers.parsed_files import parsing_once
+from ....games.data.sources.parsed import parsing_once
 from ....topology._support.phrases import error_text
 from ....topology.graph import used_edges
 from ...experiments.conditions import Review, ignored_in, require_effect

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ....games.data.readers.parsed_files import parsing_once
+from ....games.data.sources.parsed import parsing_once
 from ....topology._support.input_files import Given
 from ...experiments.drafting.draft import Draft, draft_experiment, save_as_new
 from ...experiments.drafting.file_kinds import has_generic_suffix, holds_results, names_data

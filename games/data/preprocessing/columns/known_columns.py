@@ -15,7 +15,7 @@ from ....metadata.dates import is_in_utc
 from ...coding import sizes_of
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged
-from ...readers.tables.table import reading_options
+from ...sources.tables import reading_options
 from ...values import Values
 from ..schemas.schema import DeclaredColumn
 from .columns import OTHER, Table, clean, key_of, word_of

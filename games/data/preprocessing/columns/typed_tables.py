@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from ....metadata.columns import Column, has_plain_numbers
 from ...free_texts import dialogue_text
-from ...readers.tables.hugging_face import with_missing_labels
+from ...hugging_face import with_missing_labels
 from .columns import Table, are_codes, distinct
 from .identifiers import MOST_CATEGORIES
 

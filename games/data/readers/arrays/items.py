@@ -14,9 +14,9 @@ from .....topology._support.phrases import error_text
 from ...coding import numbered_alike
 from ...dataset import Dataset
 from ...errors import DatasetCorrupt, abridged
+from ...hugging_face import UNLABELLED, class_names, is_hugging_face, unlabelled_columns
+from ...sources.amounts import has_fractions
 from ...values import as_array
-from ..amounts import has_fractions
-from ..tables.hugging_face import UNLABELLED, class_names, is_hugging_face, unlabelled_columns
 from .conversion import dataset_of_arrays
 
 

@@ -20,7 +20,7 @@ from .....topology._support.phrases import error_text
 from ...dataset import Dataset
 from ...errors import CONVERT_PICKLE, DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
 from ...preprocessing.classes import classes_of, common_classes, with_classes
-from ..parsed_files import parsed
+from ...sources.parsed import parsed
 from .conversion import dataset_of_arrays
 
 _PARTS = {"train": "train", "test": "test", **dict.fromkeys(("val", "valid", "validation"), "validation")}

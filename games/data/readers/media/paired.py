@@ -14,11 +14,11 @@ from ....metadata.columns import with_units
 from ....variables.variable import Variable
 from ...dataset import Dataset, dataset_of, values_by_name, with_values, without_variable
 from ...errors import DatasetCorrupt, is_whole, require_option
+from ...file_types import Medium, media_columns
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
 from ...values import Values
 from ..arrays.conversion import dataset_of_arrays
-from ..file_types import Medium, media_columns
 from .values import RawValues
 from .variables import converted, joined
 

@@ -15,11 +15,11 @@ from .....topology._support.input_files import Given, InputFile, input_file
 from .....topology._support.phrases import error_text
 from ...dataset import Dataset, label_column, owner_names
 from ...errors import DatasetCorrupt, DatasetOptionError, unreadable
+from ...hugging_face import stored_class_names, with_missing_labels
 from ...origin import Origin
 from ...preprocessing.columns.columns import array_of_cells
+from ...sources.parsed import parsed
 from ..arrays.conversion import dataset_of_arrays
-from ..parsed_files import parsed
-from ..tables.hugging_face import stored_class_names, with_missing_labels
 from .images import headers_of
 from .values import RawValues
 from .variables import converted, joined

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from ...errors import DatasetNotFound
-from ..file_types import Medium
+from ...file_types import Medium
 from .audio import read_audio
 from .images import check_image_options, read_pictures
 

@@ -6,7 +6,7 @@ In this module, `own` is the group's entry in `data.players`.
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, TypeVar
 
-from .....games.data.readers.tables.cells import TABLE_SUFFIXES
+from .....games.data.sources.cells import TABLE_SUFFIXES
 from .....games.data.spec import OWN_FILES
 from .....topology._support.values.mappings import without
 from ...experiment import Experiment, ExperimentError

@@ -8,7 +8,7 @@ from .....games import ExponentialFamily, Space, family_for
 from .....games.data.partition.parts import Part
 from .....games.data.partition.shards import Shard
 from .....games.data.preprocessing.conversion import unbounded
-from .....games.data.readers.options import naming_options
+from .....games.data.sources.options import naming_options
 from .....games.data.streams import Purpose, spawned_rng
 from .....games.families.registry import synthetic_data, synthetic_family
 from .....games.space import over_space

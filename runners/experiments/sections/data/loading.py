@@ -16,8 +16,8 @@ from .....games.data.errors import DataSpecError
 from .....games.data.evaluation_rows import player_tests, remote_player_tests, source_tests
 from .....games.data.partition.parts import without_tests
 from .....games.data.pipeline import PreparedData, prepare_data, preprocess
-from .....games.data.readers.parsed_files import parsing_once
 from .....games.data.sets.words import Lexicon
+from .....games.data.sources.parsed import parsing_once
 from .....topology._support.notes import Note
 from .....topology._support.values.mappings import only
 from ...experiment import Experiment, ExperimentError, is_stored

@@ -13,7 +13,7 @@ import numpy as np
 
 from .....games.data.errors import DataSpecError
 from .....games.data.pipeline import prepare_data
-from .....games.data.readers.parsed_files import parsed
+from .....games.data.sources.parsed import parsed
 from .....games.data.spec import OWN_FILES, DataSpec, PlayerData
 from .....games.data.streams import Purpose, spawned_rng
 from ...experiment import Experiment, ExperimentError, known_sites

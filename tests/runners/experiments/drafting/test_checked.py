@@ -8,8 +8,8 @@ import pytest
 from PIL import Image
 from typer.testing import CliRunner
 
-from nashgossip.games.data.readers.parsed_files import parsing_once
-from nashgossip.games.data.readers.tables import cells
+from nashgossip.games.data.sources import cells
+from nashgossip.games.data.sources.parsed import parsing_once
 from nashgossip.runners import ExperimentError
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.drafting.draft import draft_experiment

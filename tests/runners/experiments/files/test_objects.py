@@ -216,3 +216,10 @@ def test_a_hugging_face_data_set_gives_arrays_or_a_table():
     assert list(pd.read_parquet(data_of({"heat": X[:, 0]}).file)["state"][:2]) == ["good", "worn"]
     with pytest.raises(ExperimentError, match="has the splits train; give one"):
         load_experiment(PAIR, {"data.source": datasets.DatasetDict(train=datasets.Dataset.from_dict({"x": [1]}))})
+
+
+def test_settings_that_contain_themselves_are_refused():
+    options = {}
+    options["inner"] = options
+    with pytest.raises(ValueError, match="nested more than 100"):
+        load_experiment("ring", {"model.options": options})

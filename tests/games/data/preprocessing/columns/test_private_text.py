@@ -8,7 +8,7 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt
-from nashgossip.games.data.readers.tables.cells import read_cells
+from nashgossip.games.data.sources.cells import read_cells
 
 from .....tables import load_table
 

@@ -10,7 +10,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from nashgossip.games.data.preprocessing.columns.typed_tables import with_array_columns
-from nashgossip.games.data.readers.tables.cells import read_cells
+from nashgossip.games.data.sources.cells import read_cells
 from nashgossip.topology._support.input_files import Given
 
 CHAT = [{"role": "user", "content": "Hello"}, {"role": "assistant", "content": "Yes?"}]

@@ -18,7 +18,7 @@ from nashgossip.games.data.readers.media.folders import load_folder
 from nashgossip.games.data.readers.media.paired import dataset_of_paired
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
 from nashgossip.games.data.readers.media.variables import with_encoders
-from nashgossip.games.data.readers.tables.cells import read_cells
+from nashgossip.games.data.sources.cells import read_cells
 from nashgossip.games.data.values import batch_with_gaps
 from nashgossip.games.space import batch_with_pixels
 from nashgossip.games.variables.pixels import Pixels

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.games.data.readers.tables import cells
+from nashgossip.games.data.sources import cells
 from nashgossip.runners import build_game, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.evaluation import build_measurements

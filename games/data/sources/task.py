@@ -12,12 +12,12 @@ from ..preprocessing.columns.columns import key_of
 from ..preprocessing.columns.number_reader import Conventions, NumberReader
 from ..preprocessing.columns.selection import NUMERIC_KINDS
 from ..preprocessing.schemas.schema import Schema
+from ..readers.arrays.npz import array_named, read_archive
+from ..readers.media.parquet_images import numeric_column, read_parquet_table
 from ..spec import OWN_FILES, DataSpec, Source, Task
 from .amounts import FEW_VALUES, MANY_VALUES, are_amounts, has_fractions
-from .arrays.npz import array_named, read_archive
-from .media.parquet_images import numeric_column, read_parquet_table
 from .options import PARQUET_IMAGES, arguments_of, is_label, loader_of, naming_options
-from .tables.table import cells_of
+from .tables import cells_of
 
 
 def with_task(spec: DataSpec, sources: Sequence[Source]) -> DataSpec:

@@ -7,8 +7,8 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
-from ..errors import abridged
-from ..preprocessing.columns.columns import Table
+from .errors import abridged
+from .preprocessing.columns.columns import Table
 
 Medium: TypeAlias = Literal["audio", "image", "text", "array"]
 

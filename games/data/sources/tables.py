@@ -8,14 +8,14 @@ from typing import Any
 
 import numpy as np
 
-from .....topology._support.notes import Note, Remedy
-from .....topology._support.values.mappings import only, without
-from ...dataset import Dataset, dataset_of, with_lacking_columns
-from ...errors import DatasetCorrupt, DatasetOptionError
-from ...origin import Origin
-from ...preprocessing.columns.columns import Table, key_of
-from ...preprocessing.schemas.schema import Schema
+from ....topology._support.notes import Note, Remedy
+from ....topology._support.values.mappings import only, without
+from ..dataset import Dataset, dataset_of, with_lacking_columns
+from ..errors import DatasetCorrupt, DatasetOptionError
 from ..file_types import medium_of_paths
+from ..origin import Origin
+from ..preprocessing.columns.columns import Table, key_of
+from ..preprocessing.schemas.schema import Schema
 from .cells import read_cells, width_options
 
 OF_FILES = ("file", "header", "encoding", "sheet")

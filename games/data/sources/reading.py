@@ -12,16 +12,16 @@ from ..dataset import Dataset
 from ..errors import DataSpecError, EmptyLabel
 from ..preprocessing.classes import without_placeholder
 from ..preprocessing.columns.columns import Table
+from ..readers.arrays.npz import load_npz
+from ..readers.media.folders import load_folder
+from ..readers.media.parquet_images import load_parquet_images
+from ..readers.texts import load_texts
 from ..sets.registry import DATA_SETS, DECLARABLE, load_dataset
 from ..spec import ALL_FEATURES, OWN_FILES, DataSpec, Source
-from .arrays.npz import load_npz
 from .groups import with_row_keys
-from .media.folders import load_folder
-from .media.parquet_images import load_parquet_images
 from .options import PARQUET_IMAGES, arguments_of, encoders_of, loader_of, naming_options
-from .parsed_files import parsed
-from .tables.table import cells_of
-from .texts import load_texts
+from .parsed import parsed
+from .tables import cells_of
 
 _LOADERS: Mapping[str, Callable[..., Dataset]] = {
     "npz": load_npz,

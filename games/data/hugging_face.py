@@ -3,8 +3,8 @@
 from contextlib import suppress
 from typing import Any
 
-from .....topology._support.extras import is_instance
-from .....topology._support.json_text import parse_json
+from ...topology._support.extras import is_instance
+from ...topology._support.json_text import parse_json
 
 UNLABELLED = -1
 """The value of a `ClassLabel` in a row without a class."""

@@ -8,15 +8,15 @@ import numpy as np
 
 from ....topology._support.input_files import input_file
 from ....topology._support.values.mappings import without
+from ..file_types import medium_of_paths
 from ..preprocessing.columns.columns import Table, key_of
+from ..readers.arrays.npz import array_named, read_archive
+from ..readers.folder_parts import class_names
+from ..readers.media.parquet_images import read_parquet_table
+from ..readers.texts import text_columns
 from ..spec import FOLDER, DataSpec, Source
-from .arrays.npz import array_named, read_archive
-from .file_types import medium_of_paths
-from .folder_parts import class_names
-from .media.parquet_images import read_parquet_table
 from .options import MEDIA_OPTIONS, PARQUET_IMAGES, arguments_of, loader_of, naming_options
-from .tables.table import OF_FILES, cells_of
-from .texts import text_columns
+from .tables import OF_FILES, cells_of
 
 
 def with_separation(spec: DataSpec, sources: Sequence[Source]) -> DataSpec:

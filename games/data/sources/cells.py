@@ -6,13 +6,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from .....topology._support.input_files import Given, InputFile, input_file
-from ...errors import DatasetCorrupt
-from ...preprocessing.columns.columns import Table, require_few_columns
-from ...preprocessing.columns.typed_tables import table_of_arrow
-from ..parsed_files import parsed
-from .table_files import TABLE_SUFFIXES as TABLE_SUFFIXES
-from .table_files import Reading, read_file
+from ....topology._support.input_files import Given, InputFile, input_file
+from ..errors import DatasetCorrupt
+from ..preprocessing.columns.columns import Table, require_few_columns
+from ..preprocessing.columns.typed_tables import table_of_arrow
+from ..readers.tables.table_files import TABLE_SUFFIXES as TABLE_SUFFIXES
+from ..readers.tables.table_files import Reading, read_file
+from .parsed import parsed
 
 
 def read_cells(file: str | Path, **how: Any) -> Table:

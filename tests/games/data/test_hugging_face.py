@@ -13,10 +13,10 @@ from nashgossip.games.data.errors import EmptyLabel
 from nashgossip.games.data.preprocessing.columns.known_columns import table_like
 from nashgossip.games.data.readers.arrays.items import arrays_of_items, class_numbers
 from nashgossip.games.data.readers.media.parquet_images import load_parquet_images
-from nashgossip.games.data.readers.tables.cells import read_cells
 from nashgossip.games.data.readers.texts import load_texts
+from nashgossip.games.data.sources.cells import read_cells
 
-from .....tables import load_table
+from ...tables import load_table
 
 LABELS = [2, -1, 0, 1, -1, 2]
 

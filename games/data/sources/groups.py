@@ -13,9 +13,9 @@ from ..dataset import Dataset, values_by_name, values_of, with_values
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import Table, key_of, left_out, words_of
 from ..preprocessing.columns.identifiers import names_individuals, why_texts_identify
+from ..readers.arrays.npz import array_named, read_archive
+from ..readers.media.parquet_images import read_parquet_table
 from ..spec import ALL_FEATURES, DataSpec, Source
-from .arrays.npz import array_named, read_archive
-from .media.parquet_images import read_parquet_table
 from .options import PARQUET_IMAGES, loader_of
 
 FEWEST_GROUPS = 6

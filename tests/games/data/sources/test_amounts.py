@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from nashgossip.games.data.readers.amounts import are_amounts
+from nashgossip.games.data.sources.amounts import are_amounts
 
 AMOUNTS = {
     "decimals": lambda rng, n: rng.normal(35, 2, n).round(1),

@@ -111,7 +111,8 @@ def _forms(content: dict[str, Any]) -> dict[str, str]:
         players = data.get("players", {})
         has_own_rows = not players or "file" in data or data.get("source") not in (None, "mixed", "table")
         # Paths need one of these keys or `encoders`. The default for arrays has no parameters to exchange.
-        needs_table_model = exchanges_models(content) or content.get("model", {}).get("options")
+        has_arrays = any(own.get("source") in _SOURCES_OF_ARRAYS.split() for own in (data, *players.values()))
+        needs_table_model = not has_arrays and (exchanges_models(content) or content.get("model", {}).get("options"))
         finds_paths = data.keys() & {"players", "classes"} and not needs_table_model
         for name, own in ({"default": {}} | players if has_own_rows else players).items():
             encoders = data.get("encoders", {}) | own.get("encoders", {})

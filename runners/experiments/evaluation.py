@@ -22,7 +22,7 @@ from ..engines.measurements import Measurements
 from ..scoring.examiner import Examiner, References
 from ..scoring.grouped_gains import design_effect
 from .experiment import Experiment, ExperimentError
-from .sections.data.entries import entries_of, groups_of
+from .sections.data.entries import entries_of, groups_of, has_own_data
 from .sections.data.loading import lexicon_of, load_data, load_tests
 from .sections.data.players import names_in
 from .sections.model.black_boxes import judge_of
@@ -161,7 +161,7 @@ def _has_labelled_words(dataset: Dataset) -> bool:
 
 def _references(experiment: Experiment, dataset: Dataset) -> References:
     """Returns the evaluation classifier of a data set, with its features of a sample of real rows."""
-    judge, name = judge_of(dataset)
+    judge, name = judge_of(dataset, is_private=has_own_data(experiment))
     classes = np.asarray(dataset.labels, np.int64)
     chosen = spawned_rng(experiment.seed, Purpose.REFERENCES).permutation(len(classes))[:_MOST_REFERENCES]
     features = judge.features(dataset.batch[name][chosen])

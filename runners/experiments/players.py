@@ -34,6 +34,7 @@ from .distilling import distilled
 from .experiment import Experiment, ExperimentError
 from .sections.adversaries import attacks_of, defences_of, verifiers_of
 from .sections.audit.canaries import plant_canaries
+from .sections.data.entries import has_own_data
 from .sections.data.family_rows import FamilyShard, family_shards, synthetic_shards
 from .sections.data.loading import as_experiment_errors, prepared_data, rows_to_deal
 from .sections.data.players import names_in
@@ -186,7 +187,7 @@ def _judge(experiment: Experiment, players: Sequence[Hashable]) -> ByJudge:
             "use another kind, or set data.where=driver"
         )
     dataset = rows_to_deal(experiment, players)  # without the test rows
-    return ByJudge(*judge_of(dataset), dataset.label)
+    return ByJudge(*judge_of(dataset, is_private=has_own_data(experiment)), dataset.label)
 
 
 def _as_commons(spec: PlayerSpec) -> PlayerSpec:

@@ -164,16 +164,18 @@ def _of_classes(
 def _differently_coded(sites: Sequence[Site]) -> tuple[Site, Site] | None:
     """Returns two sites that have equally many classes under other names, and seem to mean the same by them.
 
-    They do if one site deviates from all others, or if `_have_same_classes` holds. A site that has the classes of both
-    shows that these differ, and so does a shared class among more than two codings.
+    They do if only one site shares no class with the others, or if `_have_same_classes` holds. A site with the classes
+    of both shows that these differ, and so does a shared class among more than two codings.
     """
     codings = by_key((site.classes, site) for site in sorted(sites, key=lambda one: -len(one.rows)) if site.classes)
     for (first, *more), (second, *others) in combinations(list(codings.values())[:10], 2):
         are_known = any({*first.classes, *second.classes} <= set(classes) for classes in codings)
-        is_label_skew = len(codings) > 2 and not set(first.classes).isdisjoint(second.classes)
+        are_disjoint = set(first.classes).isdisjoint(second.classes)
+        is_label_skew = len(codings) > 2 and not are_disjoint
         if are_known or is_label_skew or not len(first.classes) == len(second.classes) > 1:
             continue
-        if (len(codings) == 2 and bool(more) != bool(others)) or _have_same_classes(first, second):
+        is_exception = are_disjoint and len(codings) == 2 and bool(more) != bool(others)
+        if is_exception or _have_same_classes(first, second):
             return first, second
     return None
 

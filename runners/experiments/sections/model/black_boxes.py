@@ -83,10 +83,10 @@ def black_box(
     return ModelFactory(partial(TrainedOnRelease, factory, releaser), device=factory.device)
 
 
-def judge_of(dataset: Dataset) -> tuple[Any, str]:
+def judge_of(dataset: Dataset, *, is_private: bool) -> tuple[Any, str]:
     """Trains an evaluation classifier on all images or texts of a data set.
 
-    Returns the classifier, and the name of the variable that it takes as input.
+    Returns the classifier, and the name of the variable that it takes as input. Only that of public images is cached.
     """
     labels, space = dataset.labels, dataset.batch.space
     images = [v.name for v in space if len(v.shape) == 2]
@@ -97,7 +97,9 @@ def judge_of(dataset: Dataset) -> tuple[Any, str]:
             f"{dataset.name!r} has none"
         )
     name = (images or texts)[0]
-    train = neural("Judge").cached if images else TextJudge.train
+    train = TextJudge.train
+    if images:
+        train = neural("Judge").train if is_private else neural("Judge").cached
     return train(dataset.batch[name], labels, classes=dataset.classes or 0, seed=0), name
 
 

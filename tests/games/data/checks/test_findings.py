@@ -161,7 +161,9 @@ def test_sites_that_code_the_label_differently(codings):
     resolved(experiment, Remedy("data.classes", sorted({str(name) for own in codings for name in own})))
 
 
-@pytest.mark.parametrize("owned", [("ab", "cd"), ("ab", "cd", "ef"), ("ab", "bc", "ca"), ("a", "b"), ("01", "12")])
+@pytest.mark.parametrize(
+    "owned", [("ab", "cd"), ("ab", "cd", "ef"), ("ab", "bc", "ca"), ("a", "b"), ("01", "12"), ("ab", "ab", "bc")]
+)
 def test_label_skew_is_no_difference_in_coding(owned):
     frames = [table(seed=k, classes=list(own), means=[int(c, 16) for c in own]) for k, own in enumerate(owned)]
     assert findings(plan(*frames)) == []

@@ -5,8 +5,8 @@ from typing import get_args
 from ...topology import require_name
 from ..answers.pictures import LINE_STYLES, Panels, Picture, curve_style, new_picture, plain_texts, round_ticks
 from ..engines.clocks import Axis, AxisError, shared_axis
-from ..studies.plots.layout import add_legend
-from ..studies.plots.trials import MOST_SERIES
+from ..studies.plots.axes import add_legend
+from ..studies.plots.chart import MOST_SERIES
 from .result import Forecast
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from ...topology import require_name
-from ..answers.pictures import Panels, Picture
+from ..answers.pictures import Panels, Picture, plain_texts
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
@@ -14,15 +14,15 @@ from .columns.clock_columns import clocks_of, comparable_column
 from .definition.mean_columns import figure_of_means
 from .definition.study_file import FigureSection, StudyError
 from .directory import as_study
-from .plots.captions import remove_notes
-from .plots.curves import draw_curves
-from .plots.dots import draw_dots, draw_scatter
-from .plots.lines import draw_lines
-from .plots.maps import draw_map
-from .plots.trials import shown_trials
+from .plots.chart import Chart, shown_trials
+from .plots.curves import plot_curves
+from .plots.dots import plot_dots, plot_scatter
+from .plots.lines import plot_lines
+from .plots.maps import plot_map
 from .results import Study
 
-_KINDS = {"lines": draw_lines, "scatter": draw_scatter, "dots": draw_dots, "curves": draw_curves, "map": draw_map}
+_KINDS = {"lines": plot_lines, "scatter": plot_scatter, "dots": plot_dots, "curves": plot_curves, "map": plot_map}
+"""Each function draws on a `Chart`, and returns what its markers represent, or None if no trial has values."""
 
 
 def draw_study(found: Stored, names: Sequence[str] | None = None) -> list[RunPath]:
@@ -76,10 +76,37 @@ def draw_figure(
         clocks = clocks_of(shown_trials(found, section))
         x, *y = (comparable_column(column, clocks) for column in (section.x, *section.y))
         section = section.model_copy(update={"x": x, "y": y})
-    figure = _KINDS[section.kind](found, section, ax=ax)
-    if figure is not None and not note:
-        remove_notes(figure)
-    return figure
+    return _draw(found, section, ax=ax, note=note)
+
+
+def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
+    """Draws the mean over seeds of the curve `y` against `x`, which by default is a clock that all trials share.
+
+    Trials with different record times are interpolated over the range that all of them cover. Their mean is drawn
+    without markers, because a marker stands for a measurement. A series with two or three seeds shows their curves
+    instead of a confidence interval. If `y` also names `predicted_error_rms`, the predicted band replaces both. The
+    simulated time of a personal network's score includes its training. For the arguments see `draw_figure`.
+    """
+    return _draw(as_study(found), section.model_copy(update={"kind": "curves"}), ax=ax)
+
+
+def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
+    """Draws the measured `y` of every trial against the predicted `x`, with the diagonal and a band of ±5 %.
+
+    If all values are negative, logarithmic axes show their magnitude, except that convergence rates keep their sign.
+    For the arguments see `draw_figure`.
+    """
+    return _draw(as_study(found), section.model_copy(update={"kind": "scatter"}), ax=ax)
+
+
+@plain_texts
+def _draw(found: Study, section: FigureSection, *, ax: Panels | None, note: bool = True) -> Picture | None:
+    chart = Chart(found, section, ax)
+    shows = _KINDS[section.kind](chart)
+    if shows is None:
+        return None
+    chart.finish(shows, note=note)
+    return chart.figure
 
 
 def _section(found: Study, name: str | None, keys: dict[str, Any]) -> FigureSection:

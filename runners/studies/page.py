@@ -19,18 +19,16 @@ from ..storage.stored import Stored
 from .columns.alone import alone_column
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.notes import as_sentence, derived_notes
-from .columns.titles import Titles
 from .columns.trial_results import FAILED
 from .columns.units import counts_bytes
 from .definition.study_file import StudyError
 from .directory import as_study
 from .figures import draw_figure
-from .plots.captions import caption_of
 from .ranking.budgets import budgets_of
 from .ranking.claims import FINDING_HEADS, finding_cells, findings_note
 from .ranking.mean_tests import critical_value
 from .ranking.objective import setting_text
-from .results import MAIN_COLUMNS, Study, figure_columns, leading_columns, objective_of, successful_trials, trial_count
+from .results import MAIN_COLUMNS, Study, figure_columns, leading_columns, objective_of, trial_count
 from .rows import Rows, rows_by
 from .shown_columns import required_columns, shown_columns
 from .table_texts import TableTexts
@@ -167,7 +165,7 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
     Returns a list of (caption, SVG) pairs, and a list with a note for each figure that could not be drawn.
     """
     drawn, notes = [], []
-    for name, section in study.figures.items():
+    for name in study.figures:
         try:
             figure = draw_figure(study, name)
         except StudyError as error:
@@ -176,7 +174,7 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
         if figure is None:
             notes.append(f"figure {name!r} is left out: no trial has values for it")
             continue
-        caption = caption_of(section, figure, Titles.of(successful_trials(study)))
+        caption = str(figure.axes[0].get_label())
         drawn.append((caption, svg_markup(figure, caption, f"{study.file.name} {name}")))
     return drawn, notes
 

@@ -4,6 +4,8 @@ import difflib
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
+import pyarrow as pa
+
 from ..definition.mean_columns import mean_column, with_mean_columns
 from ..definition.study_file import FigureSection, StudyError, StudyFile
 from ..ranking.budgets import BEST_OF, WITHIN, budgeted, budgets_of
@@ -167,6 +169,13 @@ def require_columns(columns: Sequence[str], names: Sequence[str], where: str, wh
     for name in names:
         if name not in columns:
             raise StudyError(_unknown_column(columns, name, where, who))
+
+
+def require_numbers(table: pa.Table, names: Sequence[str]) -> None:
+    """Raises `StudyError` if one of the columns that a figure plots holds text."""
+    for name in names:
+        if name in table.column_names and pa.types.is_string(table.schema.field(name).type):
+            raise StudyError(f"a figure asks for numbers, but column {name!r} holds texts; choose another column")
 
 
 def _unknown_column(columns: Sequence[str], name: str, where: str, who: str) -> str:

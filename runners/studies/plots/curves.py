@@ -1,322 +1,181 @@
 """Figures of kind `curves`: the mean of a metric over time."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
 from typing import Any, get_args
 
 import numpy as np
 import pyarrow as pa
-from matplotlib.axes import Axes
 from matplotlib.collections import LineCollection
 from matplotlib.lines import Line2D
 from numpy.typing import NDArray
 
 from ....topology.graph import first_names
-from ...answers.pictures import LINE_STYLES, Panels, Picture, curve_style, plain_texts
+from ...answers.pictures import LINE_STYLES, curve_style
 from ...engines.clocks import Axis, mixed_clocks_note
-from ...storage.stored import Stored
 from ..columns.clock_columns import clocks_of, require_axis
-from ..columns.column_checks import require_columns
+from ..columns.column_checks import require_columns, require_numbers
 from ..columns.curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME, Curve, trial_curves
-from ..definition.study_file import FigureSection, StudyError
-from ..directory import as_study
-from ..rows import Rows
-from .alone import Alone, alone_mean, draw_alone
-from .captions import describe
-from .intervals import Intervals, Sample, intervals_of
-from .labels import Labels
-from .layout import LONGEST, SINGLE_TRIALS, add_legend, new_panel, show_units
-from .mean_curves import common_grid, mean_band, on_grid
-from .trials import (
-    MOST_SERIES,
-    describe_means,
-    mean_and_interval,
-    omitted_series,
-    require_numbers,
-    series_of,
-    shown_trials,
-    with_run_names,
-)
+from ..definition.study_file import StudyError
+from .axes import LONGEST, show_units
+from .chart import MOST_SERIES, Chart, with_run_names
+from .means import SINGLE_TRIALS, Sample, describe_means, draw_intervals, mean_of, means_of
 
-_WORK = "the runs share no clock: moves measure work, and do not show which run is faster"
-
-_INTERPOLATED = "lines without markers are interpolated, because their trials were measured at different positions"
-
-_TRAINED = "the time includes the training of personal networks"
-
-_UNEQUAL = "training takes simulated time in some of these trials, and none in others"
-
-_BAND = "shaded: the prediction ± 2 standard deviations of a single run"
-
-_SEEDS = "faint lines and markers: single seeds"
-
-_NO_BAND = "these trials have no predicted band"
+_GRID = 240
+"""The number of grid points at which curves are interpolated before they are averaged."""
 
 _MOST_HIDDEN = 5
 """The largest number of hidden series that a note names."""
 
 _PREDICTED: dict[str, Any] = {"linewidth": 0.9, "color": "black", "linestyle": (0, (3, 2))}
 
+_INTERPOLATED = "lines without markers are interpolated, because their trials were measured at different positions"
 
-@plain_texts
-def draw_curves(found: Stored, section: FigureSection, *, ax: Panels | None = None) -> Picture | None:
-    """Draws the mean over seeds of the curve `y` against `x`, with a colour and a marker for each value of `by`.
 
-    If `x` is not given, the horizontal axis is a clock that all trials share; see `shared_axis`. Trials with different
-    record times are interpolated over the range that all of them cover. Their mean is drawn without markers,
-    because a marker stands for a measurement. Confidence intervals are computed as in `draw_lines`, and a series with
-    two or three seeds shows their curves instead. If `y` also names `predicted_error_rms`, the predicted band replaces
-    both. On a logarithmic axis the logarithms are averaged. The result is None if the study kept no curves.
-
-    A series with one measurement is a marker. The simulated time of a personal network's score includes its training.
-    A horizontal line marks the final score of training alone.
-
-    For `found` and `ax` see `draw_figure`.
-
-    Raises:
-        StudyError: a column does not exist, or the axis does not mean the same in all trials.
-    """
-    found = as_study(found)
-    if found.curves is None:
+def plot_curves(chart: Chart) -> str | None:
+    """Draws the mean over seeds of the curve `y` against `x`; see `draw_curves`."""
+    section, panel, table = chart.section, chart.panel, chart.study.curves
+    if table is None:
         return None
-    rows = shown_trials(found, section)
-    x = require_axis(section.x or None, clocks_of(rows))
-    _require_curves(found.curves, rows, section, x)
-    means = _average(found.curves, rows, section, x)
-    if not means.lines:
-        return None
-
-    figure, panel = new_panel(section, ax=ax)
-    entries = _draw_means(panel, means, section)
-    labels = Labels.of(found, section, rows)
-    panel.set(xlabel=_x_label(labels, x), ylabel=labels.axis(section.y[0]))
-    show_units(panel, section, x)
-    add_legend(panel, entries, labels.setting(section.by, rows))
-    shows = describe_means([line.sample for line in means.lines], section._log_y)
-    describe(figure, found, section, shows, _notes(means, rows, section, x))
-    return figure
-
-
-@dataclass(frozen=True)
-class _Line:
-    """The curves of one series on a common grid.
-
-    Arguments:
-        number: the index of the series, which determines its style.
-        grid: `[points]`, the horizontal positions.
-        sample: `[trials, points]`, the values there, or their logarithms.
-        interpolated: whether the trials were measured at other positions.
-        band: the mean prediction with its lower and upper limit, or None unless all trials have one.
-        curves: the curves as they were measured.
-        alone: the `alone_mean`.
-    """
-
-    number: int
-    label: str
-    grid: NDArray[np.float64]
-    sample: Sample
-    interpolated: bool
-    band: Sequence[NDArray[np.float64]] | None
-    curves: Sequence[Curve]
-    alone: float
-
-
-@dataclass(frozen=True)
-class _Means:
-    """The numbers that a figure of curves shows.
-
-    Arguments:
-        intervals: the confidence interval of each line.
-        hidden: the labels of the series without a value that fits the axes.
-        includes_training: whether the time of any trial includes the training of personal networks.
-        unequal_training: whether the axis is simulated time, and training is free in only some of the trials.
-    """
-
-    lines: Sequence[_Line]
-    intervals: Intervals
-    hidden: Sequence[str]
-    includes_training: bool
-    unequal_training: bool
-
-    @property
-    def has_bands(self) -> bool:
-        return any(line.band is not None for line in self.lines)
-
-
-def _asks_for_band(section: FigureSection) -> bool:
-    return PREDICTED_CURVES[0] in section.y[1:]
-
-
-def _require_curves(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> None:
-    if x == "seconds":
-        _require_wall_clock(table, rows)
-    predicted = PREDICTED_CURVES if _asks_for_band(section) else ()
-    require_columns(table.column_names, (x, section.y[0], *predicted), "curves.parquet")
-    require_numbers(table, (x, section.y[0]))
-
-
-def _require_wall_clock(curves: pa.Table, rows: Rows) -> None:
-    timed = curves.filter(curves["seconds"].is_valid())["trial"].to_pylist() if "seconds" in curves.column_names else []
-    if {row["trial"] for row in rows} - set(timed):
+    y, log = section.y[0], section._log_y
+    clocks = clocks_of(chart.trials)
+    x = require_axis(section.x or None, clocks)
+    bands = PREDICTED_CURVES if PREDICTED_CURVES[0] in section.y[1:] else ()
+    if x == "seconds" and {row["trial"] for row in chart.trials} - trial_curves(table, "time", [x]).keys():
         raise StudyError(
             "the axis is wall-clock time, which only compared runs outside virtual time have; use simulated_time, "
             "moves or bytes"
         )
-
-
-def _average(table: pa.Table, rows: Rows, section: FigureSection, x: str) -> _Means:
-    """Groups the curves of the trials in `rows` into series, and computes their intervals."""
-    y = section.y[0]
-    scales = {"log_x": section._log_x, "log_y": section._log_y}
-    predicted = trial_curves(table, x, PREDICTED_CURVES, **scales) if _asks_for_band(section) else {}
-    trained = set[int]()
-    if x == "simulated_time" and y in SCORE_CURVES and TRAINING_TIME in table.column_names:
-        table, trained = _with_training(table)
-    measured = trial_curves(table, x, [y], **scales)
+    require_columns(table.column_names, (x, y, *bands), "curves.parquet")
+    require_numbers(table, (x, y))
+    predicted = trial_curves(table, x, bands, log_x=section._log_x, log_y=log) if bands else {}
+    if x == "simulated_time" and TRAINING_TIME in table.column_names:
+        table = _with_training(chart, table)
+    measured = trial_curves(table, x, [y], log_x=section._log_x, log_y=log)
 
     lines = []
+    samples = []
     hidden = []
-    for number, (label, series) in enumerate(series_of(rows, section.by)):
-        if trials := _with_curves(series, measured):
-            lines.append(_line_of(number, with_run_names(label, series), trials, measured, predicted, section))
-        else:
-            hidden.append(label[:LONGEST])
-    same_grid = all(np.array_equal(line.grid, lines[0].grid) for line in lines)
-    intervals = intervals_of([line.sample for line in lines], comparable=same_grid)
-    return _Means(
-        lines,
-        intervals,
-        hidden,
-        includes_training=any(row["trial"] in trained for row in rows),
-        unequal_training=x == "simulated_time" and _has_unequal_training(table, rows),
-    )
+    for number, (name, rows) in enumerate(chart.series):
+        trials = [row for row in rows if row["trial"] in measured]
+        # A single point would shrink the range that all trials of its series cover to nothing.
+        trials = [row for row in trials if len(measured[row["trial"]].x) > 1] or trials
+        if not trials:
+            hidden.append(name[:LONGEST])
+            continue
+        label = with_run_names(name, rows)
+        curves = [measured[row["trial"]] for row in trials]
+        grid = common_grid(curves, log=section._log_x)
+        seeds = [row["seed"] for row in trials]
+        samples.append(Sample(seeds, on_grid(curves, grid, log=log), f"the line {label[:LONGEST]}"))
+        lines.append((number, label, trials, curves, grid))
+    if not lines:
+        return None
+    same_grid = all(np.array_equal(grid, lines[0][-1]) for *_, grid in lines)
+    means, note = means_of(samples, y, log=log, comparable=same_grid)
+    has_band = [all(row["trial"] in predicted for row in trials) for _, _, trials, _, _ in lines]
+    if any(has_band):
+        note = "shaded: the prediction ± 2 standard deviations of a single run"
+    elif any(sample.shows_seeds for sample in samples):
+        note = "; ".join(filter(None, [note, "faint lines and markers: single seeds"]))
+    chart.notes.insert(0, note)
+
+    for k, (number, label, trials, curves, grid) in enumerate(lines):
+        style = curve_style(number, len(grid))
+        if len(grid) == 1:
+            style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
+        elif not all(np.array_equal(curve.x, grid) for curve in curves):
+            turn = number + number // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
+            dashes = "-" if any(has_band) else LINE_STYLES[turn % len(LINE_STYLES)]  # Predictions are dashed.
+            style |= {"marker": "none", "linestyle": dashes}
+            chart.notes.append(_INTERPOLATED)
+        (line,) = panel.plot(grid, means[k].value, linewidth=1.3, **style)
+        if section.by:
+            chart.entries.append((line, label))
+        if has_band[k]:
+            _draw_band(chart, [predicted[row["trial"]] for row in trials], grid, style["color"])
+        elif not any(has_band) and samples[k].shows_seeds:
+            _draw_seeds(chart, curves, style["color"])
+        elif not any(has_band):
+            draw_intervals(panel, grid, means[k].value, means[k].low, means[k].high, style["color"], band=True)
+        chart.alone.append((style["color"], (), [chart.alone_mean(trials, y)]))
+
+    if any(has_band):
+        chart.entries.append((Line2D([], [], **_PREDICTED), "predicted"))
+    elif bands:
+        chart.notes.append("these trials have no predicted band")
+    if hidden:
+        chart.notes.append(f"no value fits these axes: {first_names(hidden, _MOST_HIDDEN)}")
+    if x == "moves" and mixed_clocks_note(clocks):
+        chart.notes.append("the runs share no clock: moves measure work, and do not show which run is faster")
+    chart.draw_alone(joined=True)
+    is_clock = x in get_args(Axis) and x not in section.labels
+    panel.set(xlabel=next(iter(clocks)).label(x) if is_clock else chart.labels.axis(x), ylabel=chart.labels.axis(y))
+    show_units(panel, section, x)
+    return describe_means(max(len(sample.seeds) for sample in samples), log=log)
 
 
-def _has_unequal_training(curves: pa.Table, rows: Rows) -> bool:
-    if TRAINING_TIME not in curves.column_names:
-        return False
-    timed = set(curves.filter(curves[TRAINING_TIME].is_valid())["trial"].to_pylist())
-    free = [row for row in rows if row.get("personal_models") and row["trial"] not in timed]
-    return 0 < len(free) < len(rows)
+def common_grid(curves: Sequence[Curve], *, log: bool) -> NDArray[np.float64]:
+    """Returns the x positions at which several curves are averaged.
+
+    If all curves have the same positions, these are returned. Otherwise the result is a grid over the range that every
+    curve covers. Curves that have one position each are averaged at their mean position.
+    """
+    if all(np.array_equal(curve.x, curves[0].x) for curve in curves):
+        return curves[0].x
+    if all(np.ptp(curve.x) == 0 for curve in curves):
+        return np.array([mean_of([curve.x[0] for curve in curves], log=log)])
+    start, end = max(curve.x.min() for curve in curves), min(curve.x.max() for curve in curves)
+    grid: NDArray[np.float64] = (np.geomspace if log else np.linspace)(start, max(end, start), _GRID)
+    return grid
 
 
-def _with_curves(series: Rows, curves: Mapping[int, Curve]) -> Rows:
-    """Returns the trials of a series whose curves are averaged."""
-    trials = [row for row in series if row["trial"] in curves]
-    # A single point would shrink the range that all trials of its series cover to nothing.
-    return [row for row in trials if len(curves[row["trial"]].x) > 1] or trials
+def on_grid(curves: Sequence[Curve], grid: NDArray[np.float64], *, log: bool) -> NDArray[np.float64]:
+    """Interpolates the first column of each curve, or with `log` its logarithm, and returns `[curves, len(grid)]`."""
+    lines = [(x, np.log(values[0]) if log else values[0]) for x, values in curves]
+    # Positions can repeat, as bytes do while nothing is sent, and interpolation would keep only the last value.
+    return np.stack([y if np.array_equal(x, grid) else np.interp(grid, x, y) for x, y in lines])
 
 
-def _line_of(
-    number: int,
-    label: str,
-    trials: Rows,
-    measured: Mapping[int, Curve],
-    predicted: Mapping[int, Curve],
-    section: FigureSection,
-) -> _Line:
-    curves = [measured[row["trial"]] for row in trials]
-    grid = common_grid(curves, log=section._log_x)
-    sample = Sample([row["seed"] for row in trials], on_grid(curves, grid, log=section._log_y))
-    interpolated = len(grid) > 1 and not all(np.array_equal(curve.x, grid) for curve in curves)
-    band = None
-    if all(row["trial"] in predicted for row in trials):
-        band = mean_band([predicted[row["trial"]] for row in trials], grid, log=section._log_y)
-    return _Line(number, label, grid, sample, interpolated, band, curves, alone_mean(trials, section, section.y[0]))
+def mean_band(curves: Sequence[Curve], grid: NDArray[np.float64], *, log: bool) -> list[NDArray[np.float64]]:
+    """Averages the three columns of curves, a prediction and its lower and upper limit, each to `[len(grid)]`.
+
+    With `log`, the predictions are averaged geometrically. Because a limit may be 0, the limits are then averaged as
+    multiples of the prediction.
+    """
+    middle = on_grid(curves, grid, log=log).mean(axis=0)
+    limits = [[Curve(x, values[k : k + 1] / (values[0] if log else 1)) for x, values in curves] for k in (1, 2)]
+    low, high = (on_grid(limit, grid, log=False).mean(axis=0) for limit in limits)
+    return [np.exp(middle) * factor for factor in (1, low, high)] if log else [middle, low, high]
 
 
-def _with_training(curves: pa.Table) -> tuple[pa.Table, set[int]]:
-    """Adds the training time of personal networks to the simulated time, and returns the trials that have any."""
+def _with_training(chart: Chart, curves: pa.Table) -> pa.Table:
+    """Adds the training of personal networks to the simulated time of a score, with a note on what the time holds."""
+    is_score = chart.section.y[0] in SCORE_CURVES
+    timed = trial_curves(curves, "time", [TRAINING_TIME])
+    free = [row for row in chart.trials if row.get("personal_models") and row["trial"] not in timed]
+    if 0 < len(free) < len(chart.trials):
+        chart.notes.append("training takes simulated time in some of these trials, and none in others")
+    elif is_score and any(timed[row["trial"]].values.any() for row in chart.trials if row["trial"] in timed):
+        chart.notes.append("the time includes the training of personal networks")
+    if not is_score:
+        return curves
     clock, training = (np.array(curves[name].to_pylist(), float) for name in ("simulated_time", TRAINING_TIME))
     ready = pa.array(clock + np.nan_to_num(training))
-    trials = set(curves["trial"].to_numpy()[training > 0].tolist())
-    return curves.set_column(curves.column_names.index("simulated_time"), "simulated_time", ready), trials
+    return curves.set_column(curves.column_names.index("simulated_time"), "simulated_time", ready)
 
 
-def _draw_means(panel: Axes, means: _Means, section: FigureSection) -> list[tuple[Line2D, str]]:
-    """Draws each line with its predicted band, or with its spread if no line has a band. Returns legend entries."""
-    entries = []
-    alone = []
-    for line, half in zip(means.lines, means.intervals.halves, strict=True):
-        mean, low, high = mean_and_interval(line.sample, half, section._log_y, section.y[0])
-        (drawn,) = panel.plot(line.grid, mean, linewidth=1.3, **_style(line, has_bands=means.has_bands))
-        if section.by:
-            entries.append((drawn, line.label))
-        if line.band is not None:
-            expected, lowest, highest = line.band
-            panel.plot(line.grid, expected, **_PREDICTED)
-            limits = panel.dataLim.frozen()
-            _shade(panel, line.grid, lowest, highest, drawn.get_color())
-            panel.dataLim.set(limits)  # A band that nearly reaches 0 would stretch a logarithmic axis.
-        elif line.sample.shows_seeds and not means.has_bands:
-            _draw_seeds(panel, line.curves, drawn.get_color())
-        elif not means.has_bands:
-            _shade(panel, line.grid, low, high, drawn.get_color())
-        alone.append(Alone(drawn.get_color(), (), [line.alone]))
-    if means.has_bands:
-        entries.append((Line2D([], [], **_PREDICTED), "predicted"))
-    return [*entries, *draw_alone(panel, alone, section, joined=True)]
+def _draw_band(chart: Chart, curves: Sequence[Curve], grid: NDArray[np.float64], colour: Any) -> None:
+    expected, low, high = mean_band(curves, grid, log=chart.section._log_y)
+    chart.panel.plot(grid, expected, **_PREDICTED)
+    limits = chart.panel.dataLim.frozen()
+    draw_intervals(chart.panel, grid, expected, low, high, colour, band=True)
+    chart.panel.dataLim.set(limits)  # A band that nearly reaches 0 would stretch a logarithmic axis.
 
 
-def _draw_seeds(panel: Axes, curves: Sequence[Curve], colour: Any) -> None:
+def _draw_seeds(chart: Chart, curves: Sequence[Curve], colour: Any) -> None:
     paths = [np.column_stack([curve.x, curve.values[0]]) for curve in curves]
     if all(len(path) == 1 for path in paths):
-        x, y = np.concatenate(paths).T
-        panel.scatter(x, y, color=colour, **SINGLE_TRIALS)
+        chart.panel.scatter(*np.concatenate(paths).T, color=colour, **SINGLE_TRIALS)
     else:
-        panel.add_collection(LineCollection(paths, colors=[colour], linewidths=0.6, alpha=0.45, zorder=1.8))
-        panel.autoscale_view()
-
-
-def _style(line: _Line, *, has_bands: bool) -> dict[str, Any]:
-    style = curve_style(line.number, len(line.grid))
-    if line.interpolated:
-        turn = line.number + line.number // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
-        dashes = "-" if has_bands else LINE_STYLES[turn % len(LINE_STYLES)]  # Predictions are dashed.
-        style |= {"marker": "none", "linestyle": dashes}
-    if len(line.grid) == 1:
-        style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
-    return style
-
-
-def _shade(
-    panel: Axes, x: NDArray[np.float64], low: NDArray[np.float64], high: NDArray[np.float64], colour: Any
-) -> None:
-    if not (high > low).any():
-        return
-    if np.ptp(x) == 0:
-        panel.vlines(x, low, high, color=colour, alpha=0.35, linewidth=3)
-    else:
-        panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
-
-
-def _x_label(labels: Labels, x: str) -> str:
-    if x in get_args(Axis) and x not in labels.custom:
-        return next(iter(labels.titles.clocks)).label(x)
-    return labels.axis(x)
-
-
-def _notes(means: _Means, rows: Rows, section: FigureSection, x: str) -> list[str]:
-    notes = [_shading_note(means)]
-    if not means.has_bands and any(line.sample.shows_seeds for line in means.lines):
-        notes.append(_SEEDS)
-    if any(line.interpolated for line in means.lines):
-        notes.append(_INTERPOLATED)
-    if means.unequal_training:
-        notes.append(_UNEQUAL)
-    elif means.includes_training:
-        notes.append(_TRAINED)
-    if means.hidden:
-        notes.append(f"no value fits these axes: {first_names(means.hidden, _MOST_HIDDEN)}")
-    if _asks_for_band(section) and not means.has_bands:
-        notes.append(_NO_BAND)
-    if x == "moves" and mixed_clocks_note(clocks_of(rows)):
-        notes.append(_WORK)
-    return [*notes, omitted_series(rows, section.by)]
-
-
-def _shading_note(means: _Means) -> str:
-    if means.has_bands:
-        return _BAND
-    reference = means.lines[means.intervals.reference or 0]
-    return means.intervals.describe(f"the line {reference.label[:LONGEST]}")
+        chart.panel.add_collection(LineCollection(paths, colors=[colour], linewidths=0.6, alpha=0.45, zorder=1.8))
+        chart.panel.autoscale_view()

@@ -8,9 +8,6 @@ from typing import Any
 from ....agents.metrics.declaration import Heading
 from ....topology._support.units import is_quantity
 from ..columns.titles import Titles, written_heading
-from ..definition.study_file import FigureSection
-from ..definition.varied_keys import full_keys
-from ..results import Study
 from ..rows import Rows, readable_value
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")
@@ -30,11 +27,6 @@ class Labels:
     titles: Titles = field(default_factory=Titles)
     full_keys: Mapping[str, str] = field(default_factory=dict)
 
-    @staticmethod
-    def of(study: Study, section: FigureSection, rows: Rows) -> "Labels":
-        """Returns the labels of a figure that shows the given trials."""
-        return Labels(section.labels, Titles.of(rows), full_keys(study.file))
-
     def axis(self, column: str, unit: str = "") -> str:
         """Returns the axis label of a column. If `unit` is given, it replaces the unit in the default label."""
         default = self._default(column)
@@ -47,7 +39,7 @@ class Labels:
         """
         if column is None:
             return ""
-        own_units = any(is_quantity(row[column]) and row[column].rstrip()[-1].isalpha() for row in rows)
+        own_units = any(has_unit(row[column]) for row in rows)
         return _without_unit(self._default(column)) if own_units and column not in self.custom else self.axis(column)
 
     def shared(self, columns: Sequence[str]) -> tuple[Heading, list[str]]:
@@ -104,3 +96,8 @@ def value_text(value: Any) -> str:
     if value is None or isinstance(value, bool):
         return str(value).lower()
     return f"{value:.12g}" if isinstance(value, float) else str(readable_value(value))
+
+
+def has_unit(value: Any) -> bool:
+    """Returns whether the value of a setting is a number with a unit, such as `10 ms`."""
+    return is_quantity(value) and value.rstrip()[-1].isalpha()

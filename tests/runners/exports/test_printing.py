@@ -10,17 +10,17 @@ import pytest
 from nashgossip import runners
 from nashgossip.runners import save_for_paper
 from nashgossip.runners.exports.latex import fitting_columns
-from nashgossip.runners.studies import draw_curves, draw_lines
+from nashgossip.runners.studies import draw_curves
 from nashgossip.runners.studies.definition.study_file import FigureSection
 from nashgossip.runners.studies.plots.printing import COLUMN, fit_for_print
 
-from ..studies.plots.test_study_pictures import made
+from ..studies.plots.test_study_pictures import drawn, made
 
 LONG = "distance to the equilibrium of all the players in the game (RMS)"
 
 
 def printed(section, study=None):
-    figure = draw_lines(study or made(), section)
+    figure = drawn(study or made(), section)
     fit_for_print(figure)
     figure.draw_without_rendering()
     return figure, figure.axes[0]
@@ -63,15 +63,15 @@ def test_ticks_of_a_logarithmic_axis_do_not_overlap(ends):
 def test_where_accepts_a_list_of_values():
     kinds = {}
     for wanted in (["b"], ["a", "b"]):
-        figure = draw_lines(made(), FigureSection(x="x", y="y", by="kind", where={"kind": wanted}))
+        figure = drawn(made(), FigureSection(x="x", y="y", by="kind", where={"kind": wanted}))
         kinds[len(wanted)] = [text.get_text() for text in figure.axes[0].get_legend().get_texts()]
     assert kinds == {1: ["b"], 2: ["a", "b"]}
 
 
 def test_points_with_missing_values_are_counted_in_a_note():
     note = "points left out because a trial has no value"
-    assert f"{note}: 2" in draw_lines(made(), FigureSection(x="x", y=["y", "some"])).get_label()
-    assert note not in draw_lines(made(), FigureSection(x="x", y="y")).get_label()
+    assert f"{note}: 2" in drawn(made(), FigureSection(x="x", y=["y", "some"])).get_label()
+    assert note not in drawn(made(), FigureSection(x="x", y="y")).get_label()
 
 
 @pytest.mark.slow

@@ -18,7 +18,7 @@ from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.runners.studies.columns.curves import trial_curves
 from nashgossip.runners.studies.definition.study_file import StudyError
 from nashgossip.runners.studies.figures import draw_figure
-from nashgossip.runners.studies.plots.mean_curves import common_grid, mean_band, on_grid
+from nashgossip.runners.studies.plots.curves import common_grid, mean_band, on_grid
 
 SMALL = {"topology.arguments.n": 4, "play.moves": 12, "play.measure": 0, "play.baseline": "false"}
 TIMED = {"play.runner": "virtual", "network.compute.mean": 2.0, "network.latency.mean": 5.0}

@@ -28,7 +28,7 @@ from nashgossip.runners.studies.figures import draw_study
 from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.runners.studies.playing.single_trial import play_trial
-from nashgossip.runners.studies.plots.trials import shown_trials
+from nashgossip.runners.studies.plots.chart import shown_trials
 
 from ....ray_runs import ray_session
 

@@ -17,7 +17,6 @@ from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.titles import _LABELS, Titles
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import parse_study
-from nashgossip.runners.studies.plots.captions import caption_of
 from nashgossip.runners.studies.plots.labels import Labels
 
 X, BY = "alpha.self_weight", "loss"  # a full key and an abbreviated one
@@ -40,7 +39,7 @@ def drawn(kind: str, *, seeds: int = 3, series: int = 2, missing: int | None = N
     study = Study(Path("nowhere"), parse_study(content), len(trials), *tabulate(trials))
     figure = draw_figure(study, "a")
     assert figure is not None
-    return figure.axes[0], caption_of(study.figures["a"], figure, Titles())
+    return figure.axes[0], figure.axes[0].get_label()
 
 
 def test_no_key_or_metric_appears_as_an_identifier():

@@ -14,10 +14,9 @@ from matplotlib.text import Text
 from scipy import stats
 
 from nashgossip.runners import Study
-from nashgossip.runners.studies import StudyError, draw_curves, draw_figure, draw_lines, draw_scatter
+from nashgossip.runners.studies import StudyError, draw_curves, draw_figure, draw_scatter
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.study_file import FigureSection, parse_study
-from nashgossip.runners.studies.plots.dots import draw_dots
 
 FILE = parse_study({"experiment": "ring", "vary": {"x": [1, 2], "kind": ["a", "b"]}, "seeds": 3})
 
@@ -44,6 +43,10 @@ def made(seeds: int = 3) -> Study:
     return Study(Path("nowhere"), FILE, len(trials), table, curves)
 
 
+def drawn(study: Study, section: FigureSection) -> Figure | None:
+    return draw_figure(study, **dict(section))
+
+
 def test_a_scatter_plot_leaves_out_trials_without_a_prediction() -> None:
     figure = draw_scatter(made(), FigureSection(kind="scatter", x="some", y=["y"]))
     assert figure is not None
@@ -51,7 +54,7 @@ def test_a_scatter_plot_leaves_out_trials_without_a_prediction() -> None:
 
 
 def test_lines_are_means_with_their_interval_over_seeds() -> None:
-    figure = draw_lines(made(5), FigureSection(x="x", y=["y"], by="kind"))
+    figure = drawn(made(5), FigureSection(x="x", y=["y"], by="kind"))
     assert figure is not None
     (panel,) = figure.axes
     first, second = panel.get_lines()
@@ -66,7 +69,7 @@ def test_lines_are_means_with_their_interval_over_seeds() -> None:
 
 
 def test_dots_over_words_stand_side_by_side() -> None:
-    figure = draw_dots(made(), FigureSection(kind="dots", x="kind", y=["y"]))
+    figure = drawn(made(), FigureSection(kind="dots", x="kind", y=["y"]))
     assert figure is not None
     (panel,) = figure.axes
     assert [text.get_text() for text in panel.get_xticklabels()] == ["a", "b"]
@@ -84,12 +87,12 @@ def test_a_study_that_asks_for_no_figure_has_those_of_its_main_results() -> None
 
 
 def test_lines_over_names_stand_side_by_side_and_leave_out_what_a_trial_does_not_know() -> None:
-    figure = draw_lines(made(), FigureSection(x="kind", y=["y"], where={"x": 1}))
+    figure = drawn(made(), FigureSection(x="kind", y=["y"], where={"x": 1}))
     assert figure is not None
     (panel,) = figure.axes
     assert [text.get_text() for text in panel.get_xticklabels()] == ["a", "b"]
     assert panel.get_lines()[0].get_ydata() == pytest.approx([1.1, 1.1])
-    assert draw_lines(made(), FigureSection(x="x", y=["some"])) is None
+    assert drawn(made(), FigureSection(x="x", y=["some"])) is None
 
 
 def test_a_scatter_shows_every_trial_beside_the_diagonal() -> None:
@@ -104,7 +107,7 @@ def test_a_scatter_shows_every_trial_beside_the_diagonal() -> None:
 
 
 def test_dots_have_no_diagonal() -> None:
-    figure = draw_dots(made(), FigureSection(x="x", y=["y"]))
+    figure = drawn(made(), FigureSection(kind="dots", x="x", y=["y"]))
     assert figure is not None
     assert figure.axes[0].get_lines() == []
 
@@ -123,7 +126,7 @@ def test_columns_that_there_are_not() -> None:
     with pytest.raises(
         StudyError, match="a figure asks for column 'z', which is not in table.parquet; it has trial, point"
     ):
-        draw_lines(made(), FigureSection(x="x", y=["z"]))
+        drawn(made(), FigureSection(x="x", y=["z"]))
     with pytest.raises(
         StudyError, match="column 'speed', which is not in curves.parquet; it has trial, time, error_rms"
     ):
@@ -136,7 +139,7 @@ def test_long_texts_are_cut() -> None:
     long = study.table.set_column(
         0, "long", pa.array(["x" * 1_000_000 + row["kind"] for row in study.table.to_pylist()])
     )
-    figure = draw_lines(replace(study, table=long), FigureSection(x="long", y=["y"], by="long", title="x" * 1_000_000))
+    figure = drawn(replace(study, table=long), FigureSection(x="long", y=["y"], by="long", title="x" * 1_000_000))
     assert figure is not None
     assert max(len(text.get_text()) for text in figure.findobj(Text)) == 200
 
@@ -148,7 +151,7 @@ def test_numbers_that_no_axis_can_hold_are_unknown_and_texts_are_refused() -> No
         assert figure is not None
         figure.savefig(io.BytesIO(), format="svg")
     with pytest.raises(StudyError, match="a figure asks for numbers, but column 'kind' holds texts; choose another"):
-        draw_lines(made(), FigureSection(x="x", y=["kind"]))
+        drawn(made(), FigureSection(x="x", y=["kind"]))
 
 
 def draw_figure_of(section: FigureSection, **first: float) -> Figure | None:
@@ -198,8 +201,8 @@ def test_intervals_end_at_the_limits_of_their_metric(column, values, lowest, hig
     sample, back = (np.log(values), np.exp) if scale == "log" else (values, np.array)
     expected = back(stats.t.interval(0.95, 3, np.mean(sample), stats.sem(sample))).clip(lowest, highest)
     found = of_seeds(column, values)
-    bars = draw_lines(found, FigureSection(x="x", y=[column], y_scale=scale)).axes[0].collections[0]
+    bars = drawn(found, FigureSection(x="x", y=[column], y_scale=scale)).axes[0].collections[0]
     band = draw_curves(found, FigureSection(kind="curves", x="time", y=[column], y_scale=scale)).axes[0].collections[0]
-    for drawn in (bars, band):
-        heights = drawn.get_paths()[0].vertices[:, 1]
+    for spread in (bars, band):
+        heights = spread.get_paths()[0].vertices[:, 1]
         assert (heights.min(), heights.max()) == pytest.approx(expected)

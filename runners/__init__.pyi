@@ -58,8 +58,8 @@ from .runs.trained.personal import load_personal as load_personal
 from .scoring.examiner import Examiner as Examiner
 from .storage.paths import run_path as run_path
 from .studies.compare import compare as compare
-from .studies.definition.study_file import load_study as load_study
-from .studies.definition.study_file import study_names as study_names
+from .studies.definition.loading import load_study as load_study
+from .studies.definition.loading import study_names as study_names
 from .studies.directory import read_study as read_study
 from .studies.figures import draw_figure as draw_figure
 from .studies.figures import draw_study as draw_study

@@ -25,7 +25,8 @@ from ..storage.paths import run_path
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.drafting import names_study_data
 from ..studies.definition.inputs import study_search
-from ..studies.definition.study_file import StudyError, claim_names, load_study, study_names
+from ..studies.definition.loading import claim_names, load_study, study_names
+from ..studies.definition.study_file import StudyError
 from ..studies.directory import new_study_folder, require_place
 from ..studies.planning.trials import plan_trials
 from .terminal import Terminal

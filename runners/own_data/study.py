@@ -20,7 +20,8 @@ from ..storage.paths import RunPath
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.drafting import StudyDraft, draft_study
 from ..studies.definition.graph_choices import GRAPHS, graph_choices
-from ..studies.definition.study_file import StudyFile, parse_study
+from ..studies.definition.loading import parse_study
+from ..studies.definition.study_file import StudyFile
 from ..studies.planning.trials import plan_trials
 from ..studies.results import Study
 from ..studies.run import study

@@ -169,7 +169,7 @@ def _progress(directory: str) -> float | None:
     where = run_path(directory)
     if (where / "study.yaml").is_file():
         from ..studies.columns.trial_results import FAILED
-        from ..studies.definition.study_file import load_study
+        from ..studies.definition.loading import load_study
         from ..studies.directory import read_trials
 
         return len([one for one in read_trials(where, load_study(where))[0] if one["row"]["outcome"] != FAILED])

@@ -30,8 +30,7 @@ from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .columns.alone import alone_columns
 from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
-from .columns.method_columns import RUN_NAME, method_columns
-from .columns.run_columns import summary_columns
+from .columns.run_columns import RUN_NAME, method_columns, summary_columns
 from .columns.trial_results import Result
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial

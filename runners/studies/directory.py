@@ -24,8 +24,9 @@ from ..storage.formats import current_trial, may_be_mislabelled
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import STUDY_FILES, Stored, directory_of, holds_study
 from .columns.trial_results import FAILED, Result, tabulate
+from .definition.loading import dump_study, load_study, parse_study, refuse_run
 from .definition.overwrites import applying_order
-from .definition.study_file import StudyError, StudyFile, dump_study, load_study, parse_study, refuse_run
+from .definition.study_file import StudyError, StudyFile
 from .ranking.budgets import budgets_of
 from .ranking.defaults import default_caveats
 from .ranking.fairness import fairness_notes

@@ -30,9 +30,8 @@ from .ranking.mean_tests import critical_value
 from .ranking.objective import setting_text
 from .results import MAIN_COLUMNS, Study, figure_columns, leading_columns, objective_of, trial_count
 from .rows import Rows, rows_by
-from .shown_columns import required_columns, shown_columns
+from .shown_columns import common_columns, required_columns, shown_columns
 from .table_texts import TableTexts
-from .variation import common_columns
 
 _LEADING = 4
 """The number of results that a table shows until the reader asks for all."""

@@ -12,16 +12,15 @@ import pyarrow as pa
 
 from ..storage.paths import RunPath
 from .columns.alone import with_alone_columns
-from .columns.arrow import table_of_rows
 from .columns.cells import ColumnTexts
 from .columns.clock_columns import RATES, clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
-from .columns.setup_columns import SPECTRAL_GAP
+from .columns.run_columns import SPECTRAL_GAP
 from .columns.titles import distance_units
-from .columns.trial_results import FAILED
+from .columns.trial_results import FAILED, table_of_rows
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .definition.varied_keys import changed_keys
@@ -36,10 +35,9 @@ from .ranking.convergence import (
     with_times,
 )
 from .ranking.differences import Comparisons, Difference
-from .ranking.mean_tests import SeedValues
-from .ranking.objective import Objective, headline, setting_text
+from .ranking.objective import Objective, setting_text
 from .ranking.unlike import window_notes
-from .ranking.wording import ColumnWording
+from .ranking.wording import headline
 from .rows import ReadOnlyRows, Rows, has_values, readable_value, rows_by
 from .tuning.record import Tuning
 
@@ -134,6 +132,7 @@ class Study:
     notes: tuple[str, ...] = ()
     tuning: Tuning | None = None
     _row_notes: Sequence[str] = field(default=(), kw_only=True)
+    _compared: dict[str, Comparisons] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
         # Only the table shows whether a name such as `accuracy` is a column of the user's metrics, or means a mean.
@@ -190,8 +189,7 @@ class Study:
         return _with_gaps(self, " ".join([*sentences, advice]), caveats)
 
     def _ranking(self, objective: Objective) -> str:
-        words = ColumnWording(objective.column, successful_trials(self))
-        return headline(objective, self.points.to_pylist(), self._comparisons(objective.column), self.varied, words)
+        return headline(objective, self.points.to_pylist(), self.varied, successful_trials(self))
 
     def _convergence_sentences(self) -> list[str]:
         complete = [row for row in self._timed if row["point"] not in self._failed_points]
@@ -383,27 +381,13 @@ class Study:
         settings = [self._trials_at(one), self._trials_at({**one, **other})]
         if column in incomparable_columns(clocks_of([*settings[0], *settings[1]])):
             raise StudyError(f"the two settings count {column} in different units; compare another column")
-        comparisons = self._comparisons(column)
+        if column not in self._compared:
+            self._compared[column] = Comparisons.of(successful_trials(self), column)
+        comparisons = self._compared[column]
         for first, *_ in settings:
             if first["point"] not in comparisons.settings:
                 raise StudyError(f"{setting_text(self.varied, first)} has no value of {column}")
         return comparisons.difference(settings[0][0]["point"], settings[1][0]["point"])
-
-    def _comparisons(self, column: str) -> Comparisons:
-        """Returns the comparisons of all points that have values in a column."""
-        if column not in self._compared:
-            rows = [row for row in successful_trials(self) if isinstance(row.get(column), int | float)]
-            settings = {
-                point: SeedValues.of((row["seed"], row[column]) for row in trials)
-                for (point,), trials in rows_by(rows, "point").items()
-            }
-            self._compared[column] = Comparisons(settings)
-        return self._compared[column]
-
-    @cached_property
-    def _compared(self) -> dict[str, Comparisons]:
-        """The cache of `_comparisons`."""
-        return {}
 
     def _trials_at(self, values: Mapping[str, Any]) -> Rows:
         require_columns(self.varied, list(values), "the varied keys", "the difference")

@@ -18,6 +18,9 @@ ReadOnlyRows: TypeAlias = Sequence[Mapping[str, Any]]
 _REFERENCE = re.compile(r'\{"kind": "([^"]+)", "options": \{[^{}]*\}\}')
 """The JSON in which a table holds a function, a class or another part that is given by name."""
 
+Selection: TypeAlias = Mapping[str, Any]
+"""A value, or a list of alternative values, for each of some varied keys."""
+
 
 def has_values(row: Mapping[str, Any], values: Mapping[str, Any]) -> bool:
     """Returns whether a row has these values of varied keys. A table holds mappings and mixed values as JSON."""
@@ -43,3 +46,22 @@ def readable_value(value: Any) -> Any:
 def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
     """Groups rows by the values of these columns, in the order of first appearance."""
     return by_key((tuple(row[name] for name in columns), row) for row in rows)
+
+
+def selects(selection: Selection, values: Mapping[str, Any]) -> bool:
+    """Returns whether a point has a selected value for every key of the selection.
+
+    >>> selects({"method": ["game", "relay"]}, {"method": "relay", "regime": "ring"})
+    True
+    """
+    return all(key in values and _matches(values[key], wanted) for key, wanted in selection.items())
+
+
+def value_name(value: Any) -> str:
+    """Returns the name of a varied value as a key in `tune`. A mapping such as `{kind: fedavg}` goes by its kind."""
+    return str(value.get("kind", value) if isinstance(value, Mapping) else value)
+
+
+def _matches(value: Any, wanted: Any) -> bool:
+    """Returns whether a value equals `wanted`, or one of its items if `wanted` is a list."""
+    return bool(value == wanted or (isinstance(wanted, list) and value in wanted))

@@ -8,8 +8,8 @@ from ..answers.wording import unit_notes
 from .columns.alone import alone_column
 from .columns.cells import NAMING, ColumnTexts
 from .columns.declarations import DECLARED, declaration_of
-from .columns.method_columns import METHOD_KEYS
 from .columns.notes import column_notes
+from .columns.run_columns import METHOD_KEYS
 from .definition.varied_keys import full_keys
 from .results import Study, successful_trials
 from .rows import rows_by

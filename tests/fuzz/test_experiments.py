@@ -17,7 +17,7 @@ from nashgossip.runners.experiments.experiment import Experiment
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.sections.model.kinds import BLACK_BOXES
-from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
+from nashgossip.runners.studies.definition.loading import dump_study, parse_study
 from nashgossip.topology import generator_names
 
 from .attempts import Surface

@@ -11,7 +11,7 @@ from .study import study
 
 def _claims(incomplete: str) -> list[str]:
     """Returns the names of the built-in claims that start with the given text, for shell completion."""
-    from ...studies.definition.study_file import claim_names
+    from ...studies.definition.loading import claim_names
 
     return [name for name in claim_names() if name.startswith(incomplete)]
 
@@ -38,7 +38,7 @@ def reproduce(
 ) -> None:
     """Test a published claim, and compare the claimed and measured results."""
     from ....topology import require_name
-    from ...studies.definition.study_file import claim_names
+    from ...studies.definition.loading import claim_names
 
     if claim is None:
         for name, says in claim_names().items():

@@ -21,10 +21,9 @@ from ...studies.results import (
     objective_of,
 )
 from ...studies.rows import ReadOnlyRows
-from ...studies.shown_columns import required_columns, shown_columns
+from ...studies.shown_columns import common_columns, required_columns, shown_columns
 from ...studies.table_texts import TableTexts
 from ...studies.tuning.record import Tuning
-from ...studies.variation import common_columns
 from .cells import BORDER, bare_table
 
 _MOST_POINTS = 60

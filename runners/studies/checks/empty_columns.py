@@ -8,10 +8,10 @@ from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
 from ..columns.measures.section import measures_at
 from ..columns.trial_results import Result
-from ..definition.selection import selects
 from ..definition.study_file import StudyFile
 from ..ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
 from ..ranking.objective import Objective
+from ..rows import selects
 
 _NEEDS = {
     "gain": "held-out or test rows, and play.baseline=true",

@@ -12,11 +12,11 @@ from ...experiments.derived.curves import with_curve
 from ...experiments.files.loading import experiment_names, experiment_of
 from ...experiments.files.overrides import is_among
 from ...experiments.prepare import prepare_for_forecast
-from ..columns.method_columns import GENERATOR
-from ..columns.setup_columns import DERIVED_SETTINGS, derived_text
+from ..columns.run_columns import DERIVED_SETTINGS, GENERATOR, derived_text
 from ..columns.trial_results import Result
+from ..definition.loading import load_study, study_names
 from ..definition.request import StudyRequest
-from ..definition.study_file import StudyError, load_study, study_names
+from ..definition.study_file import StudyError
 from ..directory import REVIEW
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ..columns.measures.section import measure_selections
-from ..definition.selection import Selection, value_name
 from ..definition.study_file import StudyError, StudyFile
+from ..rows import Selection, value_name
 
 
 def selection_warnings(study: StudyFile, variants: Mapping[str, Any]) -> Iterator[str]:

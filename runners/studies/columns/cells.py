@@ -11,7 +11,7 @@ from ....topology.graph import first_names
 from ...answers.wording import outcome_label
 from ...reports.numbers import MISSING, size_text, with_error
 from ..rows import Rows, readable_value, rows_by
-from .method_columns import MESSAGES, METHOD_KEYS, RUN_NAME
+from .run_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .titles import Titles
 from .units import Unit, counts_bytes, unit_of
 

@@ -16,11 +16,9 @@ from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .measures.catalogue import TRIAL_MEASURES
 from .measures.scores import PLAYER_NUMBERS
 from .measures.section import built_in_measures, declared_columns, user_metrics
-from .method_columns import GENERATOR, MESSAGES, METHOD_METRICS, PREDICTOR
 from .metric_references import column_name
 from .metrics import clashing_column
-from .run_columns import summary_columns
-from .setup_columns import DERIVED_SETTINGS, SPECTRAL_GAP
+from .run_columns import DERIVED_SETTINGS, GENERATOR, MESSAGES, METHOD_METRICS, PREDICTOR, SPECTRAL_GAP, summary_columns
 
 CONTEXT_COLUMNS = tuple(metric.name for metric in (*ALONE_METRICS, *METHOD_METRICS))
 """The columns that every trial has on training alone and on its method."""

@@ -7,12 +7,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ....agents.metrics.declaration import (
-    AT_MOST_ONE,
-    FRACTION,
-    NON_NEGATIVE,
-    Declaration,
-)
+from ....agents.metrics.declaration import AT_MOST_ONE, FRACTION, NON_NEGATIVE, Declaration
 from ....agents.metrics.measures import MEASURES, own_metrics
 from ...answers.columns import REGRESSION_COLUMNS
 from ...answers.wording import CLASS_SHARE_NOTE

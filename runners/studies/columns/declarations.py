@@ -8,8 +8,7 @@ from .alone import ALONE_METRICS
 from .curves import CURVE_METRICS
 from .measures.catalogue import TRIAL_MEASURES
 from .measures.scores import PLAYER_NUMBERS
-from .method_columns import METHOD_METRICS
-from .run_columns import TRIAL_METRICS
+from .run_columns import METHOD_METRICS, TRIAL_METRICS
 
 _OF_MEASURES = [metric for measure in TRIAL_MEASURES.values() for metric in measure.declared]
 

@@ -8,8 +8,7 @@ from ..ranking.budgets import BEST_OF, WITHIN, curve_behind
 from ..rows import ReadOnlyRows
 from .alone import SCORE_ROWS, WITHOUT_BASELINE, alone_column
 from .clock_columns import RATES
-from .run_columns import SUMMARY_COLUMNS
-from .setup_columns import DERIVED_SETTINGS, derived_values
+from .run_columns import DERIVED_SETTINGS, SUMMARY_COLUMNS, derived_values
 from .titles import distance_units
 
 GAIN_ROWS = SUMMARY_COLUMNS["gain.rows"]

@@ -1,12 +1,13 @@
 """The stored result of a trial, and the Arrow tables of several."""
 
+import json
 from collections.abc import Iterable, Sequence
 from typing import Any
 
 import pyarrow as pa
 
 from ..ranking.budgets import Budget, budget_columns
-from .arrow import array_of, table_of_rows
+from ..rows import ReadOnlyRows
 
 FAILED = "failed"
 """The outcome of a trial that raised an exception or whose process died."""
@@ -20,6 +21,9 @@ Result = dict[str, Any]
 The key `row` holds the trial's row of the study's table. The key `curve` holds its values over time by column, or None.
 Without a curve, the optional key `TRAINING_TIME` holds the known values of that column.
 """
+
+_LAST = ("seconds", "error")
+"""The columns that are placed last in the table of a study."""
 
 
 def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple[pa.Table, pa.Table | None]:
@@ -36,3 +40,23 @@ def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple
     names = dict.fromkeys(name for _, curve in curves for name in curve)  # Some trials may have fewer.
     columns |= {name: array_of([v for _, c in curves for v in c.get(name, [None] * len(c["time"]))]) for name in names}
     return table, pa.table(columns)
+
+
+def table_of_rows(rows: ReadOnlyRows) -> pa.Table:
+    """Builds a table from rows that may have different columns."""
+    names = dict.fromkeys(name for row in rows for name in row)
+    order = [*(n for n in names if n not in _LAST), *(n for n in _LAST if n in names)]
+    return pa.table({name: array_of([row.get(name) for row in rows]) for name in order})
+
+
+def array_of(values: Sequence[Any]) -> pa.Array:
+    """Builds a column of integers, floats, booleans or strings. Other or mixed values are encoded as JSON."""
+    present = [v for v in values if v is not None]
+    if present and all(isinstance(v, bool) for v in present):
+        return pa.array(values, pa.bool_())
+    whole = [v for v in present if not isinstance(v, float)]
+    if not all(type(v) is int and abs(v) < 1 << 63 for v in whole):
+        return pa.array([v if v is None or isinstance(v, str) else json.dumps(v) for v in values], pa.string())
+    if present and len(whole) == len(present):
+        return pa.array(values, pa.int64())
+    return pa.array([None if v is None else float(v) for v in values], pa.float64())

@@ -18,7 +18,7 @@ from ...experiments.sections.data.keys import DataSection
 from ...storage.credentials import without_credentials
 from .experiment_settings import Setting
 from .graph_choices import GRAPHS, graph_choices
-from .study_file import STUDY_KEYS, apply_setting, is_study_key
+from .loading import STUDY_KEYS, apply_setting, is_study_key
 
 _HEADER = "# Edit this file, and pass it to `nashgossip study`. docs/reference/study-keys.md lists all keys.\n"
 

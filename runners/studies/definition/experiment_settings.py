@@ -40,7 +40,7 @@ def experiment_settings(study: Mapping[str, Any], variant_names: Container[str])
     settings = [one for one in settings if one.key not in variant_names]
     for name, choices in study["variants"].items():
         for choice, group in choices.items():
-            settings += _in_variant(f"variants.{name}.{choice}", group)
+            settings += [Setting(f"variants.{name}.{choice}", key, value) for key, value in variant_settings(group)]
     return settings
 
 
@@ -59,9 +59,10 @@ def first_graph(settings: Iterable[Setting]) -> dict[str, Any] | None:
     return {"generator": section["generator"], "arguments": size}
 
 
-def _in_variant(place: str, group: Mapping[str, Any]) -> Iterator[Setting]:
+def variant_settings(group: Mapping[str, Any], conditions: Container[str] | None = None) -> Iterator[tuple[str, Any]]:
+    """Yields the keys and values that a variant sets under these conditions, or under any if they are None."""
     for key, value in group.items():
         if "=" not in str(key):
-            yield Setting(place, str(key), value)
-        elif isinstance(value, Mapping):  # The key is a condition.
-            yield from _in_variant(place, value)
+            yield str(key), value
+        elif isinstance(value, Mapping) and (conditions is None or key in conditions):
+            yield from variant_settings(value, conditions)

@@ -1,12 +1,14 @@
 """Orders the settings of a study, and detects settings that overwrite each other."""
 
+import copy
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.overrides import dotted_settings, full_key, overlap, put_key
 from ..rows import ReadOnlyRows, Rows
+from .experiment_settings import variant_settings
 from .study_file import StudyError, StudyFile
 
 _NOT_OF_TRIALS = ("name", *DESCRIPTIVE_KEYS, "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")
@@ -45,31 +47,39 @@ def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: ReadOn
         points: the value of each varied key at each point, in `applying_order`.
     """
     variants = base.get("variants") or {}
-    warnings: dict[str, str] = {}
-    unused = {f"set.{key}": "" for key in study.settings if key not in variants or key in study.vary}
+    effective = set()
     losses = Counter[tuple[str, str, str]]()
     results = Rows()
     for point in points:
-        kept, replaced = _apply(_writes(study, base, point))
-        results.append({key: value for key, (_, value) in kept.items()})
-        for source, _ in kept.values():
-            unused.pop(source, None)
-        for source, key, winner in replaced:
-            if source in unused and winner.startswith("vary."):
-                unused[source] = winner
-            elif source.startswith("vary."):
-                losses[source, key, winner] += 1
+        writes = list(_writes(study, base, point))
+        tree: dict[str, Any] = {}
+        for _, key, value in writes:
+            put_key(tree, key, copy.deepcopy(value))
+        results.append(result := dotted_settings(tree))
+        for source, section, given in writes:
+            for key, value in dotted_settings({section: given}).items():
+                winner = next(other for other, name, _ in reversed(writes) if overlap(name, key))
+                # A scalar can be short for a section: `alpha.rule` moves to `alpha.rule.kind` if an option is set.
+                is_moved = any(value == inner for name, inner in result.items() if name.startswith(f"{key}."))
+                if winner == source or is_moved:
+                    effective.add(source)
+                elif value != {} and (key not in result or result[key] != value):
+                    losses[source, key, winner] += 1
+
+    warnings: dict[str, str] = {}
+    winners = {f"set.{name}": f"vary.{name}" for name in study.settings if name in study.vary}
     for (source, key, winner), count in losses.items():
-        name = source.removeprefix("vary.")
-        if count < len(points) and winner.removeprefix("vary.") in variants:
-            continue  # some choices of a variant, such as a baseline, override another variant on purpose
-        if name not in variants or _tells_apart(variants[name], study.vary[name], key):
-            warnings.setdefault(
-                source, f"{source} does not determine {key}: {winner} replaces it; leave one of them out"
-            )
-    for source, winner in unused.items():
-        name = source.removeprefix("set.")
-        if winner := winner or (f"vary.{name}" if name in study.vary else ""):
+        place, _, name = source.partition(".")
+        # Some choices of a variant, such as a baseline, override another variant on purpose.
+        is_intended = count < len(points) and winner.removeprefix("vary.") in variants
+        if place == "set":
+            if winner.startswith("vary.") and name not in variants:
+                winners[source] = winner
+        elif not is_intended and (name not in variants or _tells_apart(variants[name], study.vary[name], key)):
+            text = f"{source} does not determine {key}: {winner} replaces it; leave one of them out"
+            warnings.setdefault(source, text)
+    for source, winner in winners.items():
+        if source not in effective:
             warnings[source] = f"{source} has no effect: {winner} replaces it in every trial; leave one of them out"
     for name in study.vary:
         if _changes_nothing(name, points, results):
@@ -85,19 +95,8 @@ def replaces_key(one: str, other: str, variants: Mapping[str, Any]) -> bool:
     return f"{full_key(other)}.".startswith(f"{full_key(one)}.")
 
 
-class _Write(NamedTuple):
-    """One assignment of a value to a full dotted key of the experiment.
-
-    `source` is the key of the study file that causes the assignment, such as `vary.scale`.
-    """
-
-    source: str
-    key: str
-    value: Any
-
-
-def _writes(study: StudyFile, base: Mapping[str, Any], point: Mapping[str, Any]) -> Iterator[_Write]:
-    """Yields the assignments to experiment keys that a study makes at one point, in the order in which they apply.
+def _writes(study: StudyFile, base: Mapping[str, Any], point: Mapping[str, Any]) -> Iterator[tuple[str, str, Any]]:
+    """Yields the source (such as `vary.scale`), the full key and the value of each assignment at one point.
 
     The assignments of variants come first, then those of `set`, and then those of the varied keys.
     """
@@ -106,56 +105,9 @@ def _writes(study: StudyFile, base: Mapping[str, Any], point: Mapping[str, Any])
     conditions = {f"{name}={choice}" for name, choice in {**(base.get("chosen") or {}), **chosen}.items()}
     for name, choice in chosen.items():
         source = f"vary.{name}" if name in point else f"set.{name}"
-        yield from (_Write(source, key, value) for key, value in _settings_of(variants[name][choice], conditions))
+        yield from ((source, full_key(k), v) for k, v in variant_settings(variants[name][choice], conditions))
     for section, values in (("set", study.settings), ("vary", point)):
-        yield from (_Write(f"{section}.{k}", full_key(k), v) for k, v in values.items() if k not in variants)
-
-
-def _settings_of(group: Mapping[str, Any], conditions: set[str] | None = None) -> Iterator[tuple[str, Any]]:
-    """Yields the full keys and values that a variant sets under these conditions, or under any if they are None."""
-    for key, value in group.items():
-        if "=" not in key:
-            yield full_key(key), value
-        elif conditions is None or key in conditions:
-            yield from _settings_of(value, conditions)
-
-
-def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[tuple[str, str, str]]]:
-    """Applies assignments in order, and tracks which ones are overwritten.
-
-    Returns:
-        A pair of a mapping and a list. The mapping gives the final (source, value) of each dotted key. The list has an
-        entry (old source, key, new source) for each value that was overwritten.
-    """
-    kept, replaced = dict[str, tuple[str, Any]](), list[tuple[str, str, str]]()
-    for write in writes:
-        new = dotted_settings({write.key: write.value})
-        for key in [key for key in kept if overlap(key, write.key)]:
-            source, value = kept.pop(key)
-            if short_for := _expanded(key, value, write.key):
-                kept[short_for], key = (source, value), short_for
-                if not overlap(key, write.key):
-                    continue
-            if source != write.source and (key not in new or new[key] != value) and value != {}:
-                replaced.append((source, key, write.source))
-        kept |= {key: (write.source, value) for key, value in new.items()}
-    return kept, replaced
-
-
-def _expanded(key: str, value: Any, inner: str) -> str | None:
-    """Returns the dotted key under which the scalar `value` of `key` ends up when the nested key `inner` is set.
-
-    The result is None if the value is not moved.
-
-    A scalar can be shorthand for a whole section. For example, the value of `alpha.rule` moves to `alpha.rule.kind`
-    when an option of the rule is set.
-    """
-    if not inner.startswith(f"{key}.") or not isinstance(value, str | int | float):
-        return None
-    tree: dict[str, Any] = {}
-    put_key(tree, key, value)
-    put_key(tree, inner, None)
-    return next((name for name, leaf in dotted_settings(tree).items() if leaf is not None), None)
+        yield from ((f"{section}.{k}", full_key(k), v) for k, v in values.items() if k not in variants)
 
 
 def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:
@@ -164,13 +116,8 @@ def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str
     A variant is a named set of alternative settings (choices). Only the choices that the study plays are compared.
     """
     names = [str(name) for name in varied] if isinstance(varied, list) else list(choices)
-    values = set()
-    for name in names:
-        leaves: dict[str, Any] = {}
-        for setting, value in _settings_of(choices.get(name, {})):
-            leaves |= dotted_settings({setting: value})
-        values.add(repr(leaves.get(key)))
-    return len(values) > 1
+    groups = ({full_key(k): v for k, v in variant_settings(choices.get(name, {}))} for name in names)
+    return len({repr(dotted_settings(group).get(key)) for group in groups}) > 1
 
 
 def _changes_nothing(name: str, points: ReadOnlyRows, results: ReadOnlyRows) -> bool:

@@ -8,7 +8,8 @@ from ...experiments.files.python_values import Settings
 from ...storage.paths import RunPath, run_path
 from ...storage.stored import Stored, directory_of, holds_study
 from ..columns.metric_references import metric_entries, stored_entries
-from .study_file import StudyError, StudyFile, load_study, parse_study
+from .loading import load_study, parse_study
+from .study_file import StudyError, StudyFile
 
 _Source: TypeAlias = str | RunPath | Mapping[str, Any]
 

@@ -1,50 +1,33 @@
-"""Study files: their schema, and how they are read and written."""
+"""The schema of a study file, and the experiment that it defines."""
 
 import itertools
 import math
 from collections.abc import Container, Mapping
-from pathlib import Path
 from typing import Annotated, Any, Literal, get_args
 
-from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, field_validator, model_validator
 
-from ....topology import UnknownNameError
-from ....topology._support.names import did_you_mean
 from ....topology._support.notes import has_kind
 from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
 from ...experiments.experiment import Experiment, ExperimentError, inputs_of, needs_simulation
-from ...experiments.files.built_in import built_in_names, built_in_text
 from ...experiments.files.inputs import objects_in, with_objects_named
 from ...experiments.files.loading import (
-    experiment_names,
     experiment_of,
-    file_name,
-    invalid_value,
     load_experiment,
     open_content,
 )
-from ...experiments.files.overrides import Override, setting_key, setting_value
-from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
-from ...experiments.files.python_values import Settings, overrides_of
-from ...experiments.files.written_file import is_stored_file
+from ...experiments.files.overrides import Override
 from ...experiments.left_out import DEFAULT, DEFAULT_KIND
 from ...experiments.sections.section import Section
 from ...storage.cache_references import with_cache_references
-from ...storage.credentials import without_credentials
-from ...storage.directory import format_of, require_readable
 from ...storage.file_names import require_file_name
-from ...storage.formats import current_study
-from ...storage.paths import RunPath
-from ...storage.stored import Stored, directory_of, holds_run
 from ..columns.metric_references import metric_entries, stored_entries
 from ..ranking.budgets import budgets_of
 from ..ranking.objective import Objective
+from ..rows import selects, value_name
 from .experiment_settings import Setting, experiment_settings, first_graph
 from .graph_choices import GRAPHS, graph_choices
-from .inputs import experiment_beside
-from .python_values import plain_study
-from .selection import selects, value_name
 
 MOST_TRIALS = 100_000
 
@@ -223,7 +206,7 @@ def _budget(section: dict[str, Any]) -> dict[str, Any]:
     return section
 
 
-def _stored_measures(value: Any) -> Any:
+def stored_measures(value: Any) -> Any:
     """Converts any accepted form of a study's key `measure` to the form in which it is stored."""
     return value if value is None else stored_entries(metric_entries(value))
 
@@ -264,7 +247,7 @@ class StudyFile(Section):
     seed: int = Field(0, ge=0)
     paired: bool = False
     seed_streams: list[Annotated[int, Field(ge=0)]] | None = None
-    measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(_stored_measures)] = Field(default_factory=dict)
+    measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(stored_measures)] = Field(default_factory=dict)
     objective: Annotated[str, AfterValidator(_objective)] | None = None
     curves: bool = True
     figures: dict[Annotated[str, AfterValidator(_figure_name)], FigureSection] = Field(default_factory=dict)
@@ -423,181 +406,6 @@ class StudyFile(Section):
         choices = graph_choices(graphs)
         changes = {"vary": self.vary | {GRAPHS: list(choices)}, "variants": {GRAPHS: choices, **self.variants}}
         return self.model_copy(update=changes)
-
-
-# --- reading and writing ----------------------------------------------------------------------------------------------
-
-STUDY_KEYS = [field.alias or name for name, field in StudyFile.model_fields.items()]
-
-_OF_EXPERIMENTS = ("name", "description", "mode", "measure", "variants")
-"""The keys that both studies and experiments have. In `--set` they refer to the experiment."""
-
-_MAPPINGS = ("measure", "variants")
-"""The keys that refer to the study in `--set` only if they are followed by a subkey, as in `measure.NAME`.
-
-Without a subkey they refer to the experiment; see `_OF_EXPERIMENTS`.
-"""
-
-
-def study_names() -> dict[str, str]:
-    """Returns a mapping from the name of each built-in study to its description, sorted by name."""
-    return built_in_names("studies")
-
-
-def claim_names() -> dict[str, str]:
-    """Returns the built-in studies that check a published claim, as a sorted mapping from name to description."""
-    return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
-
-
-def refuse_run(where: RunPath) -> None:
-    """Raises `StudyError` if the directory that was given as a study holds a run."""
-    if holds_run(where):
-        raise StudyError(f"{where} is a run, expected a study; compare makes a study of several runs")
-
-
-def load_study(source: Stored, settings: Settings = ()) -> StudyFile:
-    """Loads a built-in study, a YAML file or the directory of a study, and applies settings.
-
-    An experiment is accepted too, as a study in which only the seed varies.
-
-    Arguments:
-        source: a name from `study_names()` or `experiment_names()`, or the path or URL of a file or of a directory that
-            holds a `study.yaml`, or a `Study`.
-        settings: strings `key=value`. A key that only studies have (`seeds=5`, `vary.KEY=[…]`, `measure.NAME={}`)
-            changes the study, and any other key changes the experiment, as in `nashgossip run --set`. A dictionary
-            of keys and values works too.
-
-    Raises:
-        UnknownNameError: there is no built-in study and no file of this name.
-        StorageError: the storage of the URL cannot be reached.
-        StudyError: the file cannot be read, or a key or value is invalid. The message suggests the nearest key.
-        NewerVersionError: a newer version wrote the directory.
-    """
-    names, where = study_names(), directory_of(source, "a Study")
-    source = str(source) if isinstance(source, str | RunPath) else str(where.absolute())
-    if isinstance(where, Path) and source in names:
-        return parse_study(built_in_text("studies", source), source, settings)
-    if isinstance(where, Path) and source in experiment_names():
-        return parse_study({"name": source, "experiment": source}, source, settings)
-    if where.is_dir():
-        where = where / "study.yaml"
-        if not where.is_file():
-            refuse_run(where.parent)
-            raise StudyError(f"{source} is a directory without study.yaml, expected a study directory or a YAML file")
-    if where.is_file():
-        require_readable(where.parent, format_of(where.parent))
-        try:
-            text = where.read_text(encoding="utf-8")
-        except (OSError, UnicodeDecodeError) as error:
-            raise StudyError(f"{where} cannot be read as text: {error}") from None
-        return parse_study(_file_content(text, where), str(where), settings)
-    if where.suffix in (".yaml", ".yml"):
-        raise StudyError(f"there is no file {source}; `nashgossip list` shows the built-in studies")
-    raise UnknownNameError("study", source, [*names, *experiment_names()])
-
-
-def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Settings = ()) -> StudyFile:
-    """Parses a study from YAML text or from a mapping.
-
-    `source` names the origin in error messages. `settings` are applied as in `load_study`. Invalid content raises
-    `StudyError`.
-    """
-    if isinstance(content, str):
-        try:
-            content = read_yaml(content)
-        except YamlError as error:
-            raise StudyError(f"{source} is not YAML: {error}") from None
-    if not isinstance(content, Mapping):
-        what = "nothing" if content is None else type(content).__name__
-        raise StudyError(f"{source} holds {what}, expected keys such as experiment and vary")
-    tree = plain_study(content)
-    for setting in overrides_of(settings):
-        apply_setting(tree, setting)
-    try:
-        return StudyFile.model_validate(tree)
-    except ValidationError as error:
-        raise StudyError(f"{source}: " + "; ".join(map(explain_error, error.errors()[:5]))) from None
-
-
-def dump_study(study: StudyFile) -> str:
-    """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
-    unused: dict[str, Any] = {key: True for key in ("budget", "tune", "seed_streams") if getattr(study, key) is None}
-    if not study.exclude:
-        unused["exclude"] = True
-    if study.tune is not None and not study.tune.reuse:
-        unused["tune"] = {"reuse"}
-    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True, exclude=unused)))
-
-
-def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
-    """Parses the text of a study file into a mapping.
-
-    If the text is an experiment file, the result is a study of that experiment.
-
-    Invalid text is returned unchanged, so that `parse_study` reports the error.
-    """
-    stored = is_stored_file(where)
-    try:
-        content = read_yaml(text, stored=stored)
-    except YamlError:
-        return text
-    if not isinstance(content, dict):
-        return text
-    name = content.get("name", file_name(where))
-    sections = {str(key).partition(".")[0] for key in content}
-    if "experiment" not in content and not sections.isdisjoint({"topology", "data"}):
-        return {"name": name, "experiment": str(where)}
-    content = current_study(content)
-    if "experiment" in content and not stored:
-        try:
-            content["experiment"] = experiment_beside(content["experiment"], where)
-        except FileNotFoundError as error:
-            message = f"{where}: {error}; correct its key `experiment`"
-            raise StudyError(message) from None
-    return {"name": name, **content}
-
-
-def is_study_key(key: str) -> bool:
-    """Returns whether the key of a setting refers to the study, and not to its experiment."""
-    first, _, rest = key.partition(".")
-    if first in _OF_EXPERIMENTS:
-        return bool(rest) and first in _MAPPINGS
-    return first in STUDY_KEYS
-
-
-def apply_setting(tree: dict[str, Any], setting: Override) -> None:
-    """Applies one setting to the mapping of a study, in place.
-
-    If the key belongs to the experiment, it is stored in the study's section `set`.
-    """
-    key = setting_key(setting)
-    try:
-        value = setting_value(setting)
-    except ExperimentError as error:
-        raise StudyError(*error.args) from None
-    first, _, rest = key.partition(".")
-    if not is_study_key(key):
-        first, rest = "set", key
-    if rest:
-        inner = _stored_measures(tree.get(first)) if first == "measure" else tree.get(first)
-        tree[first] = {**(inner if isinstance(inner, dict) else {}), rest: value}
-    else:
-        tree[first] = value
-
-
-def explain_error(error: Any) -> str:
-    """Formats a pydantic error as a sentence, and suggests the nearest key for an unknown one."""
-    key = ".".join(str(part) for part in error["loc"] if part != "[key]")
-    if error["type"] == "extra_forbidden":
-        last = str(error["loc"][-1])
-        sections = {"figures": FigureSection.model_fields, "tune": TuneSection.model_fields}
-        inside = sections.get(error["loc"][0]) if len(error["loc"]) > 1 else None
-        keys = STUDY_KEYS if inside is None else [field.alias or name for name, field in inside.items()]
-        if hint := did_you_mean(last, keys, cutoff=0.4):
-            return f"unknown key {key!r}; {hint}"
-        hint = "keys of the experiment go under `set` and `vary`; " if last in Experiment.model_fields else ""
-        return f"unknown key {key!r}; {hint}see docs/reference/study-keys.md for the keys"
-    return invalid_value(key or "the study", error)
 
 
 def _setting_text(where: Mapping[str, Any]) -> str:

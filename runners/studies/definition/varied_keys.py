@@ -3,8 +3,7 @@
 from contextlib import suppress
 from typing import Any
 
-from ...experiments.files.overrides import put_key
-from ...plain_values import flat
+from ...experiments.files.overrides import full_key
 from .study_file import StudyFile
 
 
@@ -31,8 +30,6 @@ def _variants(study: StudyFile) -> dict[str, Any]:
 
 
 def _full_key(key: str) -> str:
-    tree: dict[str, Any] = {}
     with suppress(ValueError):  # a group of variants in an experiment that is given by name
-        put_key(tree, key, 0)
-        (key,) = flat(tree)
+        return full_key(key)
     return key

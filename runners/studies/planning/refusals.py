@@ -1,6 +1,7 @@
 """The reasons for which an experiment cannot be a trial of a study."""
 
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from ....games.families.registry import FAMILIES
 from ....games.fleet.graphs import ARRAY_GRAPHS
@@ -19,16 +20,23 @@ def refusals(experiment: Experiment, *, played: bool = True) -> Iterator[ValueEr
     if not is_built_in(experiment):
         yield StudyError(
             f"play.runner is {experiment.play.runner!r}, expected one of {', '.join(BUILT_IN)}: studies play on the "
-            "built-in "
-            "engines; add `play.runner: rounds` to `set`"
+            "built-in engines; add `play.runner: rounds` to `set`"
         )
         return
     if played and experiment.data.where != "driver":
         yield StudyError("data.where is 'players', but each trial reads all its data in one process; leave it out")
     yield from map(StudyError, _keys_of_single_runs(experiment))
-    for check in _CHECKS:
+    checks: list[Callable[[], object]] = [partial(require_play, experiment)]
+    for kind, name, known in (  # A misspelt name would fail every trial.
+        ("generator", experiment.topology.generator, [*generator_names(), *ARRAY_GRAPHS]),
+        ("alpha scheme", experiment.alpha.scheme, list(SCHEMES)),
+        ("family", experiment.model.family, list(FAMILIES)),
+    ):
+        if name is not None:
+            checks.append(partial(named, kind, name, dict.fromkeys(known)))
+    for check in checks:
         try:
-            check(experiment)
+            check()
         except ValueError as error:
             yield error
 
@@ -37,28 +45,8 @@ def _keys_of_single_runs(experiment: Experiment) -> Iterator[str]:
     if engine_uses(experiment, "cluster") and experiment.cluster.address not in (None, "local"):
         yield (
             f"cluster.address is {experiment.cluster.address!r}, but all trials of a study share one cluster; set it "
-            "to "
-            "null, and name the cluster with --address"
+            "to null, and name the cluster with --address"
         )
     for name, section in experiment.observe:
         if section.enabled:
             yield f"observe.{name} tracks single runs, not the trials of a study; leave it out"
-
-
-def _require_generator(experiment: Experiment) -> None:
-    if experiment.topology.generator is not None:
-        named("generator", experiment.topology.generator, dict.fromkeys([*generator_names(), *ARRAY_GRAPHS]))
-
-
-def _require_scheme(experiment: Experiment) -> None:
-    if experiment.alpha.scheme is not None:
-        named("alpha scheme", experiment.alpha.scheme, SCHEMES)
-
-
-def _require_family(experiment: Experiment) -> None:
-    if experiment.model.family is not None:
-        named("family", experiment.model.family, dict.fromkeys(FAMILIES))
-
-
-_CHECKS: tuple[Callable[[Experiment], None], ...] = (require_play, _require_generator, _require_scheme, _require_family)
-"""The checks that are independent of each other. A misspelt name would fail every trial."""

@@ -23,7 +23,7 @@ from ...experiments.files.loading import experiment_of
 from ...experiments.prepare import Prepared, prepare
 from ...experiments.sections.data.task import target_notice
 from ...experiments.sections.play import PlaySection
-from ..columns.setup_columns import DERIVED_SETTINGS, derived_text
+from ..columns.run_columns import DERIVED_SETTINGS, derived_text
 from ..ranking.budgets import Budget
 from .trials import Trial
 

@@ -12,15 +12,14 @@ from ...reports.numbers import size_text
 from ..columns.alone import alone_column
 from ..columns.column_checks import require_columns, require_numbers, selecting_columns
 from ..columns.curves import LARGEST, mean_or_none
-from ..columns.method_columns import RUN_NAME
 from ..columns.notes import column_notes
+from ..columns.run_columns import RUN_NAME
 from ..columns.titles import Titles
-from ..definition.selection import selects
 from ..definition.study_file import FigureSection
 from ..definition.varied_keys import full_keys
 from ..ranking.budgets import WITHIN
 from ..results import Study, successful_trials
-from ..rows import Rows, rows_by
+from ..rows import Rows, rows_by, selects
 from .axes import LONGEST, add_legend, set_scales
 from .labels import Labels, value_text
 from .means import mean_of

@@ -1,7 +1,7 @@
 """Figures of kind `curves`: the mean of a metric over time."""
 
 from collections.abc import Sequence
-from typing import Any, get_args
+from typing import Any, NamedTuple, get_args
 
 import numpy as np
 import pyarrow as pa
@@ -18,7 +18,7 @@ from ..columns.curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME, Curv
 from ..definition.study_file import StudyError
 from .axes import LONGEST, show_units
 from .chart import MOST_SERIES, Chart, with_run_names
-from .means import SINGLE_TRIALS, Sample, describe_means, draw_intervals, mean_of, means_of
+from .means import SINGLE_TRIALS, Mean, Sample, describe_means, draw_intervals, mean_of, means_of
 
 _GRID = 240
 """The number of grid points at which curves are interpolated before they are averaged."""
@@ -40,6 +40,48 @@ def plot_curves(chart: Chart) -> str | None:
     clocks = clocks_of(chart.trials)
     x = require_axis(section.x or None, clocks)
     bands = PREDICTED_CURVES if PREDICTED_CURVES[0] in section.y[1:] else ()
+    lines = _lines(chart, table, x, bands)
+    if not lines:
+        return None
+    same_grid = all(np.array_equal(line.grid, lines[0].grid) for line in lines)
+    means, note = means_of([line.sample for line in lines], y, log=log, comparable=same_grid)
+    has_bands = any(line.predicted for line in lines)
+    if has_bands:
+        note = "shaded: the prediction ± 2 standard deviations of a single run"
+    elif any(line.sample.shows_seeds for line in lines):
+        note = "; ".join(filter(None, [note, "faint lines and markers: single seeds"]))
+    chart.notes.insert(0, note)
+    for line, mean in zip(lines, means, strict=True):
+        _draw_line(chart, line, mean, has_bands=has_bands)
+
+    if has_bands:
+        chart.entries.append((Line2D([], [], **_PREDICTED), "predicted"))
+    elif bands:
+        chart.notes.append("these trials have no predicted band")
+    if x == "moves" and mixed_clocks_note(clocks):
+        chart.notes.append("the runs share no clock: moves measure work, and do not show which run is faster")
+    chart.draw_alone(joined=True)
+    is_clock = x in get_args(Axis) and x not in section.labels
+    panel.set(xlabel=next(iter(clocks)).label(x) if is_clock else chart.labels.axis(x), ylabel=chart.labels.axis(y))
+    show_units(panel, section, x)
+    return describe_means(max(len(line.measured) for line in lines), log=log)
+
+
+class _Line(NamedTuple):
+    """The curves of the series with this `number`. It has no `predicted` curves unless all of its trials have one."""
+
+    number: int
+    label: str
+    measured: Sequence[Curve]
+    predicted: Sequence[Curve]
+    grid: NDArray[np.float64]
+    sample: Sample
+    alone: float
+
+
+def _lines(chart: Chart, table: pa.Table, x: str, bands: Sequence[str]) -> list[_Line]:
+    """Puts the curves of each series on a common grid. A note names the series that have none."""
+    y, log_x, log_y = chart.section.y[0], chart.section._log_x, chart.section._log_y
     if x == "seconds" and {row["trial"] for row in chart.trials} - trial_curves(table, "time", [x]).keys():
         raise StudyError(
             "the axis is wall-clock time, which only compared runs outside virtual time have; use simulated_time, "
@@ -47,13 +89,12 @@ def plot_curves(chart: Chart) -> str | None:
         )
     require_columns(table.column_names, (x, y, *bands), "curves.parquet")
     require_numbers(table, (x, y))
-    predicted = trial_curves(table, x, bands, log_x=section._log_x, log_y=log) if bands else {}
+    predicted = trial_curves(table, x, bands, log_x=log_x, log_y=log_y) if bands else {}
     if x == "simulated_time" and TRAINING_TIME in table.column_names:
         table = _with_training(chart, table)
-    measured = trial_curves(table, x, [y], log_x=section._log_x, log_y=log)
+    measured = trial_curves(table, x, [y], log_x=log_x, log_y=log_y)
 
     lines = []
-    samples = []
     hidden = []
     for number, (name, rows) in enumerate(chart.series):
         trials = [row for row in rows if row["trial"] in measured]
@@ -64,54 +105,43 @@ def plot_curves(chart: Chart) -> str | None:
             continue
         label = with_run_names(name, rows)
         curves = [measured[row["trial"]] for row in trials]
-        grid = common_grid(curves, log=section._log_x)
-        seeds = [row["seed"] for row in trials]
-        samples.append(Sample(seeds, on_grid(curves, grid, log=log), f"the line {label[:LONGEST]}"))
-        lines.append((number, label, trials, curves, grid))
-    if not lines:
-        return None
-    same_grid = all(np.array_equal(grid, lines[0][-1]) for *_, grid in lines)
-    means, note = means_of(samples, y, log=log, comparable=same_grid)
-    has_band = [all(row["trial"] in predicted for row in trials) for _, _, trials, _, _ in lines]
-    if any(has_band):
-        note = "shaded: the prediction ± 2 standard deviations of a single run"
-    elif any(sample.shows_seeds for sample in samples):
-        note = "; ".join(filter(None, [note, "faint lines and markers: single seeds"]))
-    chart.notes.insert(0, note)
-
-    for k, (number, label, trials, curves, grid) in enumerate(lines):
-        style = curve_style(number, len(grid))
-        if len(grid) == 1:
-            style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
-        elif not all(np.array_equal(curve.x, grid) for curve in curves):
-            turn = number + number // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
-            dashes = "-" if any(has_band) else LINE_STYLES[turn % len(LINE_STYLES)]  # Predictions are dashed.
-            style |= {"marker": "none", "linestyle": dashes}
-            chart.notes.append(_INTERPOLATED)
-        (line,) = panel.plot(grid, means[k].value, linewidth=1.3, **style)
-        if section.by:
-            chart.entries.append((line, label))
-        if has_band[k]:
-            _draw_band(chart, [predicted[row["trial"]] for row in trials], grid, style["color"])
-        elif not any(has_band) and samples[k].shows_seeds:
-            _draw_seeds(chart, curves, style["color"])
-        elif not any(has_band):
-            draw_intervals(panel, grid, means[k].value, means[k].low, means[k].high, style["color"], band=True)
-        chart.alone.append((style["color"], (), [chart.alone_mean(trials, y)]))
-
-    if any(has_band):
-        chart.entries.append((Line2D([], [], **_PREDICTED), "predicted"))
-    elif bands:
-        chart.notes.append("these trials have no predicted band")
+        has_band = all(row["trial"] in predicted for row in trials)
+        band = [predicted[row["trial"]] for row in trials] if has_band else []
+        grid = common_grid(curves, log=log_x)
+        sample = Sample(
+            [row["seed"] for row in trials], on_grid(curves, grid, log=log_y), f"the line {label[:LONGEST]}"
+        )
+        lines.append(_Line(number, label, curves, band, grid, sample, chart.alone_mean(trials, y)))
     if hidden:
         chart.notes.append(f"no value fits these axes: {first_names(hidden, _MOST_HIDDEN)}")
-    if x == "moves" and mixed_clocks_note(clocks):
-        chart.notes.append("the runs share no clock: moves measure work, and do not show which run is faster")
-    chart.draw_alone(joined=True)
-    is_clock = x in get_args(Axis) and x not in section.labels
-    panel.set(xlabel=next(iter(clocks)).label(x) if is_clock else chart.labels.axis(x), ylabel=chart.labels.axis(y))
-    show_units(panel, section, x)
-    return describe_means(max(len(sample.seeds) for sample in samples), log=log)
+    return lines
+
+
+def _draw_line(chart: Chart, line: _Line, mean: Mean, *, has_bands: bool) -> None:
+    """Draws a mean with its predicted band, or with its spread if no line has a band."""
+    panel, grid = chart.panel, line.grid
+    style = curve_style(line.number, len(grid))
+    if len(grid) == 1:
+        style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
+    elif not all(np.array_equal(curve.x, grid) for curve in line.measured):
+        turn = line.number + line.number // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
+        dashes = "-" if has_bands else LINE_STYLES[turn % len(LINE_STYLES)]  # Predictions are dashed.
+        style |= {"marker": "none", "linestyle": dashes}
+        chart.notes.append(_INTERPOLATED)
+    (drawn,) = panel.plot(grid, mean.value, linewidth=1.3, **style)
+    if chart.section.by:
+        chart.entries.append((drawn, line.label))
+    if line.predicted:
+        expected, low, high = mean_band(line.predicted, grid, log=chart.section._log_y)
+        panel.plot(grid, expected, **_PREDICTED)
+        limits = panel.dataLim.frozen()
+        draw_intervals(panel, grid, expected, low, high, style["color"], band=True)
+        panel.dataLim.set(limits)  # A band that nearly reaches 0 would stretch a logarithmic axis.
+    elif not has_bands and line.sample.shows_seeds:
+        _draw_seeds(chart, line.measured, style["color"])
+    elif not has_bands:
+        draw_intervals(panel, grid, mean.value, mean.low, mean.high, style["color"], band=True)
+    chart.alone.append((style["color"], (), [line.alone]))
 
 
 def common_grid(curves: Sequence[Curve], *, log: bool) -> NDArray[np.float64]:
@@ -162,14 +192,6 @@ def _with_training(chart: Chart, curves: pa.Table) -> pa.Table:
     clock, training = (np.array(curves[name].to_pylist(), float) for name in ("simulated_time", TRAINING_TIME))
     ready = pa.array(clock + np.nan_to_num(training))
     return curves.set_column(curves.column_names.index("simulated_time"), "simulated_time", ready)
-
-
-def _draw_band(chart: Chart, curves: Sequence[Curve], grid: NDArray[np.float64], colour: Any) -> None:
-    expected, low, high = mean_band(curves, grid, log=chart.section._log_y)
-    chart.panel.plot(grid, expected, **_PREDICTED)
-    limits = chart.panel.dataLim.frozen()
-    draw_intervals(chart.panel, grid, expected, low, high, colour, band=True)
-    chart.panel.dataLim.set(limits)  # A band that nearly reaches 0 would stretch a logarithmic axis.
 
 
 def _draw_seeds(chart: Chart, curves: Sequence[Curve], colour: Any) -> None:

@@ -11,7 +11,7 @@ from ....topology._support.units import Dimension, quantity, time_text
 from ....topology._support.values.mappings import by_key
 from ...reports.numbers import size_text
 from ..columns.curves import TRAINING_TIME, measured_columns
-from ..columns.setup_columns import DERIVED_SETTINGS
+from ..columns.run_columns import DERIVED_SETTINGS
 from ..rows import ReadOnlyRows
 from .objective import Objective, trials_text
 

@@ -13,7 +13,7 @@ from ..columns.clock_columns import clocks_of
 from ..columns.curves import MIXED, trial_curves
 from ..rows import Rows, rows_by
 from .differences import Comparisons
-from .mean_tests import LEVEL, SeedValues
+from .mean_tests import LEVEL
 from .objective import setting_text
 
 TO_QUARTER = "time_to_quarter"
@@ -111,12 +111,10 @@ def _speed_sentences(column: str, varied: Sequence[str], trials: Rows) -> list[s
     points = rows_by([row for row in trials if column in row], "point")
     if len(points) < 2:
         return []
-    reached = {}
-    names = {}
-    for (point,), rows in points.items():
-        if all(row[column] is not None for row in rows):
-            reached[point] = SeedValues.of((row["seed"], row[column]) for row in rows)
-            names[point] = setting_text(varied, rows[0])
+    complete = [row for rows in points.values() if all(one[column] is not None for one in rows) for row in rows]
+    comparisons = Comparisons.of(complete, column)
+    reached = comparisons.settings
+    names = {row["point"]: setting_text(varied, row) for row in complete}
     if not reached:
         return [_NEVER[column]]
 
@@ -127,7 +125,6 @@ def _speed_sentences(column: str, varied: Sequence[str], trials: Rows) -> list[s
     first, *others = sorted(reached, key=lambda point: reached[point].mean)
     how = "first" if others else "in every trial only"
     sentences = [f"{_EVENTS[column]} {how} with {names[first]}, after {times[first]}."]
-    comparisons = Comparisons(reached)
     for other in others[:2]:
         p = comparisons.difference(other, first).adjusted_p
         if p is None:

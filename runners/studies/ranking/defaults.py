@@ -10,8 +10,7 @@ from ....topology._support.values.mappings import by_key, only, without
 from ...experiments.derived.messages import USUAL_ROWS
 from ...experiments.experiment import Experiment
 from ...experiments.sections.play import PlaySection
-from ..columns.method_columns import GENERATOR
-from ..columns.setup_columns import DERIVED_SETTINGS, derived_values
+from ..columns.run_columns import DERIVED_SETTINGS, GENERATOR, derived_values
 from ..columns.trial_results import Result
 from ..definition.study_file import StudyFile
 from .objective import setting_text, trials_text

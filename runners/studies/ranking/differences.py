@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import final
 
 from ...multiple_testing import holm
+from ..rows import Rows, rows_by
 from .mean_tests import SeedValues, compare_means, p_text
 
 _MOST_TESTS = 20_000
@@ -58,6 +59,12 @@ class Comparisons:
     """
 
     settings: Mapping[int, SeedValues]
+
+    @staticmethod
+    def of(trials: Rows, column: str) -> "Comparisons":
+        """Returns the comparisons of all points at which these trials have values in a column."""
+        points = rows_by([row for row in trials if isinstance(row.get(column), int | float)], "point")
+        return Comparisons({k: SeedValues.of((row["seed"], row[column]) for row in at) for (k,), at in points.items()})
 
     @property
     def count(self) -> int:

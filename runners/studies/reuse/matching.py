@@ -17,7 +17,8 @@ from ...storage.paths import RunPath
 from ..columns.column_checks import measure_columns
 from ..columns.measures.section import declared_columns, measures_at
 from ..columns.trial_results import Result
-from ..definition.study_file import StudyFile, dump_study, load_study, parse_study
+from ..definition.loading import dump_study, load_study, parse_study
+from ..definition.study_file import StudyFile
 from ..directory import (
     REVIEW,
     TUNING_FOLDER,

@@ -8,7 +8,8 @@ from ...storage.stored import holds_study
 from ..columns.measures.section import user_metrics
 from ..columns.metrics import loaded_metrics
 from ..columns.trial_results import Result
-from ..definition.study_file import StudyError, load_study
+from ..definition.loading import load_study
+from ..definition.study_file import StudyError
 from ..directory import (
     TUNING_FOLDER,
     finished_trials,

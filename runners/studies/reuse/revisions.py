@@ -10,7 +10,8 @@ from ...experiments.files.loading import experiment_of
 from ...runs.continuing import refusal, stored_rules
 from ...storage.paths import RunPath, listing, run_path
 from ...storage.stored import holds_study
-from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile, dump_study, load_study, parse_study
+from ..definition.loading import dump_study, load_study, parse_study
+from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..directory import (
     DEFINING_FILES,
     RESULT_FILES,

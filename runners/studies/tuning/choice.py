@@ -11,12 +11,11 @@ from ...experiments.experiment import Experiment
 from ...experiments.files.loading import experiment_of
 from ..columns.trial_results import FAILED, UNSCORED, Result, tabulate
 from ..definition.overwrites import replaces_key
-from ..definition.selection import value_name
 from ..definition.study_file import StudyError, StudyFile, TuneSection
 from ..planning.trials import Point, Trial, plan_trials
 from ..ranking.budgets import WITHIN, budgets_of
 from ..results import Study, objective_of
-from ..rows import Rows
+from ..rows import Rows, value_name
 from .record import Candidate, Tuning
 
 CANDIDATE = "candidate"

@@ -15,7 +15,7 @@ from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.session import new_run
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import UnknownNameError
 

@@ -17,7 +17,7 @@ from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.cli.output.summary import run_summary, short_summary
 from nashgossip.runners.scoring.player_scores import PlayerScore
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
 
 from ...browsers import open_page

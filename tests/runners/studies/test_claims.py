@@ -11,7 +11,8 @@ from typer.testing import CliRunner
 from nashgossip.runners import study
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.definition.study_file import ClaimSection, claim_names
+from nashgossip.runners.studies.definition.loading import claim_names
+from nashgossip.runners.studies.definition.study_file import ClaimSection
 from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.ranking.claims import ClaimFinding, check_claim, finding_cells, findings_note
 

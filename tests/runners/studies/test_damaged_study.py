@@ -12,7 +12,7 @@ from nashgossip.runners import read_study, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.storage import NewerVersionError
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
 
 from ...small_runs import STUDY

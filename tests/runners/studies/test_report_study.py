@@ -16,7 +16,8 @@ from nashgossip.runners.answers.wording import outcome_label
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.runners.studies.columns.cells import mean_words
-from nashgossip.runners.studies.definition.study_file import FigureSection, parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
+from nashgossip.runners.studies.definition.study_file import FigureSection
 from nashgossip.runners.studies.directory import open_study, write_trial
 from nashgossip.runners.studies.page import render_study, write_study_report
 from nashgossip.runners.studies.planning.trials import plan_trials

@@ -11,11 +11,11 @@ from nashgossip.runners import Study, study
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.studies import draw_figure
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.planning.trials import Trial
 from nashgossip.runners.studies.playing.single_trial import play_trial
-from nashgossip.runners.studies.variation import common_columns, graph_columns
+from nashgossip.runners.studies.shown_columns import common_columns, graph_columns
 
 OWN_ROWS = "are measured on each player's own held-out rows"
 

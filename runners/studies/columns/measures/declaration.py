@@ -1,6 +1,6 @@
 """How a built-in measure declares the columns that it fills.
 
-A measure is a function decorated with `@fills(...)`, and has an entry in `catalogue.py`. If it compares a trial with
+A measure is a function `measure_NAME` with `@fills(...)`, in a module of `catalogue.py`. If it compares a trial with
 theory, it receives a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
 quarter of the run.
 """

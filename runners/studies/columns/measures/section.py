@@ -9,13 +9,11 @@ from .....topology._support.plugins import check_reference
 from .....topology._support.values.mappings import without
 from ....answers.columns import examined_players, outcome_rows
 from ....runs.trained.names import planned_models
-from ...definition.selection import Selection, selects
 from ...definition.study_file import StudyError
+from ...rows import Selection, selects
 from ..alone import alone_columns
-from ..method_columns import method_columns
 from ..metric_references import OBJECT, ROLE, reference_of
-from ..run_columns import run_columns
-from ..setup_columns import setup_columns
+from ..run_columns import method_columns, run_columns, setup_columns
 from .catalogue import TRIAL_MEASURES
 from .declaration import Figures
 from .played import Played

@@ -15,7 +15,7 @@ from nashgossip.runners.experiments.files.loading import dump_experiment, experi
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.runners.runs.leaks import leak_notes
-from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
+from nashgossip.runners.studies.definition.loading import dump_study, parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 
 from ....summaries import answer_here

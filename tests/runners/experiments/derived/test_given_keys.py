@@ -10,7 +10,7 @@ import pytest
 from nashgossip.runners.experiments.conditions import ignored_in
 from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment, written_content
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.runners.studies.planning.within_budgets import prepare_trial
 

@@ -7,7 +7,7 @@ import yaml
 
 from nashgossip.runners import load_experiment, run_experiment, study
 from nashgossip.runners.experiments.files.written_file import HEADER, is_stored_file
-from nashgossip.runners.studies.definition.study_file import load_study
+from nashgossip.runners.studies.definition.loading import load_study
 
 pytestmark = pytest.mark.slow
 

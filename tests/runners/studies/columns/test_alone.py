@@ -12,7 +12,7 @@ from nashgossip.runners.studies import draw_figure
 from nashgossip.runners.studies.columns.alone import alone_columns
 from nashgossip.runners.studies.columns.notes import column_notes, derived_notes
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
 
 from ..test_variation import printed

@@ -15,7 +15,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import compare, read_study, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
+from nashgossip.runners.studies.definition.loading import dump_study, parse_study
 from nashgossip.topology import trust
 
 from ....ray_runs import ray_session

@@ -5,7 +5,7 @@ import pytest
 from nashgossip.runners import read_study, study
 from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, with_known_means
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.figures import draw_figure
 
 WEIGHT = "alpha.self_weight"

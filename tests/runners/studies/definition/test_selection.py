@@ -4,7 +4,7 @@ import pytest
 
 from nashgossip.runners import study
 from nashgossip.runners.studies import StudyError, draw_figure
-from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
+from nashgossip.runners.studies.definition.loading import dump_study, parse_study
 from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 GRID = {

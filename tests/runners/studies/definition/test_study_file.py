@@ -16,9 +16,9 @@ from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, table_columns
 from nashgossip.runners.studies.columns.curves import CURVE_COLUMNS
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
-from nashgossip.runners.studies.columns.measures.generated_rows import compare_rows
+from nashgossip.runners.studies.columns.measures.collapse import compare_rows
 from nashgossip.runners.studies.columns.measures.section import require_measures
-from nashgossip.runners.studies.definition.study_file import dump_study, parse_study
+from nashgossip.runners.studies.definition.loading import dump_study, parse_study
 from nashgossip.runners.studies.planning.trials import Trial, plan_trials
 from nashgossip.runners.studies.playing.single_trial import play_trial
 from nashgossip.topology import UnknownNameError, effective_sources, homogenisation

@@ -6,7 +6,7 @@ import pytest
 
 from nashgossip.runners import load_experiment, load_study
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 
 TABLE = {"source": "table", "file": "t.csv", "label": "y"}

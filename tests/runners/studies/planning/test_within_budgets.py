@@ -5,7 +5,7 @@ import pytest
 
 from nashgossip.runners import read_study, study
 from nashgossip.runners.experiments.derived.messages import USUAL_ROWS
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.runners.studies.planning.within_budgets import prepare_trial
 

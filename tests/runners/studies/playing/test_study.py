@@ -23,7 +23,7 @@ from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import load_study
+from nashgossip.runners.studies.definition.loading import load_study
 from nashgossip.runners.studies.figures import draw_study
 from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.planning.trials import plan_trials

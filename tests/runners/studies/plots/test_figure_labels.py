@@ -16,7 +16,7 @@ from nashgossip.runners.studies.columns.declarations import DECLARED, is_predict
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.titles import _LABELS, Titles
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.plots.labels import Labels
 
 X, BY = "alpha.self_weight", "loss"  # a full key and an abbreviated one

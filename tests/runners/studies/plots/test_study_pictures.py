@@ -16,7 +16,8 @@ from scipy import stats
 from nashgossip.runners import Study
 from nashgossip.runners.studies import StudyError, draw_curves, draw_figure, draw_scatter
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import FigureSection, parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
+from nashgossip.runners.studies.definition.study_file import FigureSection
 
 FILE = parse_study({"experiment": "ring", "vary": {"x": [1, 2], "kind": ["a", "b"]}, "seeds": 3})
 

@@ -10,7 +10,7 @@ import pytest
 from nashgossip import study_data
 from nashgossip.runners import Study, draw_figure
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.ranking.convergence import pooled_caveats
 
 FALLING, FLAT = [0.4, 0.2, 0.05], [0.29, 0.27, 0.26]

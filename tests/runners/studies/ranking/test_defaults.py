@@ -8,8 +8,8 @@ from nashgossip.runners import compare, load_experiment, read_study, run_experim
 from nashgossip.runners.experiments.experiment import defaulted_keys
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.trained.names import planned_models
-from nashgossip.runners.studies.columns.method_columns import method_columns
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.columns.run_columns import method_columns
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.ranking.defaults import DEFAULTS, default_notes, defaults_record
 

@@ -3,7 +3,7 @@
 import pytest
 
 from nashgossip.runners.studies.columns.titles import Titles
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.ranking.budgets import Budget, budget_columns
 from nashgossip.runners.studies.ranking.fairness import fairness_notes
 from nashgossip.runners.studies.tuning.choice import choose

@@ -15,9 +15,10 @@ from nashgossip.runners import Study, read_study, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.studies import StudyError, draw_curves, draw_figure
-from nashgossip.runners.studies.columns.method_columns import RUN_NAME
+from nashgossip.runners.studies.columns.run_columns import RUN_NAME
 from nashgossip.runners.studies.columns.trial_results import tabulate
-from nashgossip.runners.studies.definition.study_file import FigureSection, parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
+from nashgossip.runners.studies.definition.study_file import FigureSection
 from nashgossip.runners.studies.page import render_study
 
 SEED_EFFECT = np.array([0.0, 10.0, 20.0, 30.0])

@@ -9,7 +9,7 @@ from nashgossip.games import load_dataset
 from nashgossip.runners import compare, read_study, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.studies import StudyError, draw_figure
-from nashgossip.runners.studies.definition.study_file import parse_study
+from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
 from nashgossip.runners.studies.tuning.choice import plan_tuning
 

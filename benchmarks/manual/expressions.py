@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from nashgossip.runners.studies.ranking.mean_tests import MeanTest, SeedValues, compare_means
+from nashgossip.runners.studies.ranking.mean_tests import Difference, SeedValues, compare_means
 
 Record = Mapping[str, Any]
 
@@ -31,8 +31,8 @@ def evaluate(expression: str, record: Record) -> tuple[float, float | None]:
         "min": np.min,  # Unlike Python's functions, these do not pass over a missing value.
         "max": np.max,
         "paired_p": lambda one, other: _paired(one, other).p,
-        "paired_low": lambda one, other: _paired(one, other).interval()[0],
-        "paired_high": lambda one, other: _paired(one, other).interval()[1],
+        "paired_low": lambda one, other: _paired(one, other).low,
+        "paired_high": lambda one, other: _paired(one, other).high,
     }
     values = np.atleast_1d(eval(expression, names)).astype(float)
     if not np.isfinite(values).all():
@@ -40,7 +40,7 @@ def evaluate(expression: str, record: Record) -> tuple[float, float | None]:
     return float(values.mean()), _error(values) if len(values) > 1 else None
 
 
-def _paired(one: np.ndarray, other: np.ndarray) -> MeanTest:
+def _paired(one: np.ndarray, other: np.ndarray) -> Difference:
     return compare_means(SeedValues.of(enumerate(one)), SeedValues.of(enumerate(other)))
 
 

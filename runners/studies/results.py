@@ -34,7 +34,8 @@ from .ranking.convergence import (
     pooled_caveats,
     with_times,
 )
-from .ranking.differences import Comparisons, Difference
+from .ranking.differences import Comparisons
+from .ranking.mean_tests import Difference
 from .ranking.objective import Objective, setting_text
 from .ranking.unlike import window_notes
 from .ranking.wording import headline

@@ -108,9 +108,8 @@ def _lines(chart: Chart, table: pa.Table, x: str, bands: Sequence[str]) -> list[
         has_band = all(row["trial"] in predicted for row in trials)
         band = [predicted[row["trial"]] for row in trials] if has_band else []
         grid = common_grid(curves, log=log_x)
-        sample = Sample(
-            [row["seed"] for row in trials], on_grid(curves, grid, log=log_y), f"the line {label[:LONGEST]}"
-        )
+        seeds = [row["seed"] for row in trials]
+        sample = Sample(seeds, on_grid(curves, grid, log=log_y), f"the line {label[:LONGEST]}")
         lines.append(_Line(number, label, curves, band, grid, sample, chart.alone_mean(trials, y)))
     if hidden:
         chart.notes.append(f"no value fits these axes: {first_names(hidden, _MOST_HIDDEN)}")

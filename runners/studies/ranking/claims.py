@@ -10,7 +10,7 @@ from ...multiple_testing import holm
 from ...reports.numbers import number_text
 from ..definition.study_file import ClaimSection, Expectation
 from ..rows import ReadOnlyRows
-from .mean_tests import LEVEL, MeanTest, SeedValues, compare_means
+from .mean_tests import LEVEL, Difference, SeedValues, compare_means
 
 FINDING_HEADS = ("setting", "metric", "claimed", "measured", "p", "verdict")
 """The headings of `finding_cells`."""
@@ -114,7 +114,7 @@ def _values(trials: ReadOnlyRows, where: Mapping[str, Any], column: str) -> Seed
     return SeedValues.of(means) if means else None
 
 
-def _test(expected: Expectation, values: SeedValues | None, trials: ReadOnlyRows) -> MeanTest | None:
+def _test(expected: Expectation, values: SeedValues | None, trials: ReadOnlyRows) -> Difference | None:
     """Tests an inequality. The result is None for `near`, and if one side was not measured."""
     if values is None:
         return None
@@ -126,7 +126,7 @@ def _test(expected: Expectation, values: SeedValues | None, trials: ReadOnlyRows
 
 
 def _verdict(
-    expected: Expectation, values: SeedValues | None, test: MeanTest | None, adjusted_p: float | None
+    expected: Expectation, values: SeedValues | None, test: Difference | None, adjusted_p: float | None
 ) -> _Verdict:
     if values is not None and expected.near is not None:
         tolerance = expected.within or max(_SAME * values.error, _CLOSE * abs(expected.near))

@@ -3,46 +3,16 @@
 import itertools
 import math
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import final
 
 from ...multiple_testing import holm
 from ..rows import Rows, rows_by
-from .mean_tests import SeedValues, compare_means, p_text
+from .mean_tests import Difference, SeedValues, compare_means
 
 _MOST_TESTS = 20_000
 """The largest number of pairs for Holm's correction, which tests all of them. More get Bonferroni's correction."""
-
-
-@dataclass(frozen=True)
-class Difference:
-    """The mean of one setting minus that of another.
-
-    `low`, `high` and `p` apply to a single comparison that was planned before the results were seen. The adjusted
-    values allow for all pairs of the study's settings.
-
-    Arguments:
-        mean: the difference.
-        error: its standard error, or None if a setting has only one seed. Limits and p-values are then None too.
-        low, high: the limits of its 95 % confidence interval, or None if all seeds give the same difference.
-        p: the two-sided p-value.
-        test: a description of the test and its result.
-        adjusted_low, adjusted_high: the limits with Bonferroni's correction.
-        adjusted_p: the p-value with the `correction`.
-        correction: the procedure and the number of comparisons, in words. It is empty if there are only two settings.
-    """
-
-    mean: float
-    error: float | None = None
-    low: float | None = None
-    high: float | None = None
-    p: float | None = None
-    test: str = "one seed gives no interval"
-    adjusted_low: float | None = None
-    adjusted_high: float | None = None
-    adjusted_p: float | None = None
-    correction: str = ""
 
 
 @final
@@ -81,23 +51,9 @@ class Comparisons:
 
     def difference(self, one: int, other: int) -> Difference:
         """Returns the mean at the point `one` minus that at the point `other`."""
-        test = compare_means(self.settings[one], self.settings[other])
-        if test.p is None:
-            return Difference(test.mean, correction=self.correction)
-        low, high = test.interval()
-        adjusted_low, adjusted_high = test.interval(max(self.count, 1))
-        return Difference(
-            mean=test.mean,
-            error=test.error,
-            low=low,
-            high=high,
-            p=test.p,
-            test=f"{test.name}, {p_text(test.p)}",
-            adjusted_low=adjusted_low,
-            adjusted_high=adjusted_high,
-            adjusted_p=self._adjusted(one, other, test.p),
-            correction=self.correction,
-        )
+        found = compare_means(self.settings[one], self.settings[other], max(self.count, 1))
+        adjusted_p = None if found.p is None else self._adjusted(one, other, found.p)
+        return replace(found, adjusted_p=adjusted_p, correction=self.correction)
 
     @cached_property
     def holm_ps(self) -> dict[tuple[int, int], float]:

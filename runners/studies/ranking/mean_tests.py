@@ -2,8 +2,9 @@
 
 import math
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, NamedTuple, final
+from typing import Any, final
 
 from ....topology._support.values.mappings import by_key
 
@@ -36,46 +37,52 @@ class SeedValues:
         return SeedValues({seed: sum(values) / len(values) for seed, values in groups.items()})
 
 
-class MeanTest(NamedTuple):
-    """The result of `compare_means`.
+@dataclass(frozen=True)
+class Difference:
+    """The mean of one setting minus that of another.
+
+    `low`, `high` and `p` apply to a single comparison that was planned before the results were seen. The adjusted
+    values allow for all pairs of the study's settings.
 
     Arguments:
-        mean: the difference of the means.
-        error: its standard error, or None if a setting has only one seed.
-        freedom: the degrees of freedom of a t-test, or None if another test or none was made.
-        p: the two-sided p-value, or None if a setting has only one seed.
-        name: the test in words.
+        mean: the difference.
+        error: its standard error, or None if a setting has only one seed. Limits and p-values are then None too.
+        low, high: the limits of its 95 % confidence interval, or None if all seeds give the same difference.
+        p: the two-sided p-value.
+        test: a description of the test and its result.
+        adjusted_low, adjusted_high: the limits with Bonferroni's correction.
+        adjusted_p: the p-value with the `correction`.
+        correction: the procedure and the number of comparisons, in words. It is empty if there are only two settings.
     """
 
     mean: float
-    error: float | None
-    freedom: float | None
-    p: float | None
-    name: str
-
-    def interval(self, comparisons: int = 1) -> tuple[float, float] | tuple[None, None]:
-        """Returns the limits of the 95 % interval, if there is one. See `critical_value` for `comparisons`."""
-        if self.error is None or self.freedom is None:
-            return None, None
-        half = self.error * critical_value(self.freedom, comparisons)
-        return self.mean - half, self.mean + half
+    error: float | None = None
+    low: float | None = None
+    high: float | None = None
+    p: float | None = None
+    test: str = "one seed gives no interval"
+    adjusted_low: float | None = None
+    adjusted_high: float | None = None
+    adjusted_p: float | None = None
+    correction: str = ""
 
 
-def compare_means(one: SeedValues, other: SeedValues) -> MeanTest:
+def compare_means(one: SeedValues, other: SeedValues, comparisons: int = 1) -> Difference:
     """Compares two settings by a paired t-test over their common seeds, or by Welch's if they share fewer than two.
 
     Values that do not vary between seeds have no t-statistic. This happens by chance with coarse scores, such as
-    accuracies on few rows, so an exact test is made instead, and there is no interval.
+    accuracies on few rows, so an exact test is made instead, and there is no interval. The adjusted limits allow for
+    this number of `comparisons`.
 
     >>> one, other = SeedValues({1: 0.8, 2: 0.7, 3: 0.9}), SeedValues({1: 0.7, 2: 0.6, 3: 0.8})
-    >>> compare_means(one, other).p, compare_means(one, other).interval()
-    (0.25, (None, None))
+    >>> compare_means(one, other).p, compare_means(one, other).low
+    (0.25, None)
     """
     scale = max(one.scale, other.scale)
     differences = [value - other.by_seed[seed] for seed, value in one.by_seed.items() if seed in other.by_seed]
     if len(differences) > 1:
-        return _paired(differences, scale)
-    return _unpaired(one, other, scale)
+        return _paired(differences, scale, comparisons)
+    return _unpaired(one, other, scale, comparisons)
 
 
 @lru_cache(maxsize=1024)
@@ -107,34 +114,38 @@ def p_text(p: float) -> str:
     return "p < 0.001" if p < 0.001 else f"p = {p:.2g}"
 
 
-def _paired(differences: Sequence[float], scale: float) -> MeanTest:
+def _paired(differences: Sequence[float], scale: float, comparisons: int) -> Difference:
     n = len(differences)
     mean, error = _mean_and_error(differences)
     mean = _without_rounding(mean, scale)
     if is_rounding(error, mean, scale):
         p = 2 * 0.5**n if mean else 1.0
-        return MeanTest(mean, 0.0, None, p, f"the same for every seed; sign test over {n} seeds")
-    return _t_test(mean, error, n - 1, f"paired t-test over {n} seeds")
+        return Difference(mean, 0.0, p=p, test=f"the same for every seed; sign test over {n} seeds, {p_text(p)}")
+    return _t_test(mean, error, n - 1, comparisons, f"paired t-test over {n} seeds")
 
 
-def _unpaired(one: SeedValues, other: SeedValues, scale: float) -> MeanTest:
+def _unpaired(one: SeedValues, other: SeedValues, scale: float, comparisons: int) -> Difference:
     n, m = len(one.by_seed), len(other.by_seed)
     mean = _without_rounding(one.mean - other.mean, scale)
     if min(n, m) < 2:
-        return MeanTest(mean, None, None, None, "one seed gives no interval")
+        return Difference(mean)
     error = math.hypot(one.error, other.error)
     if is_rounding(error, mean, scale):
         # Only one way to divide the trials between the settings separates their values in each direction.
         p = 2 / math.comb(n + m, n) if mean else 1.0
-        return MeanTest(mean, 0.0, None, p, "the same for every seed; permutation test, seeds not paired")
+        test = f"the same for every seed; permutation test, seeds not paired, {p_text(p)}"
+        return Difference(mean, 0.0, p=p, test=test)
     freedom = 1 / ((one.error / error) ** 4 / (n - 1) + (other.error / error) ** 4 / (m - 1))
-    return _t_test(mean, error, freedom, "Welch's t-test, seeds not paired")
+    return _t_test(mean, error, freedom, comparisons, "Welch's t-test, seeds not paired")
 
 
-def _t_test(mean: float, error: float, freedom: float, name: str) -> MeanTest:
+def _t_test(mean: float, error: float, freedom: float, comparisons: int, name: str) -> Difference:
     from scipy.special import stdtr  # slow to import
 
-    return MeanTest(mean, error, freedom, float(2 * stdtr(freedom, -abs(mean) / error)), name)
+    p = float(2 * stdtr(freedom, -abs(mean) / error))
+    half = error * critical_value(freedom)
+    wide = error * critical_value(freedom, comparisons)
+    return Difference(mean, error, mean - half, mean + half, p, f"{name}, {p_text(p)}", mean - wide, mean + wide)
 
 
 def _mean_and_error(values: Sequence[float]) -> tuple[float, float]:

@@ -9,7 +9,7 @@ from ..columns.column_checks import require_columns
 from ..definition.study_file import StudyError, StudyFile
 from ..results import Study, leading_columns
 from ..rows import has_values
-from .differences import Difference
+from .mean_tests import Difference
 
 
 def parse_reference(texts: Sequence[str], study: StudyFile) -> dict[str, Any]:

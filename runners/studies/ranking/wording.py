@@ -9,8 +9,8 @@ from ..columns.declarations import declaration_of
 from ..columns.titles import Titles
 from ..columns.units import Unit, unit_of
 from ..rows import Rows
-from .differences import Comparisons, Difference
-from .mean_tests import LEVEL, p_text
+from .differences import Comparisons
+from .mean_tests import LEVEL, Difference, p_text
 from .objective import Objective, setting_text
 
 

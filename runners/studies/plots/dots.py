@@ -36,7 +36,8 @@ def plot_scatter(chart: Chart) -> str | None:
         return None
     for style, _, groups in series:  # Open markers stay visible where they overlap.
         look = {"marker": style["marker"], "edgecolor": style["color"], "facecolor": "none"}
-        panel.scatter(*_shown(groups).T, s=36, linewidth=1.1, zorder=3, **look)
+        x, y = _shown(groups).T
+        panel.scatter(x, y, s=36, linewidth=1.1, zorder=3, **look)
     values = np.concatenate([_shown(groups) for _, _, groups in series])
     if section._log_x or section._log_y:
         low, high = float(values.min()) / 1.3, float(values.max()) * 1.3
@@ -66,20 +67,22 @@ def plot_dots(chart: Chart) -> str | None:
         return None
     everything = [points for _, _, groups in series for _, points in groups]
     averaged = any(len(points) > 1 and np.isfinite(points).all() for points in everything)
-    for style, y, groups in series:
-        panel.scatter(*_shown(groups).T, **style, **(SINGLE_TRIALS if averaged else _LARGE))
+    for style, column, groups in series:
+        x, y = _shown(groups).T
+        panel.scatter(x, y, **style, **(SINGLE_TRIALS if averaged else _LARGE))
         across = [mean_of(points[:, 0], log=section._log_x) for _, points in groups]
         means = np.column_stack([across, [mean_of(points[:, 1], log=section._log_y) for _, points in groups]])
         if averaged:
-            panel.scatter(*means[np.isfinite(means).all(axis=1)].T, **style, **_LARGE)
-        chart.alone.append((style["color"], across, [chart.alone_mean(trials, y) for trials, _ in groups]))
+            x, y = means[np.isfinite(means).all(axis=1)].T
+            panel.scatter(x, y, **style, **_LARGE)
+        chart.alone.append((style["color"], across, [chart.alone_mean(trials, column) for trials, _ in groups]))
     chart.draw_alone(joined=False)
     show_units(panel, section, None if section.x in chart.study.varied else section.x)
     if averaged:
         chart.notes.append(f"small markers: trials; large markers: {'geometric ' * section._log_y}means")
-    lacks = np.isnan(np.concatenate(everything)).any(axis=1)
-    if missing := int(lacks.sum()):
-        count = f"{missing} of {len(lacks)} values {'is' if missing == 1 else 'are'} missing"
+    total = sum(map(len, everything))
+    if missing := total - sum(len(_shown(groups)) for _, _, groups in series):
+        count = f"{missing} of {total} values {'is' if missing == 1 else 'are'} missing"
         chart.notes.append(f"{count}; no mean is drawn there" if averaged else count)
     return "every trial"
 

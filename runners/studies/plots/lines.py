@@ -31,7 +31,7 @@ def plot_lines(chart: Chart) -> str | None:
     is_varied = section.x in chart.study.varied
     joined = not place_trials(panel, chart.trials, section, chart.labels, is_varied=is_varied)
     y_title, names = chart.labels.shared(section.y)
-    points = {}
+    points: dict[tuple[int, float], Rows] = {}
     for series, (_, rows) in enumerate(chart.series):
         points |= {(series, x): trials for (x,), trials in rows_by(rows, POSITION).items() if x is not None}
 
@@ -47,7 +47,8 @@ def plot_lines(chart: Chart) -> str | None:
         chart.notes += set(notes.values())
     else:
         chart.notes += [f"{name}: {note}" for name, note in notes.items()]
-    if count := sum(len(points) - len(own) for y, own in zip(section.y, complete, strict=True) if not is_prediction(y)):
+    lacking = [len(points) - len(own) for y, own in zip(section.y, complete, strict=True) if not is_prediction(y)]
+    if count := sum(lacking):
         chart.notes.append(f"points left out because a trial has no {'positive ' * log}value: {count}")
 
     if section.by:

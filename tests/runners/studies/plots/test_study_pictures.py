@@ -207,3 +207,30 @@ def test_intervals_end_at_the_limits_of_their_metric(column, values, lowest, hig
     for spread in (bars, band):
         heights = spread.get_paths()[0].vertices[:, 1]
         assert (heights.min(), heights.max()) == pytest.approx(expected)
+
+
+def of_rows(vary: dict[str, list[Any]], rows: list[dict[str, Any]]) -> Study:
+    """One trial for each row."""
+    common = {"replicate": 0, "seed": 0, "outcome": "finished"}
+    trials = [{"row": {"trial": k, "point": k, **common, **row}, "curve": None} for k, row in enumerate(rows)]
+    return Study(Path("nowhere"), parse_study({"experiment": "ring", "vary": vary}), len(rows), *tabulate(trials))
+
+
+def test_values_without_a_place_on_a_numeric_axis_are_horizontal_lines():
+    heights = {"1": 0.1, "8": 0.4, "inf": 0.7, "all": 0.9, "most": 0.9}
+    found = of_rows({"x": list(heights)}, [{"x": x, "y": y} for x, y in heights.items()])
+    (panel,) = draw_figure(found, x="x", y="y").axes
+    line, *levels = panel.lines
+    assert line.get_xydata().tolist() == [[1, 0.1], [8, 0.4]]
+    assert [level.get_ydata()[0] for level in levels] == [0.7, 0.9]
+    assert [text.get_text() for text in panel.get_legend().get_texts()] == ["inf", "all,\nmost"]
+
+
+@pytest.mark.parametrize(("scale", "middle"), [("linear", 50.5), ("log", 10)])
+def test_a_map_has_its_contour_where_the_prediction_crosses_the_level(scale, middle):
+    rows = [{"x": x, "h": h, "y": h / 10, "p": float(x > 1)} for x, h in product((1, 100), (2, 4))]
+    found = of_rows({"x": [1, 100], "h": [2, 4]}, rows)
+    dots, contour = draw_figure(found, kind="map", x="x", y=["h", "y", "p"], x_scale=scale).axes[0].collections
+    assert dots.get_array().tolist() == [0.2, 0.4, 0.2, 0.4]
+    assert contour.get_paths()[0].vertices[:, 0] == pytest.approx(middle, rel=1e-3)
+    assert draw_figure(found, kind="map", x="x", y=["h", "y", "p"], where={"h": 3}) is None

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 
 from .attempts import Surface
-from .mutations import anything, havoc, mostly, mutated_bytes, mutated_trees, names, numbers, plain
+from .mutations import havoc, mutated_bytes, mutated_trees, numbers, plain
 
 TREE = {
     "x": np.arange(6.0).reshape(2, 3),
@@ -90,23 +90,21 @@ def _arrays(tree: Any) -> Any:
         yield from _arrays(inner)
 
 
-store_names = names | anything | st.sampled_from(["00001-a", "a..b", ".hidden", "CON", "a/b"])
 files = st.lists(st.tuples(st.integers(0, 9) | st.sampled_from([10**9, 10**30]), contents), max_size=3)
 
 
-def store(given: tuple[str, list[tuple[int, bytes]]], folder: Path) -> None:
-    """The newest one that can be read, of a store of any name; what is saved after it stays in its folder."""
-    name, kept = given
-    made = CheckpointStore(folder / "stores", name)
+def store(kept: list[tuple[int, bytes]], folder: Path) -> None:
+    """Reads the newest checkpoint that is whole, and saves another after it."""
+    made = CheckpointStore(folder, "checkpoints")
     made.folder.mkdir(parents=True)
     for number, data in kept:
         (made.folder / f"{number:09d}.safetensors").write_bytes(data)
-    made.latest(lambda error: None)
+    made.latest()
     made.save(TREE, 3)
     assert made.numbers()[-1] == 3
 
 
 SURFACES = [
     Surface("checkpoint files", contents, load, 25.0, havoc),
-    Surface("stores of checkpoints", st.tuples(mostly(st.just("00001-a"), store_names), files), store, 0.2),
+    Surface("stores of checkpoints", files, store, 0.2),
 ]

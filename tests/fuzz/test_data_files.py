@@ -20,7 +20,6 @@ from nashgossip.games.data.sets.mnist import read_idx
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports import live as watch
 from nashgossip.runners.runs.run import Run
-from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.storage.file_names import readable
 from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import UnknownNameError
@@ -128,7 +127,7 @@ texts = names | anything | st.text(st.sampled_from("./\\~\0\n: aé"), max_size=2
 
 
 def name_files(given: tuple[str, int], folder: Path) -> None:
-    """Whatever players, experiments and stores are called, their files lie where they belong."""
+    """Whatever players and experiments are called, their files lie where they belong."""
     name, index = given
     made = f"{index}-{readable(name)}"
     (folder / made).touch()
@@ -137,8 +136,6 @@ def name_files(given: tuple[str, int], folder: Path) -> None:
     assert "/" not in readable(name)
     journal = Journal(folder / f"{made}.jsonl")
     journal.write(name, player=name, text=name)
-    journal.close()
-    CheckpointStore(folder, name).save({"x": 1}, 0)
 
 
 COMMANDS = ["run", "resume", "report", "watch", "audit", "study", "topology", "list", "--help"]

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ....topology._support.notes import Note, Remedy, has_kind
 from ....topology._support.values.mappings import by_key
@@ -25,7 +26,7 @@ from ..preprocessing.equal_rows import feature_matrix, features_of
 from ..preprocessing.repairs import Site, merged_classes, site_values, sites_of, unconfirmed
 from ..preprocessing.targets import target_numbers
 from ..sources.amounts import are_amounts
-from ..sources.groups import cells_of_variable
+from ..sources.groups import cells_of_variable, first_of_groups
 from ..spec import DataSpec, Source
 
 _FEWEST_ROWS = 40
@@ -261,7 +262,7 @@ def _reveals_label(datasets: Sequence[Dataset], variable: Variable) -> bool:
     A measurement that separates the classes by thresholds, as petals do species, is an ordinary predictor.
     """
     name = variable.name
-    known = [(one, one.labelled & one._having(name)) for one in datasets if one.predicted]
+    known = [(one, one.labelled & one._having(name) & _first_rows(one)) for one in datasets if one.predicted]
     if sum(rows.sum() for _, rows in known) < _FEWEST_ROWS:
         return False
     value_of = np.unique(np.concatenate([one.batch[name][rows] for one, rows in known]), return_inverse=True)[1]
@@ -283,6 +284,14 @@ def _reveals_label(datasets: Sequence[Dataset], variable: Variable) -> bool:
     intervals = 1 + np.count_nonzero(np.diff(table.argmax(axis=1)))
     has_thresholds = not has_names and intervals <= 2 * len(counts) and intervals < distinct
     return bool(exceptions <= beside_largest / 100 and not has_thresholds)
+
+
+def _first_rows(dataset: Dataset) -> NDArray[np.bool_]:
+    """Returns a mask of the first row of each individual, whose further rows repeat its attributes and its label."""
+    first = np.ones(len(dataset), bool)
+    for keys in dataset.row_keys.values():
+        first &= first_of_groups(keys, dataset.owners)
+    return first
 
 
 def _differing_scales(datasets: Sequence[Dataset], sources: Sequence[Source], spec: DataSpec) -> Iterator[Note]:

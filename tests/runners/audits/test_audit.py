@@ -98,7 +98,7 @@ def test_who_memorises_is_caught_at_every_distance():
 
 @pytest.mark.slow
 def test_the_page_says_how_many_rows_it_leaves_out(tmp_path, monkeypatch):
-    monkeypatch.setattr("nashgossip.runners.audits.page.MOST_ROWS", 2)
+    monkeypatch.setattr("nashgossip.runners.reports.frame.MOST_ROWS", 2)
     found = audited(path_game(memoriser, 1), 1, shadows=0)
     _, page = write_audit(tmp_path, found)
     assert f"; {len(found.players) - 2} more are in audit.json" in page.read_text("utf-8")

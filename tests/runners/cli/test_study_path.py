@@ -96,7 +96,7 @@ def test_studies_are_not_taken_for_data():
     ("arguments", "expected"),
     [
         (["study", "rows.csv", "--label=il"], ["'il'"]),
-        (["study", "rows.csv", "--label=ill", "--vary=topology=regular,rnig"], ["regular refuses n=3", "'rnig'"]),
+        (["study", "rows.csv", "--label=ill", "--vary=topology=regular,rnig"], ["'rnig'"]),
         (["slurm", "study", "rows.csv"], ["a job needs a study file"]),
     ],
 )

@@ -91,8 +91,8 @@ def convert_columns(
     notes = [columns[name].note for name in cells]
     if not variables:
         why = [part for note in notes for part in ("; ", note)][1:] or ["it has only the player column"]
-        if any(column.kind == "identifier" for column in columns.values()):
-            why.append(f"; {TEXT_RULE}")
+        if identifiers := [name for name, column in columns.items() if column.kind == "identifier"]:
+            why.append(Note(f"; {TEXT_RULE}, but ", Remedy("data.encoders", {identifiers[0]: None}), " declares texts"))
         raise DatasetCorrupt(Note(f"{table.name} has no column to learn from: ", *why))
     if selection.schema.clauses:
         remarks += add_rules(variables, selection.schema, table)

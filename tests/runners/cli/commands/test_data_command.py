@@ -96,7 +96,7 @@ def test_an_experiment_and_a_run_tell_who_has_how_many_rows(folder, run, source)
 def test_rows_of_a_farm_that_does_not_play_are_told(folder, tmp_path):
     (tmp_path / "links.csv").write_text("Cwm,Åsgård\nÅsgård,Cwm\n", encoding="utf-8")
     graph = f"topology={{file: {tmp_path / 'links.csv'}}}"
-    assert "40 rows of 'Birch Hill' are left out" in call("data", folder / "plan.yaml", "--set", graph).stdout
+    assert "'Birch Hill' are not in the graph" in call("data", folder / "plan.yaml", "--set", graph).stdout
     told = json.loads(call("data", folder / "plan.yaml", "--set", graph, "--json").stdout)
     assert (told["rows"], told["unplayed"]) == ({"Cwm": 50, "Åsgård": 60}, {"Birch Hill": 40})
 

@@ -60,8 +60,8 @@ def test_the_command_parses_each_file_once_and_shows_the_classes(tmp_path, monke
     wide.to_csv("data/train.csv", index=False)
     wide.assign(patient_id=wide["patient_id"] + 500, a=-wide["a"]).to_csv("data/test.csv", index=False)
     names = []
-    parse = cells._parsed_cells
-    monkeypatch.setattr(cells, "_parsed_cells", lambda file, how: names.append(file.name) or parse(file, how))
+    parse = cells._cells
+    monkeypatch.setattr(cells, "_cells", lambda file, how: names.append(file.name) or parse(file, how))
     result = CliRunner().invoke(
         app, ["run", "data", "--moves", "1", "--set", "play.samples=20", "--group", "patient_id"]
     )

@@ -78,7 +78,7 @@ def test_a_run_that_names_a_cluster_can_be_read_but_not_played_on(friendly: list
     run = tmp_path / "run"
     assert call("run", "ring", "--out", "run", "--set", "play.moves=3").exit_code == 0
     address = load_experiment("friendly.yaml", to_play=False).cluster.address
-    text = (run / "experiment.yaml").read_text("utf-8") + f"cluster: {{address: '{address}'}}\n"
+    text = (run / "experiment.yaml").read_text("utf-8").replace("  address: null", f"  address: '{address}'")
     (run / "experiment.yaml").write_text(text.replace("runner: rounds", "runner: ray"))
     assert load_experiment(run / "experiment.yaml", to_play=False).cluster.address == address
     assert call("report", "run").exit_code == 0

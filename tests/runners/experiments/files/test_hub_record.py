@@ -14,7 +14,7 @@ torch = pytest.importorskip("torch")
 transformers = pytest.importorskip("transformers")
 
 REPOSITORY = Path("hub/models--someone--gpt")
-TEXTS = {site: [f"{word} {k} sat" for k in range(30 + len(word))] for site, word in (("a", "cat"), ("b", "Hund"))}
+TEXTS = {site: [f"{word} {k} sat" for k in range(30 + len(word))] for site, word in (("a", "cat"), ("b", "hund"))}
 
 
 def publish(number):

@@ -211,9 +211,8 @@ def test_a_hugging_face_data_set_gives_arrays_or_a_table():
         assert plan.data.label == "state"
         return plan.data
 
-    with np.load(data_of({"x": X.tolist()}).file) as arrays:
-        np.testing.assert_array_equal(arrays["x"], X[1:])
-    assert list(pd.read_parquet(data_of({"heat": X[:, 0]}).file)["state"][:2]) == ["good", "worn"]
+    np.testing.assert_array_equal(data_of({"x": X.tolist()}).file.value["x"], X[1:])
+    assert list(data_of({"heat": X[:, 0]}).file.value.to_pandas()["state"][:2]) == ["good", "worn"]
     with pytest.raises(ExperimentError, match="has the splits train; give one"):
         load_experiment(PAIR, {"data.source": datasets.DatasetDict(train=datasets.Dataset.from_dict({"x": [1]}))})
 

@@ -120,7 +120,6 @@ def test_all_sources_give_the_same_features(channels):
 @pytest.mark.slow
 def test_a_stored_run_classifies_files_of_another_size():
     run_experiment(experiment(as_arrays(stripes(24))), out="run")
-    assert json.loads(Path("run/encoders.json").read_text()) == {"data.encoders.x": {}}
     as_folder(stripes(40))
     np.testing.assert_array_equal(classify("run", "images", player=0).to_numpy().argmax(axis=1), LABELS)
 

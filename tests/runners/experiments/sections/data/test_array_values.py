@@ -107,7 +107,7 @@ def test_a_stored_model_of_integers_classifies_rows_with_missing_cells(caplog):
     assert run.summary["accuracy"]["mean"] > 0.95
     assert "test rows: 200 missing cells" in caplog.text
     assert (classify(run, "test.npz", player=0).to_numpy().argmax(axis=1) == LABELS).mean() > 0.95
-    assert "in rows that player 0 generates" in caplog.text
+    assert "missing cells of x in test.npz are imputed" in caplog.text
     with np.load(generate(run, 0).write("out.npz")) as written:
         assert written["x"].dtype == np.int64
 

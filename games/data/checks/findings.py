@@ -61,8 +61,10 @@ def findings_in(prepared: PreparedData, tests: Sequence[Dataset] = (), dropped: 
     findings += [*_of_features(datasets, sources, sites, spec), *_differing_scales(datasets, sources, spec)]
     # A loader cannot refuse what stored runs have read, so it marks each loss with a note.
     findings += [Note(note) for one in (*datasets, *tests) for note in one.notes if has_kind(note, "discarded")]
-    if any(one.target for one in datasets):
-        findings += _extreme_targets([*datasets, *tests], sources, spec)
+    # Under a budget, one private row must not decide whether a site plays. Its generator bounds such a value.
+    with_targets = [*tests] if spec.preprocessing.private else [*datasets, *tests]
+    if any(one.target for one in with_targets):
+        findings += _extreme_targets(with_targets, sources, spec)
     if classes and not spec.classes:
         findings += _of_classes(classes, sites, tests, sources, spec)
     if not spec.preprocessing.compares_sources and not numbered_alike([one.coding.classes for one in datasets]):

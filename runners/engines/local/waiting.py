@@ -10,7 +10,6 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, final, get_args
 
-from ..usage import Setup, Usage
 from .event_queue import BEGIN, EventQueue
 from .transfers import RestorePayload, Transfer
 
@@ -20,6 +19,8 @@ Mode: TypeAlias = Literal["asynchronous", "synchronous", "neighbours"]
 
 def require_mode(mode: str, deadline: float | None, *, changing: bool) -> None:
     """Raises ValueError if the mode is unknown, or is incompatible with the deadline or with a changing graph."""
+    from ..usage import Setup, Usage  # It imports SciPy, which loading an experiment does not need.
+
     if mode not in get_args(Mode):
         raise ValueError(f"mode is {mode!r}, expected asynchronous, synchronous or neighbours")
     if deadline is not None and not 0 < deadline < math.inf:

@@ -44,6 +44,7 @@ def draw_influence(run: Game | Outcome | Stored) -> Picture | None:
     figure, (panel,) = bare_picture((5.4, 4.6))
     draw_matrix(panel, shares, names, names, "influence (share of the model)")
     panel.set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
+    figure.shows = "the share of each player's data (column) in each player's model (row) at equilibrium"
     return figure
 
 

@@ -102,7 +102,8 @@ def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[
         return Pixels(levels) if white == WHITE else np.asarray(levels / white)
     if levels.dtype.kind == "f":
         return np.asarray(levels / white > binarize, np.uint8)
-    return np.asarray(np.arange(white + 1) / white > binarize, np.uint8)[levels]  # This needs no copy as floats.
+    bits = np.asarray(np.arange(white + 1) / white > binarize, np.uint8)
+    return np.asarray(bits[levels])  # This needs no copy as floats.
 
 
 def image_variable(name: str, shape: tuple[int, ...], binarize: float | None) -> Variable:

@@ -43,7 +43,6 @@ from .remote_rows import SpecReader, forget_specs, read_summaries, spec_sources
 from .sections.changes.building import build_changes
 from .sections.data.entries import selects_categories
 from .sections.data.family_rows import family_of_synthetic
-from .sections.data.loading import require_no_findings
 from .sections.data.players import names_in
 from .sections.data.task import target_notice
 from .sections.network.building import build_network
@@ -80,7 +79,6 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     """
     with collecting_ignored() as of_models:
         game, prepared, derived, _ = game_and_data(experiment)
-    require_no_findings(experiment, prepared)
     require_effect({**review_settings(experiment), **of_models})
     if prepared is not None:
         tell_caller(target_notice(prepared.preprocessors))
@@ -111,7 +109,7 @@ def game_and_data(experiment: Experiment, read: SpecReader | None = None) -> Bui
         if experiment.data.where == "driver":
             if selects_categories(experiment):  # The run must store the choice, which cannot be drawn again.
                 experiment = with_chosen_categories(experiment, list(graph), range(len(graph)))
-            specs, data = specs_and_data(experiment, list(graph), range(len(graph)))
+            specs, data = specs_and_data(experiment, list(graph), range(len(graph)), checks=True)
         elif read is None:
             raise ExperimentError("data.where is 'players', so the rows are not read here; set data.where=driver")
         else:

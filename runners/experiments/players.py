@@ -36,7 +36,7 @@ from .sections.adversaries import attacks_of, defences_of, verifiers_of
 from .sections.audit.canaries import plant_canaries
 from .sections.data.entries import has_own_data
 from .sections.data.family_rows import FamilyShard, family_shards, synthetic_shards
-from .sections.data.loading import as_experiment_errors, prepared_data, rows_to_deal
+from .sections.data.loading import as_experiment_errors, prepared_data, require_no_findings, rows_to_deal
 from .sections.data.players import names_in
 from .sections.model.black_boxes import black_box, judge_of
 from .sections.model.entries import ENTRY_KEYS, generator_of, with_loaded_functions, with_own_messages
@@ -50,7 +50,7 @@ from .sections.privacy.selection import with_chosen_categories
 
 @parsing_once()
 def specs_and_data(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], *, checks: bool = False
 ) -> tuple[dict[Hashable, PlayerSpec], PreparedData | None]:
     """Builds the specifications of the players at the positions `wanted`, and returns the data that they were given.
 
@@ -64,7 +64,7 @@ def specs_and_data(
     if experiment.privacy.has_budget:
         experiment = with_chosen_categories(experiment, players, wanted)
         budgets = budgets_of(experiment, players)
-    specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys())
+    specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys(), checks=checks)
     parts = {} if prepared is None else prepared.parts
     specs = _with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
     if experiment.data.stream is not None and experiment.data.stream.shared:
@@ -126,13 +126,20 @@ def model_factories(
 
 
 def _models_and_rows(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], with_budget: Collection[Hashable]
+    experiment: Experiment,
+    players: Sequence[Hashable],
+    wanted: Sequence[int],
+    with_budget: Collection[Hashable],
+    *,
+    checks: bool,
 ) -> tuple[dict[Hashable, PlayerSpec], PreparedData | None]:
     """Returns specifications that have only a model and rows, and the data that was loaded for them."""
     has_family = experiment.model.family is not None
     if has_family and experiment.data.source == "synthetic":
         return _family_specs(experiment, players, synthetic_shards(experiment, len(players), wanted)), None
     prepared = prepared_data(experiment, players, wanted)
+    if checks:
+        require_no_findings(experiment, prepared)
     if has_family:
         return _family_specs(experiment, players, family_shards(experiment, prepared.parts)), prepared
     return _black_box_specs(experiment, players, prepared, with_budget), prepared

@@ -37,7 +37,7 @@ from .forecasting import forecast_moves
 from .remote_rows import SpecReader, summaries, summary_here
 from .schema_draft import SchemaDraft, draft_for_review
 from .sections.changes.building import on_mean_graph
-from .sections.data.loading import load_tests, require_no_findings
+from .sections.data.loading import load_tests
 from .sections.data.preprocessors import summarised_preprocessors
 from .sections.network.building import network_notes
 from .sections.network.timeline import read_timeline
@@ -154,7 +154,6 @@ def _prepare(
         with collecting_ignored() as of_models:
             if supplied is None:
                 game, data, derived, experiment = game_and_data(experiment, read)
-                require_no_findings(experiment, data)
             else:
                 game = with_exchange(supplied, experiment.play.exchange) if isinstance(supplied, Game) else supplied
                 data, derived = None, DerivedSettings()

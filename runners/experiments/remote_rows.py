@@ -20,7 +20,6 @@ from .experiment import Experiment, ExperimentError, releases_folder, with_sites
 from .files.loading import parse_experiment, reloadable_text
 from .players import specs_and_data
 from .sections.data.entries import groups_of, label_name, reads_separately
-from .sections.data.loading import require_no_findings
 from .sections.data.players import data_spec
 from .sections.data.summaries import agreed_classes, agreed_task, require_summaries_agree
 from .sections.data.task import assumption_note, keys_declaring
@@ -165,10 +164,7 @@ def _checked_specs(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], checks: bool
 ) -> dict[Hashable, PlayerSpec]:
     """Builds specifications, and checks their rows in this process."""
-    specs, prepared = specs_and_data(experiment, players, wanted)
-    if checks:
-        require_no_findings(experiment, prepared)
-    return specs
+    return specs_and_data(experiment, players, wanted, checks=checks)[0]
 
 
 def _summary(spec: PlayerSpec, draws: bool) -> PlayerSpec:

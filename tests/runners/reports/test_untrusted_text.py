@@ -26,7 +26,7 @@ NOTE = "This page shows them as escapes"
 def run(tmp_path_factory):
     folder, rng = tmp_path_factory.mktemp("names"), np.random.default_rng(0)
     table = {
-        "site": ["no\x01rth", "so\x1buth", "east"] * 20,
+        "site": ["=1+1", "-2", "c"] * 20,
         "class": ["=a\x02", "b\uffff"] * 30,
         "=w\x03": rng.normal(size=60).round(2),
     }

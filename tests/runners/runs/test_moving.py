@@ -186,12 +186,12 @@ def test_noise_does_not_depend_on_where_a_file_was_found(project, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("experiment", ["exp.yaml", pytest.param(EXPERIMENT, marks=pytest.mark.slow, id="inline")])
 def test_study_resumes_after_a_move_and_refuses_a_changed_input(project, tmp_path, experiment):
-    (project / "broken.npz").write_text("no archive")
-    content = {"experiment": experiment, "seeds": 1, "vary": {"data.file": ["data/rows.npz", "broken.npz"]}}
+    write_rows(project / "more.npz", seed=2)
+    content = {"experiment": experiment, "seeds": 1, "vary": {"data.file": ["data/rows.npz", "more.npz"]}}
     first = study(write_yaml(project / "sweep.yaml", content), out=project / "results/sweep", jobs=1)
-    assert first.table["error"].is_null().to_pylist() == [True, False]
+    assert first.table["error"].is_null().to_pylist() == [True, True]
+    (first.path / "trials/000001.json").unlink()
     moved = project.rename(tmp_path / "moved")
-    write_rows(moved / "broken.npz")  # The input of a failed trial may be corrected.
     write_rows(moved / "data/rows.npz", seed=1)
     with pytest.raises(StudyError, match="data/rows.npz differs from what"):
         study(moved / "results/sweep", jobs=1)

@@ -119,14 +119,13 @@ def test_an_extreme_target_is_a_placeholder_or_real(form, sites):
     assert np.nanmin(target_numbers(resolved(experiment, *settings[sites:])[0])) == -999999
 
 
-def test_extreme_targets_of_test_files_count_and_are_not_quoted_under_a_budget():
+def test_extreme_targets_of_test_files_count_but_not_those_of_rows_under_a_budget():
     prices(9999999, n=10, seed=5).to_csv("new.csv", index=False)
     experiment = plan(prices(), test={"file": "new.csv"}, test_share=0, **REGRESSION)
     (found,) = findings(experiment)
     assert "9999999" in found
     resolved(experiment, remedies(found)[0])
-    (found,) = findings(plan(prices(9999999), more=BUDGET, **REGRESSION))
-    assert "999" not in found
+    assert findings(plan(prices(9999999), more=BUDGET, **REGRESSION)) == []
 
 
 def test_capitals_are_merged_except_under_a_budget_and_in_older_runs():

@@ -64,7 +64,7 @@ def test_sites_have_their_type(sites):
 @pytest.mark.parametrize("target", [pd.to_timedelta(X["u"].round(1), unit="h"), X["u"]])
 @pytest.mark.slow
 def test_a_target_has_its_type_and_the_same_values(target):
-    run = played(X.assign(y=target), "default", options={"kinds": {"y": "real"}}, split={"kind": "iid"})
+    run = played(X.assign(y=target), "default", options={"kinds": {"y": "real", "u": "real"}}, split={"kind": "iid"})
     typed = predict(run, X, player=0, typed=True)["y"]
     assert typed.dtype.kind == target.dtype.kind
     unit = pd.Timedelta(days=1) if target.dtype.kind == "m" else 1

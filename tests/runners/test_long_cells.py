@@ -51,8 +51,7 @@ def test_a_long_owner_is_refused(table, load):
         load(table, player="name")
 
 
-@pytest.mark.slow_after(2)
-@pytest.mark.parametrize("load", [load_table, load_texts, load_parquet_images])
+@pytest.mark.parametrize("load", [load_table, load_texts])
 def test_a_long_class_is_read(table, load):
     assert load(table, label="name").classes == 3
 

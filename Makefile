@@ -1,7 +1,8 @@
-# On a fresh machine with Python >= 3.11 and make, `make demo` and `make test` each do all the set-up they need.
+# On a fresh machine with Python 3.14 and make, `make demo` and `make test` each do all the set-up they need.
 # Set-up talks on standard error, so that `make demo DEMO_ARGS=--json` prints one JSON object and nothing else.
 
-PYTHON ?= python3
+# Ray has no build for a newer Python yet.
+PYTHON ?= python$(shell cat .python-version)
 VENV ?= .venv
 DEMO_ARGS ?=
 TEST_ARGS ?=
@@ -11,8 +12,6 @@ TEST_JOBS ?= $(if $(filter test newest,$@),2,3)
 # Its hash chooses the share of the slow tests that CI runs, so that all are reached over time.
 COMMIT ?= $(shell git rev-parse HEAD)
 BENCH_ARGS ?=
-# The lock pins this one by hand: its CPU build installs without the CUDA packages.
-TORCH ?= torch==2.13.0
 
 BIN := $(VENV)/bin
 PACKAGES := agents games runners topology
@@ -22,7 +21,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
-.PHONY: help demo test test-capabilities test-slow test-all lowest newest lint format types bench docs release install install-dev lock clean
+.PHONY: help demo test test-capabilities test-slow test-all newest lint format types bench docs release install install-dev lock clean
 
 help: ## what can be made
 	@grep -hE '^[a-z-]+:.*## ' Makefile | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
@@ -45,14 +44,9 @@ test-slow: $(VENV)/.dev $(VENV)/.encoder ## all slow tests
 test-all: $(VENV)/.dev $(VENV)/.encoder ## the quick, slow and exhaustive tests; required before a release
 	@$(BIN)/pytest -n $(TEST_JOBS) --dist loadfile $(TEST_ARGS)
 
-lowest: ## the quick tests with the lowest versions that pyproject.toml allows; needs uv
-	@uv venv -q --allow-existing --python $(PYTHON) $(VENV)-lowest
-	@uv pip install -q --python $(VENV)-lowest/bin/python --resolution lowest-direct '$(TORCH)' --editable '.[neural,privacy,tensorboard,test]'
-	@$(VENV)-lowest/bin/pytest -m "not slow" $(TEST_ARGS)
-
-newest: ## the quick tests with the newest versions that pip finds; some need a recent PYTHON
+newest: ## the quick tests with the newest versions that pip finds
 	@$(PYTHON) -m venv --clear $(VENV)-newest
-	@$(VENV)-newest/bin/python -m pip install --quiet --no-compile '$(TORCH)' --editable '.[dev]' >&2
+	@$(VENV)-newest/bin/python -m pip install --quiet --no-compile --editable '.[dev]' >&2
 	$(call link,$(VENV)-newest)
 	@$(VENV)-newest/bin/pytest -n $(TEST_JOBS) --dist loadfile -m "not slow" $(TEST_ARGS)
 
@@ -85,7 +79,7 @@ lock: ## write constraints.txt anew from the newest versions that fit together
 	@rm -rf build nashgossip.egg-info
 	@set -e; fresh=$$(mktemp -d); trap 'rm -rf "$$fresh"' EXIT; \
 	$(PYTHON) -m venv "$$fresh/venv"; \
-	"$$fresh/venv/bin/python" -m pip install '$(TORCH)' '.[dev,mlflow,wandb]' >&2; \
+	"$$fresh/venv/bin/python" -m pip install '.[dev,mlflow,wandb]' >&2; \
 	"$$fresh/venv/bin/python" -m pip freeze --all --exclude pip --exclude nashgossip >"$$fresh/all"; \
 	{ echo '# Exact versions, tested together: pip install -c constraints.txt ".[dev]". Written by `make lock`.'; \
 	  sed -E 's/\+[A-Za-z0-9.]+$$//' "$$fresh/all" | grep -viE '^(cuda|nvidia|triton)'; } >"$$fresh/lock"; \
@@ -93,17 +87,17 @@ lock: ## write constraints.txt anew from the newest versions that fit together
 	@rm -rf build nashgossip.egg-info
 
 clean: ## remove the environment, builds and caches; runs/ stays
-	rm -rf $(VENV) $(VENV)-lowest $(VENV)-newest build dist site docs/gallery docs/reference/packages nashgossip.egg-info .hypothesis .mypy_cache .pytest_cache .ruff_cache
+	rm -rf $(VENV) $(VENV)-newest build dist site docs/gallery docs/reference/packages nashgossip.egg-info .hypothesis .mypy_cache .pytest_cache .ruff_cache
 	find $(PACKAGES) tests -name __pycache__ -prune -exec rm -rf {} +
 
 # Set-up. Stamps in $(VENV) say what is there already, so that a second call has nothing to do.
 
 $(BIN)/pip:
 	@command -v $(PYTHON) >/dev/null || { \
-	echo "no $(PYTHON) here; nashgossip needs Python 3.11 or newer: make PYTHON=/path/to/python3 $(MAKECMDGOALS)" >&2; exit 1; }
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
-	echo "nashgossip needs Python 3.11 or newer, but $(PYTHON) is $$($(PYTHON) --version 2>&1);" \
-	"name another one: make PYTHON=python3.12 $(MAKECMDGOALS)" >&2; exit 1; }
+	echo "no $(PYTHON) here; nashgossip needs Python 3.14: make PYTHON=/path/to/python3 $(MAKECMDGOALS)" >&2; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' || { \
+	echo "nashgossip needs Python 3.14, but $(PYTHON) is $$($(PYTHON) --version 2>&1);" \
+	"name another one: make PYTHON=python3.14 $(MAKECMDGOALS)" >&2; exit 1; }
 	@$(PYTHON) -m venv $(VENV) >&2 || { \
 	echo "$(PYTHON) could not make $(VENV); Debian and Ubuntu keep what is missing in the package python3-venv" >&2; exit 1; }
 
@@ -114,7 +108,7 @@ $(VENV)/.ray: constraints.txt | $(BIN)/pip
 	if ! versions ray | tr ' ,' '\n\n' | grep -qxF "$$pinned" && versions pip >/dev/null; then \
 	here=$$($(BIN)/python -c 'import platform as p; print("Python", p.python_version(), "on", p.system(), p.machine())'); \
 	echo "nashgossip needs Ray $$pinned, but pip's index has no wheel of it for $$here. If this Python is very new, use an" \
-	"older one: make clean; make PYTHON=python3.12 $(MAKECMDGOALS). On an Intel Mac or on Alpine Linux, use a Debian" \
+	"older one: make clean; make PYTHON=python3.14 $(MAKECMDGOALS). On an Intel Mac or on Alpine Linux, use a Debian" \
 	"or Ubuntu container." >&2; exit 1; fi
 	@touch $@
 

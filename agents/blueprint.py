@@ -3,7 +3,6 @@
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
-from typing import TypeAlias
 
 from ..games import Game, GameError, Gossip, PlayerSpec, Space
 from ..games.embedding.choice import feature_map_of
@@ -21,7 +20,7 @@ from .parts import model_of
 from .player import Player
 from .releases import release_of, releases_of
 
-Reader: TypeAlias = Callable[[], PlayerSpec]
+Reader = Callable[[], PlayerSpec]
 
 
 @dataclass(frozen=True, eq=False)

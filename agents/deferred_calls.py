@@ -17,14 +17,12 @@ import threading
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from operator import itemgetter
-from typing import Any, TypeVar, final
+from typing import Any, final
 
 from ..games import Batch
 from ..games.space import Promise
 from .models.protocol import ModelError, Request, WaitingFor, kind_of
 from .models.seeding import restoring_once
-
-Result = TypeVar("Result")
 
 _OPEN = threading.local()
 """Thread-local storage whose attribute `calls` is the `DeferredCalls` block that the thread is in."""
@@ -59,7 +57,7 @@ def when_done(model: Any, callback: Callable[[], None]) -> None:
         callback()
 
 
-def run_batched(functions: Mapping[Hashable, Callable[[], Result]]) -> dict[Hashable, Result | ModelError]:
+def run_batched[Result](functions: Mapping[Hashable, Callable[[], Result]]) -> dict[Hashable, Result | ModelError]:
     """Calls one function per player, and batches the model calls that these functions make.
 
     Returns:
@@ -113,7 +111,7 @@ class DeferredCalls:
         self._outer: DeferredCalls | None = None
         self._lock = threading.RLock()  # another thread may read lazy rows
 
-    def __enter__(self) -> "DeferredCalls":
+    def __enter__(self) -> DeferredCalls:
         self._outer, _OPEN.calls = getattr(_OPEN, "calls", None), self
         return self
 
@@ -168,7 +166,7 @@ class DeferredCalls:
         if self._raises and self._failed:
             raise min(self._failed, key=itemgetter(0))[1]
 
-    def _take(self) -> "list[list[_Call]]":
+    def _take(self) -> list[list[_Call]]:
         """Empties the queue and returns its calls, grouped by stage.
 
         If further calls are made while the returned calls are running, the further calls are queued in new stages.
@@ -176,7 +174,7 @@ class DeferredCalls:
         stages, self._stages, self.newest, self._waiting = self._stages, [], {}, 0
         return stages
 
-    def _run(self, stage: "Sequence[_Call]") -> None:
+    def _run(self, stage: Sequence[_Call]) -> None:
         """Runs one stage, which is a group of queued calls that do not depend on each other.
 
         Calls are batched if they have the same method and the same kind of model.
@@ -192,7 +190,7 @@ class DeferredCalls:
         for calls in groups.values():
             self._run_batch(calls)
 
-    def _run_batch(self, calls: "Sequence[_Call]") -> None:
+    def _run_batch(self, calls: Sequence[_Call]) -> None:
         """Runs calls of one method on one kind of model. A call that the batch does not answer runs alone."""
         requests = [call.request for call in calls]
         answers: Sequence[tuple[Any] | None] = [None] * len(calls)
@@ -214,7 +212,7 @@ class DeferredCalls:
             for callback in call.callbacks:
                 callback()
 
-    def _cancel(self, stages: "Sequence[Sequence[_Call]]") -> None:
+    def _cancel(self, stages: Sequence[Sequence[_Call]]) -> None:
         """Marks calls that will never run as failed, so that reading their lazy rows raises an error."""
         for stage in stages:
             for call in stage:

@@ -36,7 +36,7 @@ class Edges(NamedTuple):
     former_neighbours: Mapping[Hashable, FormerNeighbour]
     former_listeners: Mapping[Hashable, Space]
 
-    def carrying(self, space: Space) -> "Edges":
+    def carrying(self, space: Space) -> Edges:
         """Returns the same edges, all of which carry the variables of `space`."""
         return Edges(
             {name: replace(edge, space=space) for name, edge in self.neighbours.items()},

@@ -6,16 +6,16 @@ advance, the clock can continue while another process trains the model.
 
 from collections.abc import Callable, Collection, Container, Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, TypeAlias, final
+from typing import NamedTuple, final
 
 from ..games import Space
 from .edges import Edges
 from .peer_choice import Addressees
 
-Choose: TypeAlias = Callable[[int, Iterable[Hashable], Iterable[Hashable]], Addressees | None]
+type Choose = Callable[[int, Iterable[Hashable], Iterable[Hashable]], Addressees | None]
 """A function like `PeerChoice.addressees`."""
 
-SizeOf: TypeAlias = Callable[[Space], int | None]
+type SizeOf = Callable[[Space], int | None]
 """A function that returns the bytes of a message with given variables, or None if they depend on its values."""
 
 
@@ -46,7 +46,7 @@ class Outline(NamedTuple):
     sizes: tuple[int | None, ...] = ()
     requests: tuple[Hashable, ...] = ()
 
-    def fits(self, forecast: "Outline") -> bool:
+    def fits(self, forecast: Outline) -> bool:
         """Returns whether this outline agrees with all that was forecast."""
         if self.receivers != forecast.receivers or self.requests != forecast.requests:
             return False
@@ -107,7 +107,7 @@ class Forecast:
             return tuple(offline)
         return tuple(one for one in self.listeners if one in offline)
 
-    def along(self, edges: Edges) -> "Forecast":
+    def along(self, edges: Edges) -> Forecast:
         """Returns the forecast after a change of the graph."""
         spaces = {**edges.listeners, **edges.former_listeners}
         return replace(self, listeners=tuple(edges.listeners), neighbours=tuple(edges.neighbours), spaces=spaces)

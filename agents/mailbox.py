@@ -52,7 +52,7 @@ class Received(NamedTuple):
         """Returns the rows in groups of equally weighted rows, each with its share of the message's weight."""
         return [(self.batch, 1.0)] if self.weights is None else self.weights.split(self.batch)
 
-    def select(self, kept: NDArray[np.bool_]) -> "Received":
+    def select(self, kept: NDArray[np.bool_]) -> Received:
         """Returns the message with the rows that the mask `kept`, `[n]`, selects."""
         keys = None if self.keys is None else self.keys[kept]
         weights = None if self.weights is None else self.weights.of_kept(self.batch, kept)
@@ -71,7 +71,7 @@ class Received(NamedTuple):
         }
 
     @staticmethod
-    def from_state(state: Mapping[str, Any], space: Space) -> "Received":
+    def from_state(state: Mapping[str, Any], space: Space) -> Received:
         """Restores a message from its `state()`."""
         keys = None if state.get("keys") is None else np.array(state["keys"], np.float64)
         packed = ByteRows.restored(state["packed"], space) if "packed" in state else None
@@ -238,7 +238,7 @@ class Mailbox:
                         self._received[sender] = ()
             return held
 
-    def with_retained(self) -> "Mailbox":
+    def with_retained(self) -> Mailbox:
         """Returns a new mailbox with the stored and the retained messages, within the memory of each sender.
 
         It holds what this mailbox would hold if the former neighbours had remained neighbours, and had stopped sending.

@@ -51,7 +51,7 @@ class Message:
     sequence: int
     content: Batch | Mapping[str, Any]
     _token: object = None
-    _compact: "_Compact | None" = field(default=None, repr=False)
+    _compact: _Compact | None = field(default=None, repr=False)
     weights: ClassWeights | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
@@ -66,7 +66,7 @@ class Message:
         sequence: int,
         encoding: Encoding = "plain",
         weights: ClassWeights | None = None,
-    ) -> "Message":
+    ) -> Message:
         """Creates a message from rows that the sender has just generated.
 
         The rows must already be rounded as the encoding requires.
@@ -74,7 +74,7 @@ class Message:
         return Message(sender, sequence, generated, _MADE, None if encoding == "plain" else _Compact(encoding), weights)
 
     @staticmethod
-    def received(sender: Hashable, sequence: int, content: Mapping[str, Any]) -> "Message":
+    def received(sender: Hashable, sequence: int, content: Mapping[str, Any]) -> Message:
         """Creates a message from unvalidated data, which `Player.receive` will validate."""
         if type(content) is dict:  # Any other mapping cannot be trusted to be readable.
             content = {name: _owned(values) for name, values in content.items()}
@@ -100,7 +100,7 @@ class Message:
         return [self.sequence, self._arrays() | self._weight_arrays(), *packed]
 
     @staticmethod
-    def from_state(sender: Hashable, state: Sequence[Any]) -> "Message":
+    def from_state(sender: Hashable, state: Sequence[Any]) -> Message:
         """Restores a message from its `state()`."""
         sequence, arrays, *packed = state
         arrays, weights = _without_weights({name: _owned(values) for name, values in arrays.items()})

@@ -3,7 +3,7 @@
 import copy
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from operator import index
-from typing import Any, Literal, TypeAlias, final
+from typing import Any, Literal, final
 
 import numpy as np
 
@@ -11,7 +11,7 @@ from ..games import Gossip
 from ..games.peer_sampling import PeerContext, PeerSampler, at_random, load_sampler, round_robin
 from .plugins import Plugin
 
-Addressees: TypeAlias = tuple[tuple[Hashable, ...], tuple[Hashable, ...]]
+type Addressees = tuple[tuple[Hashable, ...], tuple[Hashable, ...]]
 """The receivers of a move's messages, and the neighbours that get its pull requests."""
 
 
@@ -65,7 +65,7 @@ class PeerChoice:
         self._move = number
         return self._choose("listeners", tuple(listeners))
 
-    def detached(self) -> "PeerChoice | None":
+    def detached(self) -> PeerChoice | None:
         """Returns a copy that makes the same future choices without the player.
 
         The result is None for a sampler that is not built in, because it may depend on the received messages.

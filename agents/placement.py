@@ -44,7 +44,7 @@ class Placement:
     former_neighbours: Mapping[Hashable, FormerNeighbour] = field(default_factory=dict)
     former_listeners: Mapping[Hashable, Space] = field(default_factory=dict)
 
-    def followed_by(self, blueprint: Blueprint, absent: Container[Hashable]) -> "Placement":
+    def followed_by(self, blueprint: Blueprint, absent: Container[Hashable]) -> Placement:
         """Returns the player's connections in the next graph of the topology, as a new `Placement`.
 
         `blueprint` describes the player in the next graph, and `absent` names the players that are absent from it.

@@ -4,11 +4,11 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import pairwise
-from typing import Any, Literal, NamedTuple, TypeAlias, final
+from typing import Any, Literal, NamedTuple, final
 
 from .deferred_calls import when_done
 
-Activity: TypeAlias = Literal["training", "generating", "evaluating"]
+Activity = Literal["training", "generating", "evaluating"]
 
 _FEWEST = 3
 """The number of players that must have finished for an estimate. The first is not timed, as it loads libraries."""
@@ -32,13 +32,13 @@ class LoopProgress(NamedTuple):
     players: int
     left: float | None = None
 
-    def aged(self, seconds: float, interval: float) -> "LoopProgress":
+    def aged(self, seconds: float, interval: float) -> LoopProgress:
         """Returns the progress `seconds` later, if it is normally renewed every `interval` seconds."""
         if self.left is None or self.left <= seconds or is_overdue(seconds, interval):
             return self._replace(left=None)
         return self._replace(left=self.left - seconds)
 
-    def ended(self) -> "LoopProgress":
+    def ended(self) -> LoopProgress:
         """Returns the progress after all players have finished the loop."""
         activity: Activity = "generating" if self.activity == "training" else self.activity
         return LoopProgress(self.move, activity, self.players, self.players, left=0.0)

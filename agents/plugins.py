@@ -94,7 +94,7 @@ class Plugin:
         try:
             result = self.function(*arguments, **options)
             return list(result) if hasattr(result, "__next__") else result
-        except (ModelError, KeyboardInterrupt):  # A deferred call of a model may fail when the plug-in reads its rows.
+        except ModelError, KeyboardInterrupt:  # A deferred call of a model may fail when the plug-in reads its rows.
             raise
         except BaseException as error:
             raise self.error(player, move, f"it raised {describe_exception(error)}") from error

@@ -57,7 +57,7 @@ class ByteRows:
         return self._payload if _SHARING.get() else self._payload.copy()
 
     @staticmethod
-    def restored(payload: NDArray[np.uint8], space: Space) -> "ByteRows":
+    def restored(payload: NDArray[np.uint8], space: Space) -> ByteRows:
         """Unpacks a result of `saved`. An array that several states share is unpacked only once."""
         if (rows := _RESTORED.get((id(payload), space))) is None:
             kept = payload.copy() if payload.flags.writeable else payload

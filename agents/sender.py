@@ -4,7 +4,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from operator import index
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 
@@ -22,7 +22,7 @@ from .models.protocol import ModelError
 from .peer_choice import PeerChoice
 from .saved_rows import saved_rows
 
-Generate: TypeAlias = Callable[[int], tuple[Batch, ClassWeights | None]]
+type Generate = Callable[[int], tuple[Batch, ClassWeights | None]]
 """A function that generates n rows from a player's model. It also returns their weights if they are balanced."""
 
 

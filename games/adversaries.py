@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, ClassVar, Protocol, TypeAlias
+from typing import Any, ClassVar, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
@@ -62,7 +62,7 @@ class AttackContext:
         return AttackOutput(self.rows(self.samples), self.sequence)
 
 
-Attack: TypeAlias = Callable[[AttackContext], AttackOutput | None]
+type Attack = Callable[[AttackContext], AttackOutput | None]
 """A function that returns what a player sends in place of its model's rows, or None to send nothing.
 
 An attack must keep no state between calls, so that a restored player continues exactly as it would have without the

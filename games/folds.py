@@ -4,14 +4,13 @@ A step that has too few groups for its folds uses its defaults, as it does with 
 """
 
 from collections.abc import Sequence
-from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .space import Batch, Groups, groups_of
 
-Folds: TypeAlias = NDArray[np.int64]
+type Folds = NDArray[np.int64]
 """The fold of each row, `[n]`."""
 
 

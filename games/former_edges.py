@@ -11,13 +11,11 @@ replay of a run.
 
 from collections.abc import Container, Hashable, Mapping
 from itertools import islice
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from ..topology._support.values.mappings import only
-
-T = TypeVar("T")
 
 MOST_FORMER = 128
 """The maximum number of former peers that a player remembers, not counting its peers in the previous graph.
@@ -55,7 +53,7 @@ def previous_weights(
     return IncomingWeights(self_weight, only(alpha, senders))
 
 
-def former_peers(
+def former_peers[T](
     former: Mapping[Hashable, T], before: Mapping[Hashable, T], now: Container[Hashable], absent: Container[Hashable]
 ) -> dict[Hashable, T]:
     """Returns the peers that a player had in earlier graphs but does not have in the new graph, most recent first.

@@ -42,7 +42,7 @@ class Memory:
                 require_count(f"{name} of a memory is", value)
 
     @staticmethod
-    def of(given: "Memory | int | str") -> "Memory":
+    def of(given: Memory | int | str) -> Memory:
         """Converts a value of the gossip setting `memory`, such as `replace` or a number of messages, into a `Memory`.
 
         >>> Memory.of("replace"), Memory.of("accumulate"), Memory.of(10)

@@ -7,20 +7,18 @@ members of a user's subclass. Code asks for them with `implements`, and never by
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from inspect import get_annotations, getmembers, isfunction
-from typing import Any, Protocol, TypeGuard, TypeVar
+from typing import Any, Protocol, TypeGuard
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .space import Batch
 
-Hooks = TypeVar("Hooks")
 
-
-def implements(model: object, protocol: Callable[[], Hooks]) -> TypeGuard[Hooks]:
+def implements[Hooks](model: object, protocol: Callable[[], Hooks]) -> TypeGuard[Hooks]:
     """Returns whether a model has all members of a protocol. Pass its class to leave out what a wrapper delegates.
 
-    `isinstance` is much slower in Python 3.11, and since 3.12 it misses the members that `__getattr__` supplies.
+    `isinstance` would miss the members that `__getattr__` supplies.
 
     >>> class Classifier:
     ...     _label = "colour"

@@ -218,7 +218,7 @@ class ModelTraits:
     faithful: bool | None = None
 
     @staticmethod
-    def of(model: Any) -> "ModelTraits":
+    def of(model: Any) -> ModelTraits:
         """Returns the traits of an untrained model."""
         require_adapted(model)
         budget = getattr(getattr(model, "accountant", None), "budget", None)
@@ -244,7 +244,7 @@ class ModelTraits:
         )
 
     @staticmethod
-    def of_class(model_class: type, space: Space) -> "ModelTraits":
+    def of_class(model_class: type, space: Space) -> ModelTraits:
         """Returns the traits of a model without a privacy budget, as far as its class shows them."""
         return ModelTraits(
             name=model_class.__name__,

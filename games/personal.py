@@ -2,16 +2,16 @@
 
 from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
 from ..topology._support.plugins import plugin_name
 from .errors import GameError
 from .model_traits import ModelFactory
 
-ClassWeights: TypeAlias = Literal["auto", "equal", "unchanged"]
-OwnRows: TypeAlias = Literal["auto", "private", "generated"]
-SourceWeights: TypeAlias = Literal["auto", "learned", "unchanged"]
-Training: TypeAlias = Literal["final", "continual"]
+ClassWeights = Literal["auto", "equal", "unchanged"]
+OwnRows = Literal["auto", "private", "generated"]
+SourceWeights = Literal["auto", "learned", "unchanged"]
+Training = Literal["final", "continual"]
 
 _CHOICES = {"training": Training, "source_weights": SourceWeights, "class_weights": ClassWeights, "own_rows": OwnRows}
 

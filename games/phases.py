@@ -203,7 +203,7 @@ class Phases:
         return shifts[most], self.players[np.flatnonzero(stayed)[most]]
 
 
-def present_game(game: Game, graph: "nx.DiGraph[Any]", absent: frozenset[Hashable]) -> Game:
+def present_game(game: Game, graph: nx.DiGraph[Any], absent: frozenset[Hashable]) -> Game:
     """Returns the game among the players that are present: the `absent` players and their edges are removed.
 
     The game is played on what remains of `graph`. If a player's fan-out (the number of peers per exchange) exceeds its

@@ -129,7 +129,7 @@ class PlayerSpec:
     gossip: Gossip = field(default_factory=Gossip)
     class_shares: NDArray[np.float64] | None = None
     label: str | None = None
-    summary: "DataSummary | None" = None
+    summary: DataSummary | None = None
     conduct: Attack | None = None
     defence: Defence | Callable[..., Any] | None = None
     verifier: Verifier | None = None

@@ -24,7 +24,7 @@ class PrivacyError(ValueError):
     """
 
     @staticmethod
-    def without_extra(what: str, error: ModuleNotFoundError) -> "PrivacyError":
+    def without_extra(what: str, error: ModuleNotFoundError) -> PrivacyError:
         """Returns the error to raise when a package of the optional extra `privacy` is not installed.
 
         `what` names the feature that needs the package, and `error` is the exception from the failed import.
@@ -78,7 +78,7 @@ class Privacy:
     exclusions: tuple[str, ...] = field(default=(), repr=False, compare=False)
     secret: bool | None = field(default=None, kw_only=True)
     adaptive: bool = field(default=False, repr=False, kw_only=True, metadata={"seeds_noise": False})
-    whole: "Privacy | None" = field(default=None, repr=False, kw_only=True, metadata={"seeds_noise": False})
+    whole: Privacy | None = field(default=None, repr=False, kw_only=True, metadata={"seeds_noise": False})
 
     def __post_init__(self) -> None:
         if self.secret not in (None, self.seed is None):

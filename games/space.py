@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,10 +19,7 @@ from .metadata.texts import decode_texts, encode_texts
 from .variables.pixels import WHITE, Pixels
 from .variables.variable import BatchError, SpaceError, Variable, is_immutable, is_text
 
-Result = TypeVar("Result")
-
-
-Groups: TypeAlias = NDArray[np.int64]
+Groups = NDArray[np.int64]
 """A number for the patient or other group of each row, `[n]`. A row with 0 is a group of its own."""
 
 CODEBOOK: ContextVar[Any] = ContextVar("codebook", default=None)
@@ -98,14 +95,14 @@ class Space:
     def __iter__(self) -> Iterator[Variable]:
         return iter(self.variables)
 
-    def publishable(self) -> "Space | None":
+    def publishable(self) -> Space | None:
         """Returns the space of the variables that may be published, or None if there are none."""
         published = tuple(v for v in self.variables if v.publish)
         if len(published) == len(self.variables):
             return self
         return Space(published) if published else None
 
-    def intersection(self, other: "Space") -> "Space | None":
+    def intersection(self, other: Space) -> Space | None:
         """Returns the variables shared with `other`, in this space's order, or None if there are none.
 
         Raises:
@@ -120,15 +117,15 @@ class Space:
                 raise SpaceError(f"variable {mine.name!r} is {mine} here and {theirs} there; rename one of them")
         return Space(tuple(shared)) if shared else None
 
-    def _only(self, names: Container[object]) -> "Space":
+    def _only(self, names: Container[object]) -> Space:
         """Returns the space of the variables with these names, in their present order."""
         return Space(tuple(v for v in self if v.name in names))
 
-    def _without(self, name: str | None) -> "Space":
+    def _without(self, name: str | None) -> Space:
         """Returns the space of all other variables."""
         return Space(tuple(v for v in self if v.name != name))
 
-    def batch(self, arrays: Mapping[str, Any]) -> "Batch":
+    def batch(self, arrays: Mapping[str, Any]) -> Batch:
         """Validates a mapping from variable names to arrays `[n, *shape]`, and returns it as a batch.
 
         Raises:
@@ -139,7 +136,7 @@ class Space:
         checked = {v.name: v.check(arrays[v.name]) for v in self.variables}
         return _batch(self, checked, _common_length(checked))
 
-    def empty(self) -> "Batch":
+    def empty(self) -> Batch:
         """Returns a batch without rows."""
         return self.batch({v.name: np.empty((0, *v.shape), v.dtype) for v in self.variables})
 
@@ -159,7 +156,7 @@ class Batch:
     _arrays: Mapping[str, NDArray[Any]] | None
     _rows: int = field(repr=False)
     _known: tuple[Any, Any] | None = field(default=None, repr=False)
-    promise: "Promise | None" = field(default=None, repr=False)
+    promise: Promise | None = field(default=None, repr=False)
     """The pending computation of a lazy batch's rows, or None once the rows exist."""
     _pixels: tuple[str, ...] = field(default=(), repr=False)
     """The real variables that are still stored as bytes; see `batch_with_pixels`."""
@@ -199,7 +196,7 @@ class Batch:
                 arrays[name].flags.writeable = False
         self.__dict__.update(_arrays=arrays, _pixels=())
 
-    def made(self) -> "Batch":
+    def made(self) -> Batch:
         """Generates the rows if the batch is lazy, and returns the batch."""
         promise = self.promise
         if promise is not None:
@@ -250,7 +247,7 @@ class Batch:
         columns = [self.arrays[name].reshape(len(self), self.space[name].size) for name in wanted]
         return np.concatenate([np.empty((len(self), 0)), *columns], axis=1)
 
-    def known(self, who: Any, make: "Callable[[Batch], Result]") -> Result:
+    def known[Result](self, who: Any, make: Callable[[Batch], Result]) -> Result:
         """Returns the result of `make(self)`, and caches it in the batch under the key `who`.
 
         The key is an object such as an exponential family. Only the result for the latest key is kept.
@@ -263,7 +260,7 @@ class Batch:
         result: Result = before[1]
         return result
 
-    def remember(self, who: Any, result: Result) -> Result:
+    def remember[Result](self, who: Any, result: Result) -> Result:
         """Caches `result` in the batch under the key `who`, and returns it. The method `known` reads this cache."""
         self.__dict__["_known"] = who, result
         return result
@@ -277,7 +274,7 @@ class Batch:
             checksum.update(values.reshape(-1).data)
         return checksum.digest()
 
-    def select(self, rows: NDArray[Any] | Sequence[int] | int | slice) -> "Batch":
+    def select(self, rows: NDArray[Any] | Sequence[int] | int | slice) -> Batch:
         """Returns a batch of the rows at the given indices."""
         chosen = rows if isinstance(rows, slice) else np.atleast_1d(rows)
         if isinstance(chosen, np.ndarray) and not chosen.size:  # NumPy reads an empty list as floats.
@@ -290,7 +287,7 @@ class Batch:
             selected.__dict__["_groups"] = self._groups[chosen]
         return selected
 
-    def replace(self, values: Mapping[str, Any] | None = None, /, **named: Any) -> "Batch":
+    def replace(self, values: Mapping[str, Any] | None = None, /, **named: Any) -> Batch:
         """Returns a batch with new values for some variables. The values of a text may be strings.
 
         Raises:
@@ -328,18 +325,18 @@ class Batch:
             raise SpaceError(f"{self!r} has {len(names)} such variables of texts, expected one")
         return decode_texts(self[names[0]])
 
-    def cut(self, parts: int) -> "list[Batch]":
+    def cut(self, parts: int) -> list[Batch]:
         """Splits the batch into `parts` consecutive batches of equal length."""
         rows, names = len(self) // parts, tuple(self.arrays)
         arrays = [a.reshape(parts, rows, *a.shape[1:]) for a in self.arrays.values()]
         return [_batch(self.space, dict(zip(names, one)), rows) for one in zip(*arrays, strict=True)]  # noqa: B905
 
-    def _blocks(self, size: int) -> Iterator["Batch"]:
+    def _blocks(self, size: int) -> Iterator[Batch]:
         """Yields consecutive rows in batches, to bound the memory. Only the last may have fewer than `size` rows."""
         for start in range(0, len(self), size):
             yield self.select(slice(start, start + size))
 
-    def restrict(self, space: Space) -> "Batch":
+    def restrict(self, space: Space) -> Batch:
         """Returns the batch with only the variables of `space`. These variables must all be in this batch's space.
 
         Raises:
@@ -359,13 +356,13 @@ class Batch:
             return with_groups(batch_with_pixels(space, {n: compact[n] for n in space.names}), self._groups)
         return with_groups(self._derive(space, {n: self.arrays[n] for n in space.names}), self._groups)
 
-    def _derive(self, space: Space, arrays: dict[str, NDArray[Any]]) -> "Batch":
+    def _derive(self, space: Space, arrays: dict[str, NDArray[Any]]) -> Batch:
         for array in arrays.values():
             array.flags.writeable = False
         return _batch(space, arrays, len(next(iter(arrays.values()))))
 
     @staticmethod
-    def concatenate(batches: Sequence["Batch"]) -> "Batch":
+    def concatenate(batches: Sequence[Batch]) -> Batch:
         """Concatenates batches over the same space, in order. `Rows` give `Rows`.
 
         Raises:

@@ -36,7 +36,7 @@ def play(
     moves: int = 200,
     measure: int = 0,
     measurements: Measurements | None = None,
-    examiner: "parts.Examiner | None" = None,
+    examiner: parts.Examiner | None = None,
     keep_states: bool = False,
     on_record: Callable[[Record], None] | None = None,
     cares_about: CaresAbout | None = None,
@@ -145,7 +145,7 @@ class Playthrough:
         seed: int = 0,
         moves: int = 200,
         measurements: Measurements | None = None,
-        examiner: "parts.Examiner | None" = None,
+        examiner: parts.Examiner | None = None,
         keep_states: bool = False,
         history: Iterable[Record] = (),
         earlier_measurements: Iterable[Measurement] = (),
@@ -171,7 +171,7 @@ class Playthrough:
         )
 
     @classmethod
-    def _of_checked(cls, game: Game | FleetGame, engine: BaseEngine, **arguments: Any) -> "Playthrough":
+    def _of_checked(cls, game: Game | FleetGame, engine: BaseEngine, **arguments: Any) -> Playthrough:
         """Returns the playthrough of a game that the caller has checked against its engine, as `prepare` does."""
         steps = cls.__new__(cls)
         steps._set_up(game, engine, **arguments)
@@ -185,7 +185,7 @@ class Playthrough:
         seed: int,
         moves: int,
         measurements: Measurements | None,
-        examiner: "parts.Examiner | None",
+        examiner: parts.Examiner | None,
         keep_states: bool = False,
         history: Iterable[Record] = (),
         earlier_measurements: Iterable[Measurement] = (),

@@ -34,7 +34,7 @@ from .storage.paths import RunPath, run_path
 
 
 def run_experiment(
-    source: "str | RunPath | Mapping[str, Any] | Experiment",
+    source: str | RunPath | Mapping[str, Any] | Experiment,
     settings: Settings = (),
     *,
     out: RunPath | str | None = None,

@@ -20,8 +20,8 @@ from .data_graphs import d_cliques as d_cliques
 from .data_graphs import nearest_neighbours as nearest_neighbours
 from .files import is_graph_file as is_graph_file
 from .files import read_graph as read_graph
-from .formats.graphml_writer import write_graph as write_graph
 from .finite_time import base_graphs as base_graphs
+from .formats.graphml_writer import write_graph as write_graph
 from .generators import generate_graph as generate_graph
 from .generators import generator_names as generator_names
 from .graph import RULES as RULES

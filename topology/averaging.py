@@ -27,7 +27,7 @@ The threshold is slightly below 1, because the `fleet` engine stores its weights
 """
 
 
-def spectral_gap(network: "DiGraph | SparseMatrix") -> float | None:
+def spectral_gap(network: DiGraph | SparseMatrix) -> float | None:
     """Returns 1 − |λ₂|, where |λ₂| is the second largest modulus among the eigenvalues of the mixing matrix A.
 
     A includes the self-weights and need not be symmetric. The gap is the rate at which repeated averaging with A leads
@@ -75,7 +75,7 @@ def spectral_gap(network: "DiGraph | SparseMatrix") -> float | None:
     return gap if gap > 1e-12 else 0.0
 
 
-def effective_neighbours(network: "DiGraph | SparseMatrix") -> float | None:
+def effective_neighbours(network: DiGraph | SparseMatrix) -> float | None:
     """Returns the factor by which averaging over the graph lowers the variance of message noise.
 
     The factor is Σ_t ‖Wᵗ1‖² / Σ_t ‖Wᵗ‖²_F over t ≥ 1, where W is the mixing matrix with its diagonal set to 0. The
@@ -141,7 +141,7 @@ def _by_probes(W: SparseMatrix) -> float | None:
     return None
 
 
-def _mixing(network: "DiGraph | SparseMatrix") -> SparseMatrix:
+def _mixing(network: DiGraph | SparseMatrix) -> SparseMatrix:
     if not isinstance(network, nx.Graph):
         return network.tocsr().astype(np.float64)
     validate(network, anchored=False)

@@ -6,7 +6,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import compress, pairwise
-from typing import Any, Literal, NamedTuple, Protocol, TypeAlias
+from typing import Any, Literal, NamedTuple, Protocol
 
 import networkx as nx
 import numpy as np
@@ -31,7 +31,7 @@ from .graph import (
 )
 from .schemes import Scheme, attach_alpha
 
-Event: TypeAlias = tuple[float, Any, str]
+Event = tuple[float, Any, str]
 """A membership event: the time, the player, and `join` or `leave`."""
 
 _MOST_EDGES = 4_000_000
@@ -70,10 +70,10 @@ class Recurrence(Protocol):
     def description(self) -> str:
         """A description of the graphs, for reports."""
 
-    def sequence(self, until: float) -> "GraphSequence":
+    def sequence(self, until: float) -> GraphSequence:
         """Returns the graphs up to and including the time `until`."""
 
-    def independent(self) -> "Recurrence":
+    def independent(self) -> Recurrence:
         """Returns the same rule with random draws that are independent of those of any run."""
 
     def mean_graph(self) -> DiGraph:
@@ -154,7 +154,7 @@ class GraphSequence:
         return len(self.graphs)
 
     def __iter__(self) -> Iterator[Piece]:
-        return map(Piece, self.times, (*self.times[1:], math.inf), self.graphs)
+        return map(Piece, self.times, (*self.times[1:], math.inf), self.graphs, strict=True)
 
     def at(self, time: float) -> DiGraph:
         """Returns the graph that applies at `time` ≥ 0. At the exact time of a change, this is the new graph."""

@@ -118,7 +118,7 @@ def _table(name: str, values: ArrayLike) -> Array:
     expected = f"expected finite numbers of shape [N, d], with one row for each of 2 to {MOST_PLAYERS:,} players"
     try:
         table = np.asarray(values, np.float64)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise GeneratorError(f"{name} are not a table of numbers, {expected}") from None
     finite = np.isfinite(table).all()
     if table.ndim != 2 or not table.size or not 2 <= len(table) <= MOST_PLAYERS or not finite:

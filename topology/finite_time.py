@@ -9,7 +9,6 @@ from functools import cache
 from itertools import combinations, cycle, islice
 from math import fsum
 from numbers import Integral
-from typing import TypeAlias
 
 import networkx as nx
 
@@ -18,10 +17,10 @@ from .changing import GraphSequence, SequenceError
 from .graph import AnyGraph
 from .recurring import player_names, repeating
 
-_Group: TypeAlias = Sequence[int]
+type _Group = Sequence[int]
 """The indices of some players."""
 
-_Round: TypeAlias = list[tuple[int, int, float]]
+type _Round = list[tuple[int, int, float]]
 """The undirected edges of one graph, each with its weight. A player keeps the weight that its edges leave."""
 
 

@@ -10,6 +10,7 @@ from typing import Any
 import networkx as nx
 
 from ._support.names import named
+from ._support.signatures import parameters_of
 from ._support.values.mappings import by_position, without
 from .data_graphs import d_cliques, nearest_neighbours
 from .graph import AnyGraph, GeneratorError
@@ -58,7 +59,7 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
     make = named("generator", name, _generators())
     parameters = {
         key: p
-        for key, p in inspect.signature(make).parameters.items()
+        for key, p in parameters_of(make).items()
         if key != "backend" and p.kind not in (p.VAR_KEYWORD, p.VAR_POSITIONAL)
     }
     if name in _SHAPES:
@@ -98,12 +99,12 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
 def is_deterministic(name: str) -> bool:
     """Returns whether `name` is a built-in generator that takes no seed."""
     make = _generators().get(name)
-    return make is not None and "seed" not in inspect.signature(make).parameters
+    return make is not None and "seed" not in parameters_of(make)
 
 
 def generator_parameters(name: str) -> Mapping[str, inspect.Parameter]:
     """Returns the parameters of the generator `name`. Raises `UnknownNameError` if there is no such generator."""
-    return inspect.signature(named("generator", name, _generators())).parameters
+    return parameters_of(named("generator", name, _generators()))
 
 
 def generator_names() -> list[str]:
@@ -201,7 +202,7 @@ def _generators() -> dict[str, Callable[..., Any]]:
             continue
         if not str(getattr(make, "__module__", "")).startswith("networkx.generators."):
             continue
-        if name.startswith(("is_", "number_of", "_")) or "G" in inspect.signature(make).parameters:
+        if name.startswith(("is_", "number_of", "_")) or "G" in parameters_of(make):
             continue
         generators[name] = make
     return generators | _SHAPES | _FROM_DATA

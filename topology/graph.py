@@ -9,7 +9,7 @@ from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
 from itertools import compress
 from numbers import Real
-from typing import Any, TypeAlias
+from typing import Any
 
 import networkx as nx
 import numpy as np
@@ -20,9 +20,9 @@ from ._support.phrases import first_names as first_names
 from ._support.values.mappings import by_key, by_position
 from ._support.values.scalars import plain_number
 
-Array: TypeAlias = NDArray[np.float64]
-DiGraph: TypeAlias = "nx.DiGraph[Any]"
-AnyGraph: TypeAlias = "nx.Graph[Any]"
+Array = NDArray[np.float64]
+type DiGraph = nx.DiGraph[Any]
+type AnyGraph = nx.Graph[Any]
 
 TOLERANCE = 1e-6
 """The tolerance within which the incoming α of a player must sum to 1. It admits weights in single precision."""

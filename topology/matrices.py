@@ -5,7 +5,7 @@ computes the influence matrix B = (I − W)⁻¹D and the spectral radius ρ(W).
 """
 
 from collections.abc import Hashable, Iterable
-from typing import Literal, TypeAlias, overload
+from typing import Literal, overload
 
 import networkx as nx
 import numpy as np
@@ -16,7 +16,7 @@ from scipy.sparse import linalg as sla
 
 from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, validate
 
-SparseMatrix: TypeAlias = "sp.csr_array[np.float64, tuple[int, int]]"
+type SparseMatrix = sp.csr_array[np.float64, tuple[int, int]]
 
 _ACCURACY = 1e-11
 """The target accuracy of iterative linear solvers and of the spectral radius."""
@@ -60,7 +60,7 @@ def mixing_matrix(G: DiGraph, *, sparse: Literal[False] = False) -> Array: ...
 def mixing_matrix(G: DiGraph, *, sparse: Literal[True]) -> SparseMatrix: ...
 
 
-def mixing_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatrix":
+def mixing_matrix(G: DiGraph, *, sparse: bool = False) -> Array | SparseMatrix:
     """Returns the mixing matrix A with A_ij = α_ij. Row i is the receiver, and column j is the sender.
 
     Arguments:
@@ -95,7 +95,7 @@ def listening_matrix(G: DiGraph, *, sparse: Literal[False] = False) -> Array: ..
 def listening_matrix(G: DiGraph, *, sparse: Literal[True]) -> SparseMatrix: ...
 
 
-def listening_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatrix":
+def listening_matrix(G: DiGraph, *, sparse: bool = False) -> Array | SparseMatrix:
     """Returns the matrix W of the weights that players give to each other.
 
     W = A − D, where A is the mixing matrix and D is its diagonal of self-weights. The arguments, the result's shape and
@@ -243,7 +243,7 @@ def _unit(n: int, where: NDArray[np.intp]) -> Array:
     return unit
 
 
-def effective_sources(B: "DiGraph | ArrayLike") -> Array:
+def effective_sources(B: DiGraph | ArrayLike) -> Array:
     """Returns the effective number of players whose data is in each model: exp(−Σ_j B_ij log B_ij).
 
     B_ij is the weight of player j's data in the equilibrium model of player i; see `influence`. The number is 1 if a
@@ -424,7 +424,7 @@ def _clipped_like(rhs: Array, X: Array) -> Array:
 # --- the slowest mode: ρ(W) and its eigenvector -----------------------------------------------------------------------
 
 
-def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
+def spectral_radius(network: DiGraph | SparseMatrix) -> float:
     """Returns ρ(W), the largest modulus of an eigenvalue of the matrix W of weights between players.
 
     W is the mixing matrix with its diagonal set to 0. ρ(W) lies between the smallest and the largest row sum of W. If
@@ -519,7 +519,7 @@ def left_eigenvector(W: Array, rho: float) -> Array: ...
 def left_eigenvector(W: SparseMatrix, rho: float) -> Array | None: ...
 
 
-def left_eigenvector(W: "Array | SparseMatrix", rho: float) -> Array | None:
+def left_eigenvector(W: Array | SparseMatrix, rho: float) -> Array | None:
     """Returns the left eigenvector of W for its spectral radius ρ: the unit vector v ≥ 0 with vᵀW = ρvᵀ.
 
     If W holds the weights between players, v weights the players in the error component that decays most slowly.

@@ -6,7 +6,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from itertools import cycle, islice
 from numbers import Integral
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import networkx as nx
 import numpy as np
@@ -32,7 +32,7 @@ The factor ensures that rounding errors never put a change after a move that is 
 RECURRING_SCHEMES = ("uniform", "equal")
 """The schemes of `attach_alpha` that one-peer exponential and random graphs support."""
 
-_Edges: TypeAlias = list[tuple[int, int]]
+type _Edges = list[tuple[int, int]]
 
 
 def repeating(
@@ -180,7 +180,7 @@ class Cycle:
         times = _times(self.every, until, _MOST_GRAPHS)
         return GraphSequence(times, tuple(islice(cycle(self.graphs), len(times))), recurrence=self)
 
-    def independent(self) -> "Cycle":
+    def independent(self) -> Cycle:
         """Returns the cycle itself, as nothing in it is random."""
         return self
 
@@ -221,7 +221,7 @@ class Draws:
         graphs = (_weighted(self.self_weights, _DRAWS[self.kind](n, self.degree, rng), self.scheme) for _ in times)
         return GraphSequence(times, tuple(graphs), recurrence=self)
 
-    def independent(self) -> "Draws":
+    def independent(self) -> Draws:
         """Returns a copy that draws graphs from the same distribution, but with a seed that no run uses."""
         return replace(self, seed=(0, 1, 1))
 

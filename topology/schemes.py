@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import networkx as nx
 
@@ -26,10 +26,10 @@ from .graph import (
     require_simple,
 )
 
-_Edge: TypeAlias = tuple[Any, Any]
+type _Edge = tuple[Any, Any]
 """An edge (j, i), along which player i learns from player j."""
 
-Scheme: TypeAlias = Callable[[DiGraph], Mapping[_Edge, float]]
+type Scheme = Callable[[DiGraph], Mapping[_Edge, float]]
 """A function that takes a graph without self-loops, and returns a weight ≥ 0 for each edge. See `attach_alpha`."""
 
 

@@ -22,24 +22,21 @@ env:
 
 jobs:
   make:
-    name: make ${{ matrix.target }} (Python ${{ matrix.python }})
+    name: make ${{ matrix.target }}
     if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11"]
         target: [demo, lint, docs, test, test-capabilities]
-        include:
-          - {python: "3.13", target: test}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - name: Install Fashion-MNIST
         if: startsWith(matrix.target, 'test')
         run: sudo apt-get update -q && sudo apt-get install -y -q dataset-fashion-mnist
@@ -59,7 +56,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Install Fashion-MNIST
         run: sudo apt-get update -q && sudo apt-get install -y -q dataset-fashion-mnist
       - run: make test-all

@@ -6,7 +6,7 @@ import pickle
 from collections.abc import Awaitable, Callable, Container, Hashable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeVar, final
+from typing import Any, final
 
 import numpy as np
 import ray
@@ -39,8 +39,6 @@ from .side_thread import SideThread
 from .simulated.play import SimulatedPlay
 from .synchronous import SynchronousPlay
 from .transport import Envelope, Outbox, Packet, pack
-
-T = TypeVar("T")
 
 
 @final
@@ -290,7 +288,7 @@ class PlayerActor:
             self._simulated = SimulatedPlay(self._plan, self._host, self._thread, attempt)
         self._plan.tell("begun", players=len(self._host.players), process=os.getpid())
 
-    async def simulate(self, attempt: int, method: Callable[..., Awaitable[T]], *arguments: Any) -> T | None:
+    async def simulate[T](self, attempt: int, method: Callable[..., Awaitable[T]], *arguments: Any) -> T | None:
         """Calls a method of `SimulatedPlay`. Returns None if the actor is not in this attempt, as after a restart."""
         if self._simulated is None or self._simulated.attempt != attempt:
             return None
@@ -343,7 +341,7 @@ class PlayerActor:
         """Returns the archive of messages that the players have delivered, or None if there is no archive."""
         return await self._thread.run(self._host.published)
 
-    async def measure(self, ask: Callable[..., T], *arguments: Any) -> dict[Hashable, T]:
+    async def measure[T](self, ask: Callable[..., T], *arguments: Any) -> dict[Hashable, T]:
         """Calls `ask(player, *arguments)` for each player, and returns the results by player name.
 
         The calls are made between two moves. A player is omitted if it was set aside after a failure. With the failure
@@ -366,7 +364,7 @@ class PlayerActor:
 
         return await self._thread.run(ask_all)
 
-    async def measure_fields(
+    async def measure_fields[T](
         self, ask: Callable[..., Mapping[str, Mapping[Hashable, T]]], *arguments: Any
     ) -> dict[str, dict[Hashable, T]]:
         """Calls `measure` with a function that returns named mappings, and merges the mappings of all players."""

@@ -34,7 +34,7 @@ class Checkpointer:
     actor or one of its players has been restored from a checkpoint in asynchronous play.
     """
 
-    def __init__(self, plan: HostPlan, host: Host, rounds: SynchronousPlay, failures: "ModelFailures") -> None:
+    def __init__(self, plan: HostPlan, host: Host, rounds: SynchronousPlay, failures: ModelFailures) -> None:
         self._plan, self._host, self._rounds, self._failures = plan, host, rounds, failures
         self.number = self.incarnation = 0
         self._tried, self._spacing, self._refused = time.monotonic(), plan.checkpoint_seconds, 0

@@ -4,7 +4,7 @@ import asyncio
 import pickle
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 from ray import cloudpickle
 from ray.exceptions import RayError, RayTaskError
@@ -14,7 +14,7 @@ from .routing import Hop, hops_of
 from .send_loop import SendLoop
 from .transport import Packet
 
-RoutedPackets: TypeAlias = dict[tuple[int, int], tuple[bytes, Sequence[Any]]]
+type RoutedPackets = dict[tuple[int, int], tuple[bytes, Sequence[Any]]]
 """The packets of one call, by their origin and their final destination.
 
 Each is pickled, so that a relay need not rebuild its arrays. The references to its large payloads stand beside it.

@@ -179,12 +179,10 @@ class Failure:
     plugin: str | None = None
 
     @staticmethod
-    def of(error: ModelError) -> "Failure":
+    def of(error: ModelError) -> Failure:
         """Converts an error into a `Failure`."""
         origin = error.__cause__ or error
-        # Columns are omitted, because Python 3.11 parses the source to show them and its parser is not thread-safe.
-        frames = [(f.f_code.co_filename, n, f.f_code.co_name, None) for f, n in traceback.walk_tb(origin.__traceback__)]
-        trace = traceback.format_list(frames) + traceback.format_exception_only(origin)
+        trace = traceback.format_tb(origin.__traceback__) + traceback.format_exception_only(origin)
         plugin = error.plugin if isinstance(error, PluginError) else None
         return Failure(error.player, error.move, error.cause, "Traceback:\n" + "".join(trace), plugin)
 

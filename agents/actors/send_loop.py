@@ -50,6 +50,6 @@ class SendLoop:
             await call(handle)
         except RayTaskError:
             raise
-        except (RayError, LookupError):
+        except RayError, LookupError:
             return False
         return True

@@ -3,9 +3,7 @@
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar, final
-
-T = TypeVar("T")
+from typing import final
 
 
 @final
@@ -22,7 +20,7 @@ class SideThread:
         """Whether a call is running or queued."""
         return self._under_way > 0
 
-    async def run(self, call: Callable[[], T]) -> T:
+    async def run[T](self, call: Callable[[], T]) -> T:
         """Runs a call in the thread and returns its result. Its exceptions propagate to the caller."""
         self._under_way += 1
         try:
@@ -31,7 +29,7 @@ class SideThread:
             self._under_way -= 1
 
 
-def without_exit(call: Callable[[], T]) -> T:
+def without_exit[T](call: Callable[[], T]) -> T:
     """Turns `SystemExit` and the like into an error. They would end the event loop, and leave the driver waiting."""
     try:
         return call()

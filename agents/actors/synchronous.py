@@ -2,14 +2,14 @@
 
 import asyncio
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 from .host import Host
 from .plan import HostPlan
 from .side_thread import SideThread
 from .transport import Envelope, Packet, pack
 
-_Request: TypeAlias = tuple[Hashable, Hashable]
+type _Request = tuple[Hashable, Hashable]
 """A pull request, as the requester and its neighbour."""
 
 

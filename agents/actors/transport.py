@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, final
 
 from ..messages import Message
 
@@ -80,7 +80,7 @@ def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> Packet:
     return Packet(list(messages.values()), requests, large)
 
 
-_Key: TypeAlias = tuple[Hashable, Hashable, bool]
+type _Key = tuple[Hashable, Hashable, bool]
 """The key of a queued envelope: its sender, its receiver, and whether it is a pull request."""
 
 _BATCH_BYTES = 32_000_000

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from functools import cached_property, partial
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -26,7 +26,7 @@ from ..deferred_calls import when_done
 from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
 from ..models.sampling import MessageNoise
 
-Generated: TypeAlias = tuple[Batch, ClassWeights | None]
+type Generated = tuple[Batch, ClassWeights | None]
 """The rows of a message, and their weights if they are balanced."""
 
 

@@ -7,7 +7,7 @@ what a move does with them. Engines call only the player, so they play every met
 from abc import ABC, abstractmethod
 from collections import Counter, deque
 from collections.abc import Collection, Hashable, Mapping, Sequence
-from typing import Any, ClassVar, Protocol, TypeAlias
+from typing import Any, ClassVar, Protocol
 
 from ...games import Batch, PlayerSpec
 from ...games.exchange.context import Vector
@@ -22,7 +22,7 @@ from ..streams import PlayerStreams
 from ..weighting.rules import Weighting, Weights
 from .embedder import Embedder
 
-ReceivedRows: TypeAlias = Mapping[Hashable, Sequence[Received]]
+type ReceivedRows = Mapping[Hashable, Sequence[Received]]
 """The messages of each sender that hold rows to train on, newest first."""
 
 
@@ -47,15 +47,15 @@ class Exchanger(ABC):
     network: Any = None
 
     @abstractmethod
-    def learn(self, player: "Participant", number: int, alone: bool) -> bool:
+    def learn(self, player: Participant, number: int, alone: bool) -> bool:
         """Performs the first half of a move, as `Player.learn`. Returns whether that trains the player's generator."""
 
     @abstractmethod
-    def publish(self, player: "Participant", number: int) -> Move:
+    def publish(self, player: Participant, number: int) -> Move:
         """Performs the second half of a move, which creates the messages and requests."""
 
     @abstractmethod
-    def answer(self, player: "Participant", asker: Hashable) -> Message | None:
+    def answer(self, player: Participant, asker: Hashable) -> Message | None:
         """Returns the reply to a request, or None if there is none."""
 
     @abstractmethod
@@ -71,21 +71,21 @@ class Exchanger(ABC):
         """Returns the player's edges with the variables that this method sends along them."""
 
     @abstractmethod
-    def received_rows(self, player: "Participant", mailbox: Mailbox, commit: bool) -> ReceivedRows:
+    def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
         """Returns the received rows from which a model may learn. Without `commit`, the call changes nothing."""
 
-    def collected_rows(self, player: "Participant") -> Weights | None:
+    def collected_rows(self, player: Participant) -> Weights | None:
         """Returns the weighted rows of a personal model, or None if they are in the mailbox. It changes nothing."""
         return None
 
-    def pending_mean(self, player: "Participant") -> Vector | None:
+    def pending_mean(self, player: Participant) -> Vector | None:
         """Returns the player's mean parameters if messages have changed them since its model was set, or else None.
 
         The call changes nothing.
         """
         return None
 
-    def disclosed(self, player: "Participant", message: Message) -> Message | None:
+    def disclosed(self, player: Participant, message: Message) -> Message | None:
         """Returns the rows that an audit archives for a delivery, in addition to those of `Move.revealed`.
 
         `player` need not be the sender or the receiver, because all players of a game read messages alike.
@@ -93,19 +93,19 @@ class Exchanger(ABC):
         return message if self.sends_rows else None
 
     @abstractmethod
-    def next_work(self, player: "Participant") -> Work:
+    def next_work(self, player: Participant) -> Work:
         """Returns what the next move will compute."""
 
     @abstractmethod
-    def forecast(self, player: "Participant") -> Forecast:
+    def forecast(self, player: Participant) -> Forecast:
         """Returns what is certain about the next moves. A scheduler waits for whatever is left open."""
 
     @abstractmethod
-    def state(self, player: "Participant") -> State:
+    def state(self, player: Participant) -> State:
         """Returns the entries that the method adds to the state of the player."""
 
     @abstractmethod
-    def load(self, player: "Participant", state: State) -> None:
+    def load(self, player: Participant, state: State) -> None:
         """Restores these entries from the state of the player."""
 
 

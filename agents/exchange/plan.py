@@ -19,7 +19,7 @@ class SharedNetwork(NamedTuple):
     label: str | None
 
     @staticmethod
-    def of(spec: PlayerSpec) -> "SharedNetwork | None":
+    def of(spec: PlayerSpec) -> SharedNetwork | None:
         """Returns the personal model of a player, or None if it has none or one of the kind `same`.
 
         The parameters of a personal model of the kind `same` are not exchanged. Those of the generator are.
@@ -54,7 +54,7 @@ class ExchangePlan:
     moments: Mapping[str, Moments] | None = None
 
     @staticmethod
-    def of(specs: Mapping[Hashable, PlayerSpec]) -> "ExchangePlan | None":
+    def of(specs: Mapping[Hashable, PlayerSpec]) -> ExchangePlan | None:
         """Returns the plan of the players with these specifications, or None if they exchange rows."""
         settings = next(iter(specs.values())).exchange
         if settings is None:
@@ -70,7 +70,7 @@ class ExchangePlan:
             server += "'"
         return ExchangePlan(settings, network, tuple(specs), server, attacked)
 
-    def with_statistics(self, specs: Mapping[Hashable, PlayerSpec]) -> "ExchangePlan":
+    def with_statistics(self, specs: Mapping[Hashable, PlayerSpec]) -> ExchangePlan:
         """Returns the plan with the `rows` and `moments` of all players. A network trains only on labelled rows."""
         plan = replace(self, rows={player: spec.rows for player, spec in specs.items()})
         if self.network is None:

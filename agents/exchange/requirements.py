@@ -1,7 +1,7 @@
 """Checks before play that the players of a game can exchange parameters, or forward rows."""
 
 from collections.abc import Hashable
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import numpy as np
 
@@ -17,7 +17,7 @@ from ..plugins import Plugin
 from .forwarding.requirements import require_forwarding
 from .plan import SharedNetwork, plan_of
 
-_Shapes: TypeAlias = dict[str, tuple[int, ...]]
+type _Shapes = dict[str, tuple[int, ...]]
 """The shape of each parameter of a model, by name."""
 
 

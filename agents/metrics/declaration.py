@@ -4,15 +4,15 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from string import Template
-from typing import Any, Final, Literal, NamedTuple, TypeAlias
+from typing import Any, Final, Literal, NamedTuple
 
 import numpy as np
 
-Number: TypeAlias = float | None
-Count: TypeAlias = int | None
+Number = float | None
+Count = int | None
 """The type of an integer metric. The value is None where the metric does not apply."""
 
-Limits: TypeAlias = tuple[float, float]
+type Limits = tuple[float, float]
 """The lowest and the highest value that a metric can take."""
 
 UNBOUNDED: Final = (-math.inf, math.inf)
@@ -124,7 +124,7 @@ class Declaration:
         """Whether the value is a single number or string, which fits into a table cell."""
         return self.kind in (str, str | None, int, Count, float, Number)
 
-    def aggregated(self, key: str) -> "Declaration":
+    def aggregated(self, key: str) -> Declaration:
         """Returns the declaration of an aggregate over players. `key` is a key of `AGGREGATES`."""
         low, high = self.limits
         if key == "sum":

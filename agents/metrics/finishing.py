@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,7 +12,7 @@ from ..models.protocol import State
 from .gains import Rows
 from .results import NashCheck
 
-StoreModel: TypeAlias = Callable[[int, State], State | None]
+type StoreModel = Callable[[int, State], State | None]
 """A function that writes the state of a model, given the position of its player in the graph.
 
 It returns a mapping that loads the state on demand, or None if it leaves the state to the driver.

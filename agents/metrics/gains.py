@@ -2,10 +2,10 @@
 
 import math
 from dataclasses import dataclass
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 
-Rows: TypeAlias = Literal["held_out", "test", "pooled"]
-Metric: TypeAlias = Literal["log_likelihood", "perplexity", "auc", "accuracy", "r2", "rmse"]
+Rows = Literal["held_out", "test", "pooled"]
+Metric = Literal["log_likelihood", "perplexity", "auc", "accuracy", "r2", "rmse"]
 
 LOSSES: Final = ("rmse", "perplexity", "bits_per_byte")
 """The metrics for which a lower value is better."""

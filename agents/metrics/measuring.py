@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 
@@ -17,7 +17,7 @@ from . import measures
 from .finishing import Findings, Finishing
 from .results import WITHOUT_ROWS
 
-ScorePlayer: TypeAlias = Callable[[Player, Batch | Sequence[Batch] | None, dict[str, Any], dict[str, Any]], None]
+type ScorePlayer = Callable[[Player, Batch | Sequence[Batch] | None, dict[str, Any], dict[str, Any]], None]
 """A function of a player and its test rows, which adds to the fields of `Observation` and to those of `Findings`."""
 
 

@@ -32,7 +32,7 @@ class Ragged(Sequence[NDArray[Any] | None]):
     row: NDArray[np.int64]
 
     @staticmethod
-    def of(arrays: Sequence[NDArray[Any] | None]) -> "Ragged":
+    def of(arrays: Sequence[NDArray[Any] | None]) -> Ragged:
         """Stacks copies of the arrays. A `Ragged` is returned as it is."""
         if isinstance(arrays, Ragged):
             return arrays
@@ -41,7 +41,7 @@ class Ragged(Sequence[NDArray[Any] | None]):
         return Ragged.assemble(len(arrays), groups)
 
     @staticmethod
-    def assemble(n: int, groups: Sequence[tuple[NDArray[np.int64], NDArray[Any]]]) -> "Ragged":
+    def assemble(n: int, groups: Sequence[tuple[NDArray[np.int64], NDArray[Any]]]) -> Ragged:
         """Builds a sequence of length `n` from pairs of positions and stacked arrays. A later pair takes precedence."""
         block, row = np.full(n, -1), np.zeros(n, np.int64)
         kinds: dict[Any, int] = {}
@@ -58,7 +58,7 @@ class Ragged(Sequence[NDArray[Any] | None]):
         return Ragged([np.concatenate(parts) for parts in stacks], block, row)
 
     @staticmethod
-    def concatenate(parts: Sequence["Ragged"]) -> "Ragged":
+    def concatenate(parts: Sequence[Ragged]) -> Ragged:
         """Joins several sequences, and drops the arrays that none of them refers to."""
         starts = np.cumsum([0, *map(len, parts)])
         groups = [(at + starts[k], stacked) for k, part in enumerate(parts) for at, stacked in part.groups()]
@@ -75,7 +75,7 @@ class Ragged(Sequence[NDArray[Any] | None]):
             if len(at := np.flatnonzero(self.block == number)):
                 yield at, stacked[self.row[at]]
 
-    def take(self, at: NDArray[Any]) -> "Ragged":
+    def take(self, at: NDArray[Any]) -> Ragged:
         """Returns the players that an array of positions or a mask selects."""
         return Ragged(self.blocks, self.block[at], self.row[at])
 
@@ -94,8 +94,8 @@ class Ragged(Sequence[NDArray[Any] | None]):
     @overload
     def __getitem__(self, at: int) -> NDArray[Any] | None: ...
     @overload
-    def __getitem__(self, at: slice) -> "Ragged": ...
-    def __getitem__(self, at: int | slice) -> "NDArray[Any] | Ragged | None":
+    def __getitem__(self, at: slice) -> Ragged: ...
+    def __getitem__(self, at: int | slice) -> NDArray[Any] | Ragged | None:
         if isinstance(at, slice):
             return Ragged(self.blocks, self.block[at], self.row[at])
         number = self.block.item(at)

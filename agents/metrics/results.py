@@ -2,14 +2,14 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .gains import Gains
 
-Baseline: TypeAlias = bool | Literal["auto", "cheap"]
+type Baseline = bool | Literal["auto", "cheap"]
 """Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
 
 With `auto`, the baseline is computed for models that are cheap to train or need only one fit. Studies play

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property
-from typing import Any, TypeAlias, final, overload
+from typing import Any, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,7 +18,7 @@ from .views import PlayerView, current_mean, embedding_of, privacy_spent, shares
 MISSING = -1
 """The entry of a column of counts for a player that does not have this count."""
 
-CountColumns: TypeAlias = Mapping[str, NDArray[np.int64]]
+type CountColumns = Mapping[str, NDArray[np.int64]]
 
 
 @final
@@ -50,7 +50,7 @@ class ViewTable(Sequence[PlayerView]):
     embedding: Ragged
 
     @staticmethod
-    def of(views: Sequence[PlayerView]) -> "ViewTable":
+    def of(views: Sequence[PlayerView]) -> ViewTable:
         """Collects views into columns. A table is returned as it is."""
         if isinstance(views, ViewTable):
             return views
@@ -72,12 +72,12 @@ class ViewTable(Sequence[PlayerView]):
         )
 
     @staticmethod
-    def of_players(players: Sequence[Player], moving: Iterable[bool]) -> "ViewTable":
+    def of_players(players: Sequence[Player], moving: Iterable[bool]) -> ViewTable:
         """Returns the table of `view_player` for players that no other thread moves, without creating the views."""
         n, mailboxes = len(players), [player.mailbox for player in players]
         moves = np.array([player.moves for player in players], np.int64)
         now = (moves + np.fromiter(moving, bool)).tolist()
-        ages = np.fromiter(map(Mailbox.mean_ages, mailboxes, now), (np.float64, 2))
+        ages = np.fromiter(map(Mailbox.mean_ages, mailboxes, now, strict=True), (np.float64, 2))
         counts = _columns([mailbox.counts for mailbox in mailboxes])
         declared = {one.name: np.maximum(counts.pop(one.name, 0), np.zeros(n, np.int64)) for one in COUNTERS}
         return ViewTable(
@@ -97,7 +97,7 @@ class ViewTable(Sequence[PlayerView]):
         )
 
     @staticmethod
-    def concatenate(tables: Sequence["ViewTable"]) -> "ViewTable":
+    def concatenate(tables: Sequence[ViewTable]) -> ViewTable:
         """Joins the rows of at least one table."""
 
         def joined(parts: list[Any]) -> Any:
@@ -108,7 +108,7 @@ class ViewTable(Sequence[PlayerView]):
 
         return ViewTable(**{name: joined([getattr(table, name) for table in tables]) for name in _FIELDS})
 
-    def take(self, at: NDArray[np.int64]) -> "ViewTable":
+    def take(self, at: NDArray[np.int64]) -> ViewTable:
         """Returns the rows at the given positions."""
 
         def taken(column: Any) -> Any:

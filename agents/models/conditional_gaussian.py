@@ -60,7 +60,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
     """
 
     model_tags = ModelTags(label=True, numeric=True)
-    family: "ConditionalGaussian"
+    family: ConditionalGaussian
 
     def __init__(
         self,
@@ -78,7 +78,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
             self._offer_classes(family.label.name)
 
     @property
-    def parameters(self) -> "ClassGaussians":
+    def parameters(self) -> ClassGaussians:
         """The class probabilities, means and covariances. Before training they are those of the prior."""
         return self.family.member(self.mean_parameters)
 
@@ -158,7 +158,7 @@ class ConditionalGaussian(PartialFamily):
         shares, first, second = np.split(mu, [C, C + C * d])
         return shares, first.reshape(C, d), second.reshape(self._groups, d, d)
 
-    def member(self, mu: Array) -> "ClassGaussians":
+    def member(self, mu: Array) -> ClassGaussians:
         """Returns the distribution with mean parameters μ.
 
         Its covariance is Σ = E xxᵀ − Σ_c p(c) m_c m_cᵀ, or Σ_c = E[xxᵀ | c] − m_c m_cᵀ.

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,13 +16,13 @@ from ...topology._support.values.blocks import blocks_of
 from .protocol import Array, Source, State, contributing, has_numeric_target
 from .sampling import row_weights
 
-Arrays: TypeAlias = Mapping[str, NDArray[Any]]
+type Arrays = Mapping[str, NDArray[Any]]
 """Values by variable name, each `[n, *shape]`. Unlike those of a batch, they need not be valid for their variables."""
 
-Map: TypeAlias = tuple[Any, Any]
+Map = tuple[Any, Any]
 """A shift and a scale. Each is a number, or has the shape of the variable."""
 
-Rule: TypeAlias = Callable[[NDArray[Any]], Map]
+Rule = Callable[[NDArray[Any]], Map]
 """A function that chooses the map for the values of a variable, `[n, …]`."""
 
 _UNCHANGED = (0.0, 1.0)

@@ -21,6 +21,7 @@ from ...topology._support.extras import is_instance
 from ...topology._support.ignored import warn_caller
 from ...topology._support.phrases import error_text, first_names
 from ...topology._support.plugins import Reference, split_reference
+from ...topology._support.signatures import parameters_of
 from .describing.description import Description
 from .encoding import Arrays, Encoding
 from .protocol import (
@@ -350,7 +351,7 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
         return True
     if (torch := sys.modules.get("torch")) and maker.__init__ is torch.nn.Module.__init__:  # It refuses its `*args`.
         return False
-    wanted = [p for p in inspect.signature(make).parameters.values() if p.kind not in (p.KEYWORD_ONLY, p.VAR_KEYWORD)]
+    wanted = [p for p in parameters_of(make).values() if p.kind not in (p.KEYWORD_ONLY, p.VAR_KEYWORD)]
     return bool(wanted) and (wanted[0].default is None or wanted[0].default is inspect.Parameter.empty)
 
 

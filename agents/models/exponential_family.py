@@ -69,7 +69,7 @@ class ExponentialFamilyModel:
 
     def __init__(
         self,
-        family: "ExponentialFamily | PartialFamily",
+        family: ExponentialFamily | PartialFamily,
         *,
         smoothing: float = 0.0,
         step: StepSize | None = None,
@@ -170,7 +170,7 @@ class ExponentialFamilyModel:
         return self.family if self._batchable else None
 
     def at_once(
-        self, method: str, models: "Sequence[ExponentialFamilyModel]", requests: Sequence[tuple[Any, Any]]
+        self, method: str, models: Sequence[ExponentialFamilyModel], requests: Sequence[tuple[Any, Any]]
     ) -> Sequence[tuple[Batch | None] | None]:
         """Trains several models of one family or generates their rows, with bit-identical results to separate calls.
 
@@ -196,7 +196,7 @@ class ExponentialFamilyModel:
         return [(batch,) for batch in batches]
 
     def _learn_at_once(
-        self, models: "Sequence[ExponentialFamilyModel]", mixtures: Sequence[Sequence[Source]]
+        self, models: Sequence[ExponentialFamilyModel], mixtures: Sequence[Sequence[Source]]
     ) -> Sequence[tuple[None] | None]:
         family, of_rows, size = self.family, self.family.mean_statistics, self.family.size
         statistics, weights = [], []

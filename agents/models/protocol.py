@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import lru_cache
 from threading import get_ident
 from time import perf_counter
-from typing import Any, Literal, NamedTuple, Protocol, TypeAlias, final, runtime_checkable
+from typing import Any, Literal, NamedTuple, Protocol, final, runtime_checkable
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,9 +21,9 @@ from ...games.variables.variable import is_numeric_scalar
 from ...topology._support.phrases import error_text
 from .seeding import is_built_in, seeded_call, seeded_for
 
-Array: TypeAlias = NDArray[np.float64]
+Array = NDArray[np.float64]
 
-State: TypeAlias = Mapping[str, Any]
+State = Mapping[str, Any]
 """The state of a model: nested dictionaries and lists of arrays, numbers, strings, booleans and None."""
 
 
@@ -274,7 +274,7 @@ class ModelError(RuntimeError):
         return ModelError, (self.player, self.move, self.cause)
 
     @staticmethod
-    def of(player: Hashable, move: int, method: str, error: BaseException) -> "ModelError":
+    def of(player: Hashable, move: int, method: str, error: BaseException) -> ModelError:
         """Returns the `ModelError` for an exception that a method of a player's model raised."""
         return ModelError(str(player), move, f"{method} raised {error_text(error)}")
 
@@ -406,7 +406,7 @@ def _thread_pools(modules: int) -> list[Any]:
 
 # --- progress of calls ------------------------------------------------------------------------------------------------
 
-_WAITING: "dict[int, WaitingFor]" = {}
+_WAITING: dict[int, WaitingFor] = {}
 """The model call that each thread is waiting for, by thread id."""
 
 _ACTIVITY = {"time": perf_counter()}

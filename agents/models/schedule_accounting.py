@@ -4,7 +4,7 @@ import math
 from bisect import bisect_left
 from collections.abc import Sequence
 from functools import cache, lru_cache, reduce
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 from ...games import Privacy
 from ...games.privacy import PrivacyError, PrivacySpent, noise_multiplier
@@ -118,7 +118,7 @@ class ScheduleAccountant:
         if state["steps"] > self.steps:
             self.load(state)
 
-    def for_state(self, state: State) -> "StepAccountant":
+    def for_state(self, state: State) -> StepAccountant:
         """Returns the accountant that can load a state. Training continues with the accounting that it began with.
 
         For a state of Rényi accounting, this is a new `GradientAccountant` with the same budget and schedule.
@@ -129,7 +129,7 @@ class ScheduleAccountant:
         return _split(self._schedule, self.steps)[1]
 
 
-StepAccountant: TypeAlias = GradientAccountant | ScheduleAccountant
+type StepAccountant = GradientAccountant | ScheduleAccountant
 """An accountant for DP-SGD."""
 
 

@@ -6,11 +6,9 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
-
-Result = TypeVar("Result")
 
 _PACKAGE = __name__.partition(".")[0]
 
@@ -92,7 +90,7 @@ def mark_game_thread() -> None:
     _THREAD.is_in_game = True
 
 
-def seeded_result(seed: int, function: Callable[[], Result]) -> Result:
+def seeded_result[Result](seed: int, function: Callable[[], Result]) -> Result:
     """Returns the result of a function without side effects, for which the global generators are seeded.
 
     If the function imports torch, which was therefore not seeded, it is called again.

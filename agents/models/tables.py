@@ -56,7 +56,7 @@ class JointTable(ExponentialFamilyModel):
     """
 
     model_tags = ModelTags(label=True)
-    family: "TableFamily"
+    family: TableFamily
 
     def __init__(
         self,
@@ -216,7 +216,7 @@ class NaiveBayesModel(ExponentialFamilyModel):
 
     model_tags = ModelTags(label=True, privacy="release")
     _model_description = Description(gaussian_release=True)
-    family: "IndependentColumns"
+    family: IndependentColumns
 
     def __init__(
         self,

@@ -19,6 +19,7 @@ from ...games.variables.variable import is_text
 from ...topology import require_name
 from ...topology._support.extras import is_instance
 from ...topology._support.phrases import error_text
+from ...topology._support.signatures import parameters_of
 from ..models.encoding import Inputs
 from ..models.ensemble.model import ensemble_for
 from ..models.exponential_family import ExponentialFamilyModel
@@ -105,7 +106,7 @@ def _built(personal: Personal, space: Space, label: str | None, seed: int, colum
     else:
         model = _copy(kind)
     wrapper = _wrapper_of(model, space, label)
-    parameters = () if wrapper is None else inspect.signature(wrapper).parameters.values()
+    parameters = () if wrapper is None else parameters_of(wrapper).values()
     known = [*_parameters(kind), *(p.name for p in parameters if p.kind is p.KEYWORD_ONLY)]
     for option in options:
         require_name("option", option, known)
@@ -193,7 +194,7 @@ def _called(make: Any, options: dict[str, Any], space: Space, label: str | None,
 def _parameters(make: Any) -> Mapping[str, inspect.Parameter]:
     if not callable(make) or (not isinstance(make, type) and hasattr(make, "forward")):
         return {}
-    parameters = inspect.signature(make).parameters.items()
+    parameters = parameters_of(make).items()
     return {name: p for name, p in parameters if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)}
 
 

@@ -1,7 +1,7 @@
 """Compares the accuracy and the CPU time of FedAvg in nashgossip and in fluke.
 
     python -m venv peer
-    peer/bin/pip install torch==2.13.0 cerberus diskcache omegaconf psutil rich scikit-learn seaborn torchmetrics
+    peer/bin/pip install torch cerberus diskcache omegaconf psutil rich scikit-learn seaborn torchmetrics
     peer/bin/pip install --no-deps fluke-fl==0.8.1
     python benchmarks/timing/fedavg_peer.py --peer-python peer/bin/python
 

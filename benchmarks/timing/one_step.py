@@ -131,7 +131,7 @@ class PlainPlayer:
 
 
 def loop_seconds(x: Tensor, y: Tensor, moves: int) -> float:
-    players = list(map(PlainPlayer, x, y))
+    players = list(map(PlainPlayer, x, y, strict=True))
     began = time.process_time()
     for _ in range(moves):
         sent = [player.generate() for player in players]
@@ -148,7 +148,7 @@ def actor_seconds(x: Tensor, y: Tensor, moves: int) -> float:
     with loopback():
         ray.init(num_cpus=2, log_to_driver=False, logging_level=logging.ERROR, include_dashboard=False)
     try:
-        a, b = map(ray.remote(PlainPlayer).remote, x, y)
+        a, b = map(ray.remote(PlainPlayer).remote, x, y, strict=True)
         ray.get([a.play.remote(b, SHORT_RUN), b.play.remote(a, SHORT_RUN)])
         return max(ray.get([a.play.remote(b, moves), b.play.remote(a, moves)]))
     finally:

@@ -1,6 +1,6 @@
 """Times many small players on one machine in nashgossip on Ray, in gossipy and in Flower.
 
-    python -m venv peers && peers/bin/pip install torch==2.13.0 gossipy-dfl "flwr[simulation]"
+    python -m venv peers && peers/bin/pip install torch gossipy-dfl "flwr[simulation]"
     python benchmarks/timing/peers.py --peers peers/bin/python
 
 Each player has 50 rows of four values and makes 20 moves. The work of a move differs: in nashgossip a Gaussian

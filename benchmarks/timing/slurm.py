@@ -57,7 +57,7 @@ def table(kind: str, directory: str) -> pd.DataFrame:
 def count(kind: str, directory: str) -> int:
     try:
         return len(table(kind, directory))
-    except (ValueError, KeyError):  # Nothing has been written yet.
+    except ValueError, KeyError:  # Nothing has been written yet.
         return 0
 
 

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,7 +12,7 @@ from ...topology._support.phrases import abridged
 from ...topology._support.values.mappings import by_position
 from ..variables.pixels import WHITE
 
-ColumnOrders: TypeAlias = Sequence[Sequence[str]]
+type ColumnOrders = Sequence[Sequence[str]]
 """The names of the columns of each frame that stands for one array."""
 
 _FAR = 50
@@ -46,7 +46,7 @@ class Scale:
     faintest: float = 0.0
 
     @staticmethod
-    def of(values: NDArray[Any], *, intensities: bool = False) -> "Scale":
+    def of(values: NDArray[Any], *, intensities: bool = False) -> Scale:
         """Measures an array, `[n, *shape]`. Rows of zeros, which also stand for missing values, are not typical."""
         within_rows = tuple(range(1, values.ndim))
         lows = values.min(axis=within_rows).astype(float)
@@ -56,32 +56,32 @@ class Scale:
         return Scale(float(lows.min()), float(highs.max()), float(np.median(peaks)), intensities, float(peaks.min()))
 
     @staticmethod
-    def of_bytes(pixels: NDArray[np.uint8]) -> "Scale":
+    def of_bytes(pixels: NDArray[np.uint8]) -> Scale:
         """Measures images of bytes as if they were scaled to [0, 1]."""
         own = Scale.of(pixels)
         return Scale(own.low / WHITE, own.high / WHITE, own.typical / WHITE, True, own.faintest / WHITE)
 
-    def coarse(self) -> "Scale":
+    def coarse(self) -> Scale:
         """Returns the scale with its extremes rounded outwards to powers of two, so that it holds no value of a row."""
         low = -_power_of_two(-self.low, np.ceil) if self.low < 0 else 0.0
         high = _power_of_two(self.high, np.ceil)
         return Scale(low, high, float(f"{self.typical:.2g}"), self.intensities, _power_of_two(self.faintest, np.floor))
 
-    def is_unscaled(self, other: "Scale") -> bool:
+    def is_unscaled(self, other: Scale) -> bool:
         """Returns whether `other` describes intensities, and these values are near them if divided by 255."""
         if self.intensities or not other.intensities:
             return False
         fits_bytes = self.low >= 0 and 1 < self.high <= WHITE + 1  # That is the coarse form of 255.
         return fits_bytes and _NEAR * self.typical > WHITE * other.typical
 
-    def differs(self, other: "Scale") -> bool:
+    def differs(self, other: Scale) -> bool:
         """Returns whether two arrays appear to be on different scales."""
         if self.intensities or other.intensities:
             return min(self.low, other.low) < -_OVERSHOOT or max(self.high, other.high) > 1 + _OVERSHOOT
         smaller, larger = sorted((self.typical, other.typical))
         return 0 < _FAR * smaller < larger
 
-    def admits(self, new: "Scale", rows: int) -> bool:
+    def admits(self, new: Scale, rows: int) -> bool:
         """Returns whether `new`, the scale of a number of further rows, can be this one."""
         own = self.coarse()
         peak = max(own.high, -own.low)

@@ -94,7 +94,7 @@ class Dataset:
             )
 
     @staticmethod
-    def of(frame: Any, label: str | None = None, **options: Any) -> "Dataset":
+    def of(frame: Any, label: str | None = None, **options: Any) -> Dataset:
         """Builds a data set from a pandas frame, a Hugging Face `datasets.Dataset` or a dictionary of columns.
 
         See `dataset_of` for the options. For a torch `Dataset`, use `load_dataset`.
@@ -155,7 +155,7 @@ class Dataset:
         """Returns the metadata of a variable, or None if it is no column of a table and has no named categories."""
         return next((column for column in self.columns if column.variable == name), None)
 
-    def select(self, rows: NDArray[Any]) -> "Dataset":
+    def select(self, rows: NDArray[Any]) -> Dataset:
         """Returns the data set restricted to the rows with these indices."""
         gaps, owners, held_out = (None if one is None else one[rows] for one in (self.gaps, self.owners, self.held_out))
         batch = self.batch.select(rows)
@@ -179,7 +179,7 @@ class Dataset:
         return table_of(self.columns, self.batch, self.gaps) if batch is None else table_of(self.columns, batch)
 
     @property
-    def views(self) -> list["ColumnView"]:
+    def views(self) -> list[ColumnView]:
         """A readable description of each column of the table, in the order of the columns.
 
         If a variable belongs to no column, its description follows at the end.

@@ -45,7 +45,7 @@ class EmptyLabel(DatasetCorrupt):
     """
 
     @staticmethod
-    def of(place: object, label: str) -> "EmptyLabel":
+    def of(place: object, label: str) -> EmptyLabel:
         """Returns the error for the label of a file."""
         return EmptyLabel(
             f"the label {label!r} is empty in all rows of {place}; fill it in, or remove it from the file"

@@ -5,12 +5,12 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from .errors import abridged
 from .preprocessing.columns.columns import Table
 
-Medium: TypeAlias = Literal["audio", "image", "text", "array"]
+Medium = Literal["audio", "image", "text", "array"]
 
 _TYPES = {
     # The built-in table ignores the files of the system, so that all machines agree.

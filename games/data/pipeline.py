@@ -36,7 +36,7 @@ class PreparedData:
     datasets: Sequence[Dataset]
     test_shares: Sequence[Rows]
     parts: dict[int, Part]
-    unrestricted: "PreparedData | None" = None
+    unrestricted: PreparedData | None = None
 
     @property
     def is_complete(self) -> bool:

@@ -6,7 +6,7 @@
 
 import logging
 from collections.abc import Container, Iterable, Iterator, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,7 +23,7 @@ from .readers.arrays.items import arrays_of_items
 from .sources.groups import is_omitted_person, keys_of
 from .values import as_array
 
-Parts: TypeAlias = Mapping[str, Any]
+type Parts = Mapping[str, Any]
 """Pandas frames, and values that numpy takes for arrays, by name."""
 
 _SEVERAL = "`run_data` takes the data of several sites as {site: data}, and test rows in the setting data.test"

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from ...topology._support.values.mappings import without
 
@@ -18,9 +18,9 @@ DOCUMENT = "document"
 ALL_FEATURES = "*"
 """The group of the rows that are equal in all variables but the label."""
 
-Task: TypeAlias = Literal["classification", "regression"]
+Task = Literal["classification", "regression"]
 
-InferredTargets: TypeAlias = Literal["likely", "clear", "none"]
+InferredTargets = Literal["likely", "clear", "none"]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -43,7 +43,7 @@ class Source:
     kind: str
     options: Mapping[str, Any] = field(default_factory=dict)
     players: tuple[int, ...] = ()
-    test: "Source | None" = None
+    test: Source | None = None
     label: Literal["required", "optional", "hidden"] = "optional"
     unlabelled: str | None = None
     variable: str | None = None

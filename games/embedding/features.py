@@ -76,7 +76,7 @@ class Embedding(NamedTuple):
         return np.concatenate([self.mean, self[1:]], dtype=np.float32)
 
     @staticmethod
-    def unpacked(arrays: NDArray[Any]) -> "Embedding":
+    def unpacked(arrays: NDArray[Any]) -> Embedding:
         """Restores the results of `packed` for N players, `[N, FEATURES + 4]`."""
         values = arrays.astype(np.float64)
         return Embedding(values[:, :FEATURES], *values[:, FEATURES:].T)

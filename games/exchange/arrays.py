@@ -91,7 +91,7 @@ class ArrayVariable(Variable):
 
     @staticmethod
     @lru_cache(maxsize=1024)
-    def of(name: str, dtype: np.dtype[Any], shape: tuple[int, ...]) -> "ArrayVariable":
+    def of(name: str, dtype: np.dtype[Any], shape: tuple[int, ...]) -> ArrayVariable:
         """Returns the variable of an array."""
         return ArrayVariable(name, "real" if dtype.kind == "f" else "count", shape, type_code=dtype.str)
 

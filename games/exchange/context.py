@@ -2,15 +2,15 @@
 
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
-Vector: TypeAlias = NDArray[np.floating[Any]]
+type Vector = NDArray[np.floating[Any]]
 """All parameters of a model in one array, `[d]`."""
 
-Arrays: TypeAlias = Mapping[str, NDArray[Any]]
+type Arrays = Mapping[str, NDArray[Any]]
 """The content of a message that a method has composed, as arrays by name."""
 
 PARAMETERS, NUMBER = "<parameters>", "<number>"

@@ -4,7 +4,7 @@ import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from hashlib import blake2b
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 
@@ -26,7 +26,7 @@ from .forwarding import (
     identifier,
 )
 
-_Parts: TypeAlias = dict[int, Part]
+type _Parts = dict[int, Part]
 """Parts by their keys, which are uniformly distributed numbers of 32 bits."""
 
 _HEADER = {"keys": np.uint32, "labels": np.int32, "masses": np.float32, "sizes": np.uint32}

@@ -7,7 +7,7 @@ private rows that it stands for.
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar, Literal, NamedTuple, Protocol, TypeAlias
+from typing import Any, ClassVar, Literal, NamedTuple, Protocol
 from zlib import crc32
 
 import numpy as np
@@ -18,9 +18,9 @@ from ..messages.encoding import Encoding
 from ..space import Batch, Space
 from .context import Arrays, Vector
 
-Integers: TypeAlias = NDArray[np.integer[Any]]
+type Integers = NDArray[np.integer[Any]]
 
-Sampler: TypeAlias = Callable[[int, np.random.Generator], Batch]
+type Sampler = Callable[[int, np.random.Generator], Batch]
 """A function that generates n rows."""
 
 MIXED_CLASSES = -1

@@ -41,7 +41,7 @@ class LabelledRows:
     @staticmethod
     def of(
         parts: Sequence[Batch], variables: Sequence[Variable], label: str, *, standardise: bool = False
-    ) -> "LabelledRows":
+    ) -> LabelledRows:
         """Summarises a player's private rows for a network over `variables`."""
         inputs = [v for v in variables if v.name != label and v.gap_of is None]
         labelled = [part for part in parts if label in part.space and any(v.name in part.space for v in inputs)]

@@ -56,7 +56,7 @@ class PairwiseAveraging:
         """Restores a result of `state`."""
         vars(self._sums).update({name: copy(value) for name, value in state.items()})
 
-    def __deepcopy__(self, memo: dict[int, Any]) -> "PairwiseAveraging":
+    def __deepcopy__(self, memo: dict[int, Any]) -> PairwiseAveraging:
         # Each record copies the method. The copy can share the totals, which are replaced and never changed.
         other = PairwiseAveraging()
         other.load(self.state())

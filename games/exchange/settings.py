@@ -109,7 +109,7 @@ class Exchange:
                     raise ExchangeError(f"{name} of the exchange is {value!r}, expected {expected}")
 
     @staticmethod
-    def of(given: Any) -> "Exchange | None":
+    def of(given: Any) -> Exchange | None:
         """Converts a value of `play.exchange` or `PlayerSpec.exchange`. The result is None for `data`.
 
         In `{kind: name, options: {...}}`, the options that `Exchange` takes go to it, and all others to the method.

@@ -55,14 +55,14 @@ class TaggedRows:
         """The `identifier` of each row's owner."""
         return self.streams - self.labels
 
-    def select(self, rows: Integers) -> "TaggedRows":
+    def select(self, rows: Integers) -> TaggedRows:
         """Returns the rows at the given positions."""
         columns = {name: values.take(rows, axis=0) for name, values in self.columns.items()}
         grids = self.grids.take(rows, axis=0)
         return TaggedRows(self.keys[rows], self.labels[rows], self.masses[rows], grids, columns)
 
     @staticmethod
-    def joined(parts: Sequence["TaggedRows"]) -> "TaggedRows":
+    def joined(parts: Sequence[TaggedRows]) -> TaggedRows:
         """Concatenates rows."""
         return TaggedRows(
             np.concatenate([part.keys for part in parts]),
@@ -78,7 +78,7 @@ class TaggedRows:
         batch = RowCodec(conventions.space, conventions.encoding).decode(rows.columns, rows.grids)
         starts = _starts_of_runs(rows.owners)
         collected = []
-        for own in map(slice, starts, [*starts[1:], None]):
+        for own in map(slice, starts, [*starts[1:], None], strict=True):
             masses = np.zeros(rows.labels[own][-1] + 1)
             masses[rows.labels[own]] = rows.masses[own]
             weights = None if conventions.label is None else ClassWeights(conventions.label, masses / masses.sum())
@@ -98,7 +98,7 @@ class TaggedRows:
         }
 
     @staticmethod
-    def of_message(arrays: Arrays, conventions: Conventions) -> "TaggedRows":
+    def of_message(arrays: Arrays, conventions: Conventions) -> TaggedRows:
         """Validates the finite arrays of a message, and returns its rows. It raises an exception if they are wrong."""
         codec = RowCodec(conventions.space, conventions.encoding)
         serials = arrays["serials"].astype(np.uint32, casting="safe").ravel()

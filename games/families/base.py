@@ -1,7 +1,7 @@
 """The interface of exponential families: sufficient statistics, mean and natural parameters, and sampling."""
 
 from abc import ABC, abstractmethod
-from typing import Any, ClassVar, TypeAlias
+from typing import Any, ClassVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,9 +10,9 @@ from ..messages.stratified import Stratified
 from ..space import Batch, Space
 from ..variables.variable import Kind, SpaceError, Variable
 
-Array: TypeAlias = NDArray[np.float64]
+Array = NDArray[np.float64]
 
-Rows: TypeAlias = int | NDArray[np.int64]
+type Rows = int | NDArray[np.int64]
 """The number of rows in a message, either as one integer or as an array with one entry per distribution."""
 
 _SIMULATED = 400
@@ -179,7 +179,7 @@ class ExponentialFamily(ABC):
                 variance[member] = ((means - mu[member]) ** 2).mean(axis=0)
         return variance
 
-    def same_as(self, other: "ExponentialFamily") -> bool:
+    def same_as(self, other: ExponentialFamily) -> bool:
         """Returns whether `other` is the same family, with the same variables and fixed parameters."""
         mine, theirs = ((f.name, f.space, f.parameters) for f in (self, other))
         return mine == theirs

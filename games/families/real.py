@@ -34,7 +34,7 @@ class Gaussian(IndependentValues):
         super().__init__("gaussian", variable, shape, 0.0)
         try:
             self._sigma2: Array = np.broadcast_to(np.asarray(variance, float).reshape(-1), (self.size,))
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             raise ValueError(f"variance is {variance!r}, expected one number above 0 or {self.size} of them") from None
         self.parameters = tuple(self._sigma2.tolist())
         if not (self._sigma2 > 0).all() or not np.isfinite(self._sigma2).all():

@@ -1,12 +1,12 @@
 """Creates exponential families by name, and random distributions and synthetic data from them."""
 
-import inspect
 from collections.abc import Callable, Mapping
 from typing import Any
 
 import numpy as np
 
 from ...topology import named, require_name
+from ...topology._support.signatures import parameters_of
 from ..space import Batch, Space
 from ..variables.variable import Kind, SpaceError, Variable
 from .base import Array, ExponentialFamily
@@ -74,7 +74,7 @@ def family_for(name: str, space: Space, *, label: str | None = None, **options: 
         return ClassConditional(classes.categories or 1, family, label=classes)
     if label is not None:
         raise SpaceError(f"family {name!r} has no label; take class-conditional-{name}, or leave out label={label!r}")
-    parameters = inspect.signature(chosen).parameters.values()
+    parameters = parameters_of(chosen).values()
     allowed = [p.name for p in parameters if p.kind is p.KEYWORD_ONLY and p.name != "variable"]
     for option in options:
         require_name(f"option of family {name!r},", option, allowed)

@@ -5,7 +5,7 @@ within the strata. docs/explanation/theory.md states the results.
 """
 
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from ...topology._support.values.blocks import blocks_of
 from ..messages.stratified import poisson_table
 
-Array: TypeAlias = NDArray[np.float64]
+Array = NDArray[np.float64]
 
 _HARMONICS = np.append(np.arange(1.0, 17.0), 32.0)
 _WEIGHTS = np.append(1 / _HARMONICS[:-1] ** 2, np.pi**2 / 6 - (1 / _HARMONICS[:-1] ** 2).sum()) / np.pi**2

@@ -40,7 +40,7 @@ class Blocks:
         self.threads = threads or usable_cpus()
         self._pool = ThreadPoolExecutor(self.threads) if self.threads > 1 else None
 
-    def __enter__(self) -> "Blocks":
+    def __enter__(self) -> Blocks:
         return self
 
     def __exit__(self, *_: object) -> None:

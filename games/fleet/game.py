@@ -158,7 +158,7 @@ class FleetGame:
         return float(eta) if np.ndim(eta) == 0 else eta
 
     @staticmethod
-    def of(game: Game) -> "FleetGame":
+    def of(game: Game) -> FleetGame:
         """Converts an ordinary game to arrays. The players are numbered in the order of its graph.
 
         Raises:

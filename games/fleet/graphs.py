@@ -1,6 +1,5 @@
 """Generators of large random graphs as sparse matrices."""
 
-import inspect
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -9,6 +8,7 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import GeneratorError, named
+from ...topology._support.signatures import parameters_of
 
 _TRIES = 1000
 
@@ -38,7 +38,7 @@ def array_graph(name: str, rng: np.random.Generator, **arguments: Any) -> Any:
     try:
         return make(rng, **arguments)
     except TypeError:
-        _, *taken = inspect.signature(make).parameters
+        _, *taken = parameters_of(make)
         raise GeneratorError(f"{name} refuses {arguments}; it takes {', '.join(taken)}") from None
 
 

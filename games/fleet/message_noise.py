@@ -1,7 +1,7 @@
 """Samples the mean statistics of messages directly, so that a `FleetGame` does not need to generate rows."""
 
 from collections.abc import Callable
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
@@ -11,7 +11,7 @@ from ..families.discrete import Bernoulli, Poisson
 from ..families.real import Exponential, Gaussian
 from ..families.strata import exponential_share, normal_shares
 
-Law: TypeAlias = Callable[[NDArray[Any], Any, np.random.Generator, NDArray[Any]], None]
+type Law = Callable[[NDArray[Any], Any, np.random.Generator, NDArray[Any]], None]
 """A function `law(mu, n, rng, out)` that samples the mean statistics of messages.
 
 For each of the m distributions in `mu`, `[m, d]`, the function samples the mean statistics of n rows and writes them

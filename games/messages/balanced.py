@@ -36,7 +36,7 @@ class ClassWeights:
     label: str
     shares: NDArray[np.float64]
 
-    def checked(self, batch: Batch) -> "ClassWeights":
+    def checked(self, batch: Batch) -> ClassWeights:
         """Validates untrusted weights against their rows, and returns a read-only copy.
 
         The rows need not be balanced, because a function or a verifier may have changed them.
@@ -67,7 +67,7 @@ class ClassWeights:
         labels = batch[self.label]
         return np.asarray(self.shares[labels] / np.bincount(labels)[labels])
 
-    def of_kept(self, batch: Batch, kept: NDArray[np.bool_]) -> "ClassWeights | None":
+    def of_kept(self, batch: Batch, kept: NDArray[np.bool_]) -> ClassWeights | None:
         """Returns the weights of the rows that the mask `kept`, `[n]`, selects, or None if it selects none."""
         if kept.all():
             return self
@@ -76,7 +76,7 @@ class ClassWeights:
         shares = np.bincount(batch[self.label], self.of_rows(batch) * kept, len(self.shares))
         return ClassWeights(self.label, shares / shares.sum())
 
-    def of_changed(self, batch: Batch, changed: Batch) -> tuple[Batch, "ClassWeights | None"]:
+    def of_changed(self, batch: Batch, changed: Batch) -> tuple[Batch, ClassWeights | None]:
         """Returns rows that were made from a batch, sorted by class, and their weights.
 
         A row keeps the weight that a row of its class has in the batch. A row of a new class gets the mean weight.

@@ -42,7 +42,7 @@ class ByteGrid:
             self.levels = self.levels.clip(*variable.bounds)
 
     @staticmethod
-    def of(variable: Variable, values: NDArray[np.float64]) -> "ByteGrid":
+    def of(variable: Variable, values: NDArray[np.float64]) -> ByteGrid:
         """Returns the grid for the values that a message has of a variable."""
         low, high = (float(values.min()), float(values.max())) if values.size else (0.0, 1.0)
         return ByteGrid(variable, 0.0, 1.0) if low >= 0 and high <= 1 else ByteGrid(variable, low, high)

@@ -15,7 +15,7 @@ beforehand.
 import struct
 from collections.abc import Mapping
 from operator import attrgetter
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 from zlib import crc32
 
 import numpy as np
@@ -25,7 +25,7 @@ from ..space import Batch, Space
 from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
 
-Encoding: TypeAlias = Literal["plain", "compact", "compact-32", "compact-16", "compact-8"]
+Encoding = Literal["plain", "compact", "compact-32", "compact-16", "compact-8"]
 """The encoding of a message.
 
 A message is sent either as the arrays of its batch, or packed with real values of 64, 32, 16 or 8 bits.

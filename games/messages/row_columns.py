@@ -5,7 +5,7 @@ that rows of many owners can be forwarded together without being rounded again.
 """
 
 from collections.abc import Mapping
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,7 +16,7 @@ from .byte_grid import ByteGrid
 from .encoding import Encoding
 from .rounding import round_rows
 
-Columns: TypeAlias = Mapping[str, NDArray[Any]]
+type Columns = Mapping[str, NDArray[Any]]
 
 _REAL_TYPES = {"compact": "f8", "compact-32": "f4", "compact-16": "f2", "compact-8": "u1"}
 

@@ -88,7 +88,7 @@ class Stratified(np.random.Generator):
         """The generator of independent numbers that this stratified generator wraps."""
         return self._sources[0]
 
-    def within(self, groups: ArrayLike) -> "Stratified":
+    def within(self, groups: ArrayLike) -> Stratified:
         """Returns a generator that stratifies within each group of rows; see `stratify_by`."""
         labels = np.asarray(groups)
         rows, rest = labels.shape[: self._axis + 1], labels.shape[self._axis + 1 :]

@@ -148,7 +148,7 @@ class Column:
         return {key: value for key, value in plain.items() if value or key not in _OPTIONAL}
 
     @classmethod
-    def from_json(cls, stored: Mapping[str, Any]) -> "Column":
+    def from_json(cls, stored: Mapping[str, Any]) -> Column:
         """Builds a column from the result of `as_json`."""
         return cls(**{**stored, "words": tuple(stored["words"]), "gap_texts": tuple(stored.get("gap_texts", ()))})
 

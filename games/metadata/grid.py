@@ -34,7 +34,7 @@ class Cells(NamedTuple):
     values: NDArray[np.float64]
     states: NDArray[np.int64]
 
-    def select(self, rows: Any) -> "Cells":
+    def select(self, rows: Any) -> Cells:
         """Returns a copy of some rows."""
         return Cells(self.values[rows], self.states[rows])
 

@@ -26,7 +26,7 @@ class Inference:
         """`what`, with the names of the variables."""
         return self.what.replace("{}", abridged(self.variables, 8)) if self.variables else self.what
 
-    def among(self, names: Collection[str]) -> "Inference | None":
+    def among(self, names: Collection[str]) -> Inference | None:
         """Returns the part that concerns a model of the named variables, or None if there is none."""
         if not self.variables:
             return self

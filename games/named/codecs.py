@@ -131,7 +131,7 @@ class Times(Codec):
     def decode(self, values: NDArray[Any]) -> NDArray[Any]:
         """Returns the times, rounded to the resolution of the column."""
         steps = np.rint(self._column.numbers(values) * DAY * 1000 / self._step)
-        return np.asarray(self._zero + steps.astype(np.int64) * self._step)
+        return np.asarray(self._zero + steps.astype(np.int64) * np.timedelta64(self._step, "ms"))
 
     def encode(self, cells: NDArray[Any]) -> NDArray[np.float64]:
         """Returns the days on the scale of the variable."""

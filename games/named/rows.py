@@ -37,7 +37,7 @@ class Rows:
     [39.5, 38.5]
     """
 
-    def __init__(self, batch: Batch, codebook: "Codebook") -> None:
+    def __init__(self, batch: Batch, codebook: Codebook) -> None:
         self._batch = batch
         self._codebook = codebook
 
@@ -104,18 +104,18 @@ class Rows:
             parts.append(values.reshape(len(self), codec.variable.size))
         return np.concatenate(parts, axis=1)
 
-    def select(self, rows: Any) -> "Rows":
+    def select(self, rows: Any) -> Rows:
         """Returns the rows of a mask, or those at some indices, which may repeat."""
         return Rows(self._batch.select(rows), self._codebook)
 
-    def restrict(self, space: Space) -> "Rows":
+    def restrict(self, space: Space) -> Rows:
         """Returns only the columns of the `space` of other rows, or of a model."""
         for variable in space:
             if variable.gap_of is None:
                 self._codec(self._codebook.codec(variable).name)
         return Rows(_joined([self._batch], space), self._codebook)
 
-    def replace(self, values: Mapping[str, Any] | None = None, /, **named: Any) -> "Rows":
+    def replace(self, values: Mapping[str, Any] | None = None, /, **named: Any) -> Rows:
         """Returns the rows with new values in some columns. A cell whose value stays keeps its exact representation.
 
         Raises:
@@ -152,7 +152,7 @@ class Rows:
         self._codebook.framed.append(self)
         return pd.DataFrame(cells)
 
-    def from_frame(self, frame: Any) -> "Rows":
+    def from_frame(self, frame: Any) -> Rows:
         """Converts a pandas frame with some or all of these columns. Unchanged rows of `frame()` are restored exactly.
 
         Raises:
@@ -184,7 +184,7 @@ class Rows:
         batch = with_groups(nearest.replace(cells)._batch, None if groups is None else groups * (found >= 0))
         return Rows(batch, self._codebook)
 
-    def converted(self, other: Any) -> "Rows":
+    def converted(self, other: Any) -> Rows:
         """Returns rows, a pandas frame, or a batch whose values need no conversion, as `Rows`.
 
         Raises:
@@ -200,7 +200,7 @@ class Rows:
         raise BatchError("type", text)
 
     @staticmethod
-    def concatenate(parts: Sequence[Any]) -> "Rows":
+    def concatenate(parts: Sequence[Any]) -> Rows:
         """Concatenates rows, and any frames among them. A column that a part lacks is missing in its rows."""
         first = next(part for part in parts if isinstance(part, Rows))
         rows = [first.converted(part) for part in parts]

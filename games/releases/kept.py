@@ -16,7 +16,7 @@ class Query:
     budget: Privacy
     parts: tuple[Batch, ...]
 
-    def same_as(self, other: "Query") -> bool:
+    def same_as(self, other: Query) -> bool:
         """Returns whether the models, the budgets and the rows of two queries are the same."""
         mine, theirs = self.model, other.model
         same_model = mine is theirs or (
@@ -44,7 +44,7 @@ class Release:
     def __init__(self, value: Any = None, query: Query | None = None) -> None:
         self.value, self._query = value, query
 
-    def for_query(self, query: Query) -> "Release":
+    def for_query(self, query: Query) -> Release:
         """Returns the release that answers a query: this one, or an undrawn one if this one answers another query.
 
         A release that was created from a value alone is taken to answer the query.

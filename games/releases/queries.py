@@ -1,17 +1,16 @@
 """The Gaussian mechanism through which every model with one release reads its private rows."""
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeAlias, TypeVar, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array
 
-Mechanism: TypeAlias = Callable[[Array, float], Array]
+type Mechanism = Callable[[Array, float], Array]
 """A function that takes an exact answer and a standard deviation, and returns the answer with Gaussian noise."""
 
-Group = TypeVar("Group")
 
 _ROUNDING = 1e-9
 """The amount by which rounding may take a sum of shares above 1."""
@@ -102,12 +101,12 @@ class Queries:
         total = self.noisy(np.linalg.norm(clipped(rows, bound), axis=1).sum(keepdims=True), bound, noise)
         return float(np.clip((total[0] + noise) / count, min(bound, max(noise / count, 1e-6 * bound)), bound))
 
-    def part(self, share: float) -> "Queries":
+    def part(self, share: float) -> Queries:
         """Charges a share, and returns the queries for which it is the whole budget."""
         self._charge(share)
         return Queries(self.deviation(share), self._mechanism)
 
-    def disjoint(self, groups: Iterable[Group]) -> Iterator[Group]:
+    def disjoint[Group](self, groups: Iterable[Group]) -> Iterator[Group]:
         """Yields groups that have no row in common, and charges only the most expensive one (parallel composition).
 
         Until the next group is yielded, queries may read only the rows of the current one.

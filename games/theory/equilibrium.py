@@ -108,7 +108,7 @@ class ClosedForm:
     limit: Array | None = None
 
     @staticmethod
-    def of(game: Game) -> "ClosedForm":
+    def of(game: Game) -> ClosedForm:
         """Returns the closed form of a game.
 
         Raises:

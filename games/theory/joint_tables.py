@@ -86,7 +86,7 @@ class TableGame:
     stratified: frozenset[int] = frozenset()
 
     @staticmethod
-    def of(game: Game) -> "TableGame":
+    def of(game: Game) -> TableGame:
         """Builds the `TableGame` of a game.
 
         Raises:
@@ -276,7 +276,7 @@ class TableClosedForm:
     equilibrium: tuple[Array, ...]
 
     @staticmethod
-    def of(game: Game) -> "TableClosedForm":
+    def of(game: Game) -> TableClosedForm:
         """Returns the closed form of a game of tables.
 
         Raises:
@@ -369,7 +369,7 @@ class Linearised:
     owner: NDArray[np.intp]
 
     @staticmethod
-    def of(game: TableGame, tables: Sequence[Array]) -> "Linearised":
+    def of(game: TableGame, tables: Sequence[Array]) -> Linearised:
         """Returns the linear approximation of one round of `game` around the given tables.
 
         All messages are assumed to arrive, and each player uses its initial step size, `StepSize.size`.

@@ -3,12 +3,12 @@
 from collections.abc import Callable
 from datetime import datetime
 from functools import partialmethod
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
 
-Operand: TypeAlias = Callable[[Any, bool], Any]
+type Operand = Callable[[Any, bool], Any]
 """A function that validates and converts the other side of a comparison. The flag is true for `<`, `>` and the like."""
 
 _EQUALITIES = (np.equal, np.not_equal)

@@ -26,7 +26,7 @@ class WithoutBudget:
     experiment: Experiment
     command: str | None = None
 
-    def with_command(self, ready: Prepared, file: str, changes: Sequence[str]) -> "WithoutBudget":
+    def with_command(self, ready: Prepared, file: str, changes: Sequence[str]) -> WithoutBudget:
         """Returns the game with its command, given the file of the experiment and the settings that change it."""
         words = ["nashgossip", "run", file]
         kept = [setting for setting in changes if not setting.startswith("privacy.")]

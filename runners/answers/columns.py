@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, asdict, dataclass, fields, replace
 from functools import partial
-from typing import Any, Generic, TypeVar, cast, final
+from typing import Any, cast, final
 
 import numpy as np
 
@@ -36,8 +36,6 @@ from .findings import sources_note
 from .scores.coverage import scored_personal
 from .wording import CLASS_SHARE_NOTE
 
-Subject = TypeVar("Subject")
-
 MOST_PLAYERS = 10_000
 """The largest number of players that the files of a run list individually."""
 
@@ -47,7 +45,7 @@ REGRESSION_COLUMNS = ("r2", "rmse", "gain_r2", "gain_r2_se", "gain_rmse", "gain_
 
 @final
 @dataclass(frozen=True)
-class Column(Declaration, Generic[Subject]):
+class Column[Subject](Declaration):
     """A metric of a finished run or of one of its players.
 
     The result files, their validation and all tables take their metrics from `PLAYER_COLUMNS` and `RUN_COLUMNS`.
@@ -63,7 +61,7 @@ class Column(Declaration, Generic[Subject]):
     written: bool = True
 
     @staticmethod
-    def of(declared: Declaration, source: str | Callable[[Any], Any] = "") -> "Column[Any]":
+    def of(declared: Declaration, source: str | Callable[[Any], Any] = "") -> Column[Any]:
         """Returns the column of a metric that is declared elsewhere."""
         return Column(**{one.name: getattr(declared, one.name) for one in fields(Declaration)}, source=source)
 

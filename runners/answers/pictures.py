@@ -7,7 +7,7 @@ import math
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, ParamSpec, TypeAlias
+from typing import Any
 
 import numpy as np
 from matplotlib import rc_context
@@ -54,9 +54,8 @@ _SUPERSCRIPTS = str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹")
 
 _NO_GLYPH = re.compile(rf"{NOT_PRINTED.pattern}|[\t\r]")
 
-Arguments = ParamSpec("Arguments")
 
-Panels: TypeAlias = Axes | Sequence[Axes] | NDArray[Any]
+type Panels = Axes | Sequence[Axes] | NDArray[Any]
 """The axes that a caller passes as `ax`: one, or several in a list or an array."""
 
 
@@ -165,7 +164,7 @@ def show_image(panel: Axes, pixels: Any, names: Sequence[str] = (), title: str =
     panel.set_title(title, fontsize=10)
 
 
-def plain_texts(draw: Callable[Arguments, Picture | None]) -> Callable[Arguments, Picture | None]:
+def plain_texts[**Arguments](draw: Callable[Arguments, Picture | None]) -> Callable[Arguments, Picture | None]:
     """Decorates a plotting function so that its texts are shown literally, without reading `$x$` as mathematics.
 
     Tick labels that matplotlib generates during rendering, such as powers of ten, are not affected.
@@ -298,7 +297,7 @@ class Curves:
     @staticmethod
     def of(
         trace: Sequence[Record], prediction: Prediction, changes: Sequence[Change] = (), *, is_mmd: bool = False
-    ) -> "Curves":
+    ) -> Curves:
         """Returns the curves of a run from its records in memory."""
         records = [r for r in aggregates_of(trace) if r.error_rms is not None]
 

@@ -250,7 +250,7 @@ def _missing_first_messages(game: Game, kept: Sequence[PublishedBatch]) -> Itera
         yield f"The first messages of {late:,} players were lost or not stored, so later ones were attacked instead."
 
 
-def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit"]) -> dict[Hashable, str]:
+def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence[_Unit]) -> dict[Hashable, str]:
     """Returns the players that the audit did not fully test, as a mapping from player to reason.
 
     This includes players that were tested on only some of their training rows.

@@ -31,7 +31,7 @@ class MaskedRows:
     groups: Groups = None
 
     @staticmethod
-    def of(parts: Sequence[Batch], space: Space | None = None) -> "MaskedRows":
+    def of(parts: Sequence[Batch], space: Space | None = None) -> MaskedRows:
         """Concatenates batches over `space`, or by default over the union of their variables.
 
         Missing values are filled with placeholders. These are observed values of the same variable, taken from evenly
@@ -54,13 +54,13 @@ class MaskedRows:
     def __len__(self) -> int:
         return len(self.batch)
 
-    def select(self, rows: NDArray[np.int64] | slice) -> "MaskedRows":
+    def select(self, rows: NDArray[np.int64] | slice) -> MaskedRows:
         """Returns the rows that an index array or a slice selects."""
         return MaskedRows(
             self.batch.select(rows), self.present[rows], None if self.groups is None else self.groups[rows]
         )
 
-    def followed_by(self, rest: "MaskedRows") -> "MaskedRows":
+    def followed_by(self, rest: MaskedRows) -> MaskedRows:
         """Returns these rows and then those of `rest`, which have the same variables."""
         groups = None if self.groups is None or rest.groups is None else np.r_[self.groups, rest.groups]
         return MaskedRows(Batch.concatenate([self.batch, rest.batch]), np.r_[self.present, rest.present], groups)

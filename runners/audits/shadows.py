@@ -85,7 +85,7 @@ def shadow_games(
             try:
                 batches = _play_shadow(experiment, game, whole, learned, draw_seed(rng))
                 break
-            except (GameError, ModelError, ValueError):
+            except GameError, ModelError, ValueError:
                 if attempt == _TRIES:
                     raise
         for player, mask in learned.items():

@@ -75,7 +75,7 @@ def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Vic
     return victims
 
 
-def message_graph(game: Game) -> "nx.DiGraph[Any]":
+def message_graph(game: Game) -> nx.DiGraph[Any]:
     """Returns the graph with an edge from each player to every other player that learns from its messages."""
     graph: nx.DiGraph[Any] = nx.DiGraph()
     graph.add_nodes_from(game.graph)

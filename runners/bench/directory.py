@@ -73,7 +73,7 @@ def _drop_outdated_results(folder: Path, stored: dict[str, Any], entry: Entry) -
 def _identity(folder: Path) -> dict[str, Any]:
     try:
         return dict(load_json(folder / STUDIES / _MARKER, dict))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
 
 

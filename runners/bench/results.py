@@ -55,7 +55,7 @@ class Row(Section):
     lead_error: FiniteFloat | None = None
     qualities: list[FiniteFloat] = Field(default_factory=list)
 
-    def compared_with(self, baseline: "Row | None") -> "Row":
+    def compared_with(self, baseline: Row | None) -> Row:
         """Returns this row with its `lead`, provided that both rows have a quality for every seed."""
         if baseline is None or not self.qualities or len(self.qualities) != len(baseline.qualities):
             return self

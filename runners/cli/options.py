@@ -4,7 +4,7 @@ import json
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any, Literal, TypeAlias
+from typing import Annotated, Any, Literal
 
 import typer
 
@@ -28,7 +28,7 @@ def _trusted(modules: list[str] | None) -> list[str] | None:
     return modules
 
 
-Trusted: TypeAlias = Annotated[
+Trusted = Annotated[
     list[str] | None,
     typer.Option(
         "--trust",
@@ -37,30 +37,30 @@ Trusted: TypeAlias = Annotated[
         callback=_trusted,
     ),
 ]
-Settings: TypeAlias = Annotated[
+Settings = Annotated[
     list[str] | None,
     typer.Option("--set", metavar="KEY=VALUE", help="Override an experiment key, such as play.moves=50. Repeatable."),
 ]
-Address: TypeAlias = Annotated[
+Address = Annotated[
     str | None,
     typer.Option(
         help="Ray cluster to use, as host:port or auto. By default Ray starts on this machine if it is needed."
     ),
 ]
-CurveAxis: TypeAlias = Annotated[
+CurveAxis = Annotated[
     Literal["time", "simulated_time", "moves", "bytes", "seconds"] | None,
     typer.Option(
         help="Horizontal axis of the curves (seconds is wall-clock time). By default, a clock that all runs share."
     ),
 ]
-AsJson: TypeAlias = Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")]
-Details: TypeAlias = Annotated[
+AsJson = Annotated[bool, typer.Option("--json", help="Print the result as one JSON object.")]
+Details = Annotated[
     bool, typer.Option("--details", help="Print all notes, scores and convergence tests, and the table of players.")
 ]
-Pooled: TypeAlias = Annotated[
+Pooled = Annotated[
     bool, typer.Option("--pooled", help="Also train one model on the rows of all players, and show its scores.")
 ]
-Directory: TypeAlias = Annotated[str, typer.Argument(metavar="RUN", help="Directory or URL of a run.")]
+Directory = Annotated[str, typer.Argument(metavar="RUN", help="Directory or URL of a run.")]
 
 
 def _moves(text: str) -> int | str:
@@ -71,7 +71,7 @@ def _moves(text: str) -> int | str:
     return int(text)
 
 
-Moves: TypeAlias = Annotated[
+Moves = Annotated[
     Any,
     typer.Option(
         parser=_moves,
@@ -80,13 +80,13 @@ Moves: TypeAlias = Annotated[
         "as long as the forecast needs to reach the noise floor.",
     ),
 ]
-Jobs: TypeAlias = Annotated[
+Jobs = Annotated[
     int | None,
     typer.Option(
         "--jobs", "--concurrency", help="Maximum number of trials that run in parallel. By default, one per CPU."
     ),
 ]
-StudyOut: TypeAlias = Annotated[
+StudyOut = Annotated[
     str | None,
     typer.Option("--out", "-o", help="Output directory. If it already holds this study, the study is resumed."),
 ]

@@ -208,7 +208,7 @@ def _exiting_on_failure(directory: Run, term: Terminal) -> Iterator[None]:
         term.fail(str(error), 2)
     except (StartError, StorageError) as error:
         term.fail(str(error), 1)
-    except (KeyboardInterrupt, Interrupted):
+    except KeyboardInterrupt, Interrupted:
         term.fail(f"interrupted{_how_to_resume(directory)}", INTERRUPTED)
     except Exception as error:
         if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built

@@ -22,7 +22,7 @@ INTERRUPTED = 130
 
 
 @contextlib.contextmanager
-def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
+def terminal(*, as_json: bool = False) -> Iterator[Terminal]:
     """Yields the `Terminal` of a command. All other output of the block goes to standard error.
 
     With `as_json`, standard output receives only one JSON object.
@@ -33,7 +33,7 @@ def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
 
 
 @contextlib.contextmanager
-def _showing_ignored(term: "Terminal") -> Iterator[None]:
+def _showing_ignored(term: Terminal) -> Iterator[None]:
     """Prints each distinct warning about a setting once, without the source line that Python adds."""
     shown: set[str] = set()
     show_other = warnings.showwarning

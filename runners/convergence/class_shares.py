@@ -81,7 +81,7 @@ class ClassShares:
         carrier = None if self.references is None else self.references.carrier
         try:
             return predicted_mixtures(self.game, self.label, carrier=carrier)
-        except (UnanchoredError, GameError):  # some player is not reached by real data, or classes are unknown
+        except UnanchoredError, GameError:  # some player is not reached by real data, or classes are unknown
             return None
 
     @cached_property

@@ -57,7 +57,7 @@ class Record:
     errors: NDArray[np.float64] | None
     amplitude: float | None
     undelivered: int = 0
-    totals: "Totals | None" = None
+    totals: Totals | None = None
     present: NDArray[np.bool_] | None = None
     honest: NDArray[np.bool_] | None = None
     simulated_time: float | None = None
@@ -73,7 +73,7 @@ class Record:
         regrets: NDArray[np.float64] | None,
         errors: NDArray[np.float64] | None,
         amplitude: float | None,
-    ) -> "Record":
+    ) -> Record:
         """Creates the record of an observation from its regrets, errors and amplitude."""
         counts = observed.time, observed.seconds, observed.messages, observed.bytes
         record = Record(*counts, observed._views, regrets, errors, amplitude, observed.undelivered)
@@ -104,7 +104,7 @@ class Record:
         return self.all_players.error_rms
 
     @property
-    def all_players(self) -> "Totals":
+    def all_players(self) -> Totals:
         """The metrics aggregated over all players. They remain available after per-player metrics are dropped."""
         if self.totals is not None:
             return self.totals
@@ -118,7 +118,7 @@ class Record:
             rms(errors),
         )
 
-    def _with_pooled(self, distances: NDArray[np.float64]) -> "Record":
+    def _with_pooled(self, distances: NDArray[np.float64]) -> Record:
         """Returns the record with each player's distance from the pooled data, `[N]`, which is NaN if it is absent."""
         counted = distances if self.honest is None else distances[self.honest]
         counted = counted[~np.isnan(counted)]
@@ -126,7 +126,7 @@ class Record:
             return self
         return replace(self, pooled_mean=float(counted.mean()), pooled_worst=float(counted.max()))
 
-    def without_players(self) -> "Record":
+    def without_players(self) -> Record:
         """Returns a copy that has only the aggregate metrics."""
         return replace(self, players=(), regrets=None, errors=None, _estimates=None, totals=self.all_players)
 

@@ -2,7 +2,7 @@
 
 from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,7 +12,7 @@ from ...agents.metrics.views import PlayerView
 from ...topology._support.values.mappings import by_position
 from ..engines.observation import PlayerArrays
 
-Share: TypeAlias = tuple[float, Hashable, Hashable, float]
+type Share = tuple[float, Hashable, Hashable, float]
 """One recorded aggregation weight, as a tuple (time, player, neighbour, weight).
 
 The weight is the one that the player's weighting rule gave to the neighbour at that time.

@@ -70,7 +70,7 @@ class StandIn:
         sizes_matter: whether the size of a message affects when it arrives.
     """
 
-    engine: "BaseEngine"
+    engine: BaseEngine
     gossip: Mapping[str, Any] = field(default_factory=dict)
     sizes_matter: bool = False
 
@@ -148,7 +148,7 @@ class BaseEngine(ABC):
         """
 
     @abstractmethod
-    def checkpointing(self, storage: RunStorage) -> "Checkpointing[BaseEngine] | None":
+    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine] | None:
         """Returns the object that saves and restores a run, or None if the engine saves no checkpoints."""
 
     @abstractmethod

@@ -5,14 +5,14 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 from ...games.exchange.settings import ExchangeError
 from ...games.fleet.support import AS_ARRAYS
 from ...games.game_features import FEATURES, Feature, Support
 from ...games.personal import is_continual
 
-ClockChoice: TypeAlias = Literal["auto", "simulated", "real"]
+ClockChoice = Literal["auto", "simulated", "real"]
 """The clock that is requested of `ray`. `auto` is simulated if another setting needs that, and otherwise real."""
 
 MOST_MEASURED = 1000

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any, Generic, Protocol, Self, TypeAlias, TypeVar, final
+from typing import Any, Protocol, Self, final
 
 from ...agents.saved_rows import sharing_rows
 from ..storage.checkpoints import CheckpointError, CheckpointStore
@@ -24,10 +24,10 @@ _SLOW = 1.0
 Only a slow checkpoint can lengthen the interval until the next checkpoint.
 """
 
-Flush: TypeAlias = Callable[[], dict[str, int]]
+type Flush = Callable[[], dict[str, int]]
 """A function that writes all buffered records and returns the number of rows of each table."""
 
-Save: TypeAlias = Callable[[Callable[[], dict[str, Any]], int, float, float], None]
+type Save = Callable[[Callable[[], dict[str, Any]], int, float, float], None]
 """A function that saves a checkpoint if one is due.
 
 It takes a function that returns the state, the number of the checkpoint, the time of the run, and a later time. If that
@@ -81,10 +81,7 @@ class Configurable(Protocol):
         """Returns a copy of the engine in which the given settings are replaced."""
 
 
-Engine_co = TypeVar("Engine_co", bound=Configurable, covariant=True)
-
-
-class Checkpointing(Protocol[Engine_co]):
+class Checkpointing[Resumable: Configurable](Protocol):
     """Saves and restores one run of one engine."""
 
     def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
@@ -98,7 +95,7 @@ class Checkpointing(Protocol[Engine_co]):
             CheckpointError: the checkpoint does not fit the run.
         """
 
-    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Engine_co:
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Resumable:
         """Returns an engine that saves checkpoints. If `restore` found a checkpoint, the engine resumes from it.
 
         Arguments:
@@ -109,7 +106,7 @@ class Checkpointing(Protocol[Engine_co]):
 
 
 @final
-class LocalCheckpointing(Generic[Engine_co]):
+class LocalCheckpointing[Resumable: Configurable]:
     """Saves the whole state of an engine whose players are in this process.
 
     A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved shortly before
@@ -125,7 +122,7 @@ class LocalCheckpointing(Generic[Engine_co]):
     def __init__(
         self,
         storage: RunStorage,
-        engine: Engine_co,
+        engine: Resumable,
         *,
         hooks: Callable[[Save], dict[str, Any]],
         lazy_resume: bool = True,
@@ -152,7 +149,7 @@ class LocalCheckpointing(Generic[Engine_co]):
             )
         return {"rows": self._saved["rows"], "evaluation": self._saved.get("evaluation")}
 
-    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Engine_co:
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Resumable:
         """Returns an engine that saves checkpoints of its simulation, as `Checkpointing.engine` specifies."""
         moves, interval = self._storage.moves, self._storage.interval
         due = time.monotonic() + interval

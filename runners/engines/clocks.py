@@ -43,7 +43,7 @@ class Clock:
     simulated_time_unit: str | None = None
 
     @staticmethod
-    def of(engine: BaseEngine) -> "Clock":
+    def of(engine: BaseEngine) -> Clock:
         """Returns the `Clock` that holds the time units of a configured engine."""
         traits = engine.traits
         waits = traits.waits if traits.array_schedule is None else traits.array_schedule.clock != "poisson"
@@ -51,7 +51,7 @@ class Clock:
         return Clock.of_runner(runner, waits=waits, in_seconds=traits.in_seconds)
 
     @staticmethod
-    def of_runner(runner: str, *, waits: bool = False, in_seconds: bool = False) -> "Clock":
+    def of_runner(runner: str, *, waits: bool = False, in_seconds: bool = False) -> Clock:
         """Returns the `Clock` that holds the time units of the engine named `runner`.
 
         `waits` is whether the engine's mode makes players wait for rounds. The units of `ray` are those of real time.
@@ -61,7 +61,7 @@ class Clock:
         return Clock(ROUNDS if runner == "rounds" or (waits and runner in ("ray", "fleet")) else MOVES)
 
     @staticmethod
-    def stored_in(row: Mapping[str, Any]) -> "Clock":
+    def stored_in(row: Mapping[str, Any]) -> Clock:
         """Returns the time units that are stored in a run's summary, or in a trial's row of a results table.
 
         If no unit is stored, it follows from the name of the engine.
@@ -115,7 +115,7 @@ class Timeline:
     label: str
 
     @staticmethod
-    def of(records: Mapping[str, Sequence[Any]], clock: Clock, axis: str | None = None) -> "Timeline":
+    def of(records: Mapping[str, Sequence[Any]], clock: Clock, axis: str | None = None) -> Timeline:
         """Builds the timeline of a run from its records, which are given as columns.
 
         See `shared_axis` for the default axis.

@@ -6,7 +6,7 @@ Engines reach the scoring code only through this module.
 import math
 from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 from ...agents import Player
 from ...agents.metrics.finishing import Finishing
@@ -15,7 +15,7 @@ from ...games import Batch, Game
 from ...games.checks.personal_scope import has_personal
 from ...games.embedding.choice import needs_embedding
 
-MeasurePlayer: TypeAlias = Callable[[Player, Batch | Sequence[Batch] | None], dict[str, Any]]
+type MeasurePlayer = Callable[[Player, Batch | Sequence[Batch] | None], dict[str, Any]]
 """A picklable function of a player and its test rows. It returns the player's entry for some fields of `Observation`.
 
 An engine calls it in the process where the player lives, and only collects the results.

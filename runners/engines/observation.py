@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, final, overload
+from typing import TYPE_CHECKING, Any, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -98,7 +98,7 @@ class Observation:
         return mean_column(self._views).stacked()
 
 
-Engine: TypeAlias = Callable[..., Iterator[Observation]]
+type Engine = Callable[..., Iterator[Observation]]
 """The type of an engine. An engine is a function or a callable object that plays a game.
 
 An engine is called with a game and the keyword arguments `seed`, `moves`, `measurements` and `keep_states`. An engine
@@ -115,11 +115,8 @@ def require_whole(**counts: float) -> None:
             raise ValueError(f"{name} is {value}, expected a whole number of at least 1")
 
 
-Element = TypeVar("Element")
-
-
 @final
-class LazySequence(Sequence[Element]):
+class LazySequence[Element](Sequence[Element]):
     """A sequence that computes each element on access and caches none.
 
     Arguments:
@@ -136,8 +133,8 @@ class LazySequence(Sequence[Element]):
     @overload
     def __getitem__(self, at: int) -> Element: ...
     @overload
-    def __getitem__(self, at: slice) -> "LazySequence[Element]": ...
-    def __getitem__(self, at: int | slice) -> "Element | LazySequence[Element]":
+    def __getitem__(self, at: slice) -> LazySequence[Element]: ...
+    def __getitem__(self, at: int | slice) -> Element | LazySequence[Element]:
         if isinstance(at, slice):
             places = range(self._n)[at]
             return LazySequence(len(places), lambda k: self._make(places[k]))
@@ -176,7 +173,7 @@ class PlayerArrays(Sequence[PlayerView]):
         self.rejected = np.broadcast_to(np.int64(0), moves.shape) if rejected is None else rejected
 
     @staticmethod
-    def of(views: Sequence[PlayerView], present: NDArray[np.bool_] | None = None) -> "PlayerArrays":
+    def of(views: Sequence[PlayerView], present: NDArray[np.bool_] | None = None) -> PlayerArrays:
         """Collects the counts, staleness and mean parameters of players into arrays.
 
         The mean parameters are included only if every present player has mean parameters, and all have the same size.

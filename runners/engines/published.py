@@ -90,12 +90,12 @@ class PublishedBatches:
         keep_first: bool = False,
         receivers: Container[Hashable] | None = None,
         senders: Container[Hashable] | None = None,
-    ) -> "PublishedBatches":
+    ) -> PublishedBatches:
         """Returns an empty archive for all players of a game."""
         spaces = {player: game.space(player) for player in game.players}
         return PublishedBatches(spaces, limit, stride, keep_first, receivers, senders)
 
-    def among(self, players: Iterable[Hashable]) -> "Callable[[], PublishedBatches]":
+    def among(self, players: Iterable[Hashable]) -> Callable[[], PublishedBatches]:
         """Returns a function that creates an empty archive with this archive's settings, but for `players` only."""
         spaces = {p: self._spaces[p] for p in sorted(self._spaces.keys() & players, key=self._order.__getitem__)}
         return partial(

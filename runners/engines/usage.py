@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import wraps
 from itertools import product
-from typing import Any, Literal, ParamSpec, TypeVar, get_args
+from typing import Any, Literal, get_args
 
 from ...agents.parts import unused_settings
 from ...games import FleetGame, Game
@@ -31,9 +31,6 @@ from .capabilities import (
     exchange_support,
 )
 from .measurements import Measurements
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 _CHOICES = ("runner", "mode", "exchange", "clock")
 """The fields of `Setup` that advice may change. They are also keys of the section `play`."""
@@ -239,7 +236,7 @@ def is_simulated(clock: str, mode: str, network: object, deadline: object, time_
     return bool(needs) or clock == "simulated"
 
 
-def checked(runner: str) -> Callable[[Callable[P, Iterator[T]]], Callable[P, Iterator[T]]]:
+def checked[**P, T](runner: str) -> Callable[[Callable[P, Iterator[T]]], Callable[P, Iterator[T]]]:
     """Returns a decorator with which an engine's generator function checks its game when the iteration begins.
 
     `inspect.unwrap` returns the function without the check.

@@ -57,7 +57,7 @@ def conclude(
     monitor: Monitor,
     first: Observation,
     last: Observation,
-    examiner: "parts.Examiner | parts.DefaultEvaluator | None" = None,
+    examiner: parts.Examiner | parts.DefaultEvaluator | None = None,
     *,
     measurements: Measurements | None = None,
     first_searches: Searches | None = None,
@@ -187,7 +187,7 @@ def _kept_image_signatures(last: Observation) -> list[SignatureData]:
     return [SignatureData("private images kept", Finding("private images kept", players=players), players)]
 
 
-def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple["nx.DiGraph[Any] | None", Monitor]:
+def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[nx.DiGraph[Any] | None, Monitor]:
     """Returns the graph at the end of the run, and the monitor that compares the run with its equilibrium."""
     if isinstance(game, FleetGame):
         return None, monitor

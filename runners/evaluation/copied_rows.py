@@ -2,14 +2,14 @@
 
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...agents.metrics.finishing import CopySearch
 from ...games import FleetGame, Game
 from ...games.metadata.columns import Column
 from ...games.specs.rows import row_spaces
 
-Searches: TypeAlias = Mapping[Hashable, Sequence[CopySearch]]
+type Searches = Mapping[Hashable, Sequence[CopySearch]]
 
 
 @dataclass(frozen=True)

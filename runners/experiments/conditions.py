@@ -4,7 +4,7 @@ A conflict that depends on the data, the graph or a single player is checked by 
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...games import Exchange, FleetGame, Game, Gossip
 from ...games.data.sets.registry import DATA_SETS
@@ -23,7 +23,7 @@ from .sections.network.events import review_times
 from .sections.network.timeline import Timeline
 from .sections.section import Conflict, Key, NoEffect, NoEffectInGame, Section, given, keys_of
 
-Review: TypeAlias = dict[str, str | None]
+type Review = dict[str, str | None]
 """The result of checking which settings of an experiment have an effect.
 
 It maps the dotted key of each checked non-default setting to the reason why it has no effect, or else to None.

@@ -48,7 +48,7 @@ class LeftOut:
     auto_moves: bool = field(default=False, compare=False)
 
     @staticmethod
-    def of(content: Mapping[str, Any], experiment: Any) -> "LeftOut":
+    def of(content: Mapping[str, Any], experiment: Any) -> LeftOut:
         """Returns the record for an experiment that was validated from `content`."""
         content = without_default(content)
         defaults = {key: attrgetter(key)(experiment) for key in _KEYS if _lacks(content, key)}

@@ -3,8 +3,7 @@
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from inspect import signature
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.data.pipeline import PreparedData
@@ -12,6 +11,7 @@ from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.sources.parsed import forget_parsed, parsing_once
 from ...games.game import with_exchange
 from ...topology._support.ignored import collecting_ignored, warn_ignored
+from ...topology._support.signatures import parameters_of
 from ..answers.columns import metric_names
 from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
@@ -96,12 +96,12 @@ class Prepared:
             "examiner": self.examiner,
             "cares_about": self.experiment.cares_about,
         }
-        if more.keys() <= signature(Playthrough).parameters.keys():
+        if more.keys() <= parameters_of(Playthrough).keys():
             return Playthrough._of_checked(self.game, self.engine, **{**own, **more})
         return Playthrough(self.game, self.engine.traits.name, **{**own, **self.options, **more})
 
 
-Adjustment: TypeAlias = Callable[[Prepared], DerivedSettings]
+type Adjustment = Callable[[Prepared], DerivedSettings]
 """A function that returns other derived settings for an experiment, given its game and its engine."""
 
 

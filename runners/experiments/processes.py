@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from importlib import import_module
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...agents.models.describing.description import Cost
 from ...agents.models.ensemble.model import training_seconds
@@ -30,7 +30,7 @@ from .prepare import Prepared
 from .sections.model.kinds import built_in_description
 from .without_budget import has_comparable_scores, is_cheap
 
-EngineKeys: TypeAlias = dict[str, dict[str, Any]]
+type EngineKeys = dict[str, dict[str, Any]]
 """Keys of the sections `play` and `cluster`, by section."""
 
 _PATIENCE_FACTOR = 5
@@ -57,7 +57,7 @@ class Machine:
     memory: int | None
 
     @staticmethod
-    def here() -> "Machine":
+    def here() -> Machine:
         """Returns this machine, within the limits of this process."""
         return Machine(usable_cpus(), free_memory())
 

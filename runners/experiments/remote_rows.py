@@ -9,7 +9,6 @@ import logging
 from collections.abc import Callable, Hashable, Sequence
 from functools import lru_cache, partial
 from threading import Lock
-from typing import TypeAlias
 
 from ...agents.releases import release_of
 from ...games import PlayerSpec
@@ -26,7 +25,7 @@ from .sections.data.task import assumption_note, keys_declaring
 from .sections.player_names import PlayerNames
 from .sections.topology.graph import topology_graph
 
-SpecReader: TypeAlias = Callable[..., list[PlayerSpec]]
+type SpecReader = Callable[..., list[PlayerSpec]]
 """A function that reads an experiment's data in other processes, and returns specifications without rows.
 
 The function receives the experiment as YAML text, and either a list of players or None. If it receives None, one

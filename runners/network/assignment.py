@@ -1,7 +1,7 @@
 """Places players on the sites of a physical network."""
 
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 import numpy as np
 
@@ -10,7 +10,7 @@ from ...topology.formats.assembly import plain_name
 from ...topology.graph import name_some
 from .sites import Sites
 
-Assignment: TypeAlias = Literal["auto", "name", "order", "sample", "even"] | Mapping[Any, Any]
+Assignment = Literal["auto", "name", "order", "sample", "even"] | Mapping[Any, Any]
 """How players are placed on sites: the name of a rule, or an explicit mapping; see `Routes.read`."""
 
 

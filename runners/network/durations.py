@@ -1,16 +1,16 @@
 """Distributions of latencies and compute times in simulated time."""
 
-import inspect
 import math
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, final
+from typing import TYPE_CHECKING, Any, Protocol, final
 
 import numpy as np
 
 from ...agents.plugins import Plugin, is_number
 from ...topology._support.plugins import load_plugin
+from ...topology._support.signatures import parameters_of
 from ...topology._support.units import Timed, is_quantity, quantity
 
 _NEEDS = {"constant": None, "exponential": None, "lognormal": "sigma", "pareto": "shape", "trace": "trace"}
@@ -108,7 +108,7 @@ class Duration:
             raise ValueError("a trace of durations needs at least one time, and no negative or infinite ones")
 
     @staticmethod
-    def of(given: "DurationLike") -> "Duration":
+    def of(given: DurationLike) -> Duration:
         """Creates a `Duration` from a constant time, such as 2 or `25 ms`, or from a function."""
         if isinstance(given, Duration):
             return given
@@ -168,7 +168,7 @@ class Duration:
         return trace[turn % len(trace)]
 
 
-DurationLike: TypeAlias = Duration | float | str | Callable[..., float]
+type DurationLike = Duration | float | str | Callable[..., float]
 """A distribution, a constant time, or a `DurationFunction`."""
 
 
@@ -192,7 +192,7 @@ class CheckedDuration:
 
     def __init__(self, role: str, duration: Duration, moves_of: Callable[[Hashable], int]) -> None:
         self.plugin, self._moves_of, self._computes = Plugin(role, duration.load(role)), moves_of, role != "latency"
-        parameters = inspect.signature(self.plugin.function).parameters
+        parameters = parameters_of(self.plugin.function)
         self._optional = [name for name in ("rng", "turn") if name in parameters]
 
     def __call__(self, sender: Hashable, receiver: Hashable, time: float, rng: np.random.Generator, turn: int) -> float:

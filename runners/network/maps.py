@@ -53,7 +53,7 @@ def _number(attributes: Mapping[str, Any], role: str, roles: Roles) -> float:
     usual = next((key for key in attributes if key.lower() in MAP_ROLES.get(role, [role])), None)
     try:
         return float(attributes[roles.columns.get(role, usual)])
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return math.nan
 
 

@@ -83,7 +83,7 @@ def is_on_disk(name: str) -> bool:
     )
 
 
-def generated_network(name: str) -> "nx.Graph[Any]":
+def generated_network(name: str) -> nx.Graph[Any]:
     """Returns a deterministic substitute for a public network, with the same number of sites.
 
     The sites are uniformly distributed in a square, and the links are the edges of their Delaunay triangulation.

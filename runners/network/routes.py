@@ -78,7 +78,7 @@ class Routes:
         per_km: float | str | None = None,
         capacity: float | str | None = None,
         columns: Columns | Roles | None = None,
-    ) -> "Routes":
+    ) -> Routes:
         """Reads a physical network, and places players on its sites.
 
         A pair of sites that a list measures several times gets the median.
@@ -122,7 +122,7 @@ class Routes:
         return Routes._placed(found, players, assignment, seed)
 
     @staticmethod
-    def _placed(found: Sites, players: Iterable[Hashable], assignment: Assignment, seed: int) -> "Routes":
+    def _placed(found: Sites, players: Iterable[Hashable], assignment: Assignment, seed: int) -> Routes:
         sites, note = assign_sites(found, list(players), assignment, seed)
         return Routes(sites, found.latency, found.bandwidth, found.in_seconds, (*found.notes, note))
 

@@ -298,7 +298,7 @@ class Network:
         if missing:
             raise ValueError(f"the network names edges that are not in the graph: {abridged(missing, 10)}")
 
-    def with_server(self, server: str | None) -> "Network":
+    def with_server(self, server: str | None) -> Network:
         """Returns the network with a site for a server that has none: the most central site of a player."""
         routes = self.routes
         if server is None or routes is None or server in routes.sites:

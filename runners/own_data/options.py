@@ -2,9 +2,7 @@
 
 import math
 from collections.abc import Sequence
-from typing import Any, TypeVar
-
-T = TypeVar("T", bound=str | tuple[str, Any])
+from typing import Any
 
 
 def recipe_settings(epsilon: float | None) -> list[str]:
@@ -18,7 +16,7 @@ def recipe_settings(epsilon: float | None) -> list[str]:
     return [f"privacy.epsilon={float(epsilon)}", "privacy.recipe=true"]
 
 
-def with_options(options: Sequence[T], settings: Sequence[T]) -> list[T]:
+def with_options[T: str | tuple[str, Any]](options: Sequence[T], settings: Sequence[T]) -> list[T]:
     """Returns the settings of the options, followed by the user's `settings`.
 
     A setting of a whole section overrides only the options that it names, so it cannot drop a budget by accident.

@@ -1,13 +1,13 @@
 """Compares graphs and other settings on a user's data, by playing them or by a forecast."""
 
 from collections.abc import Hashable, Mapping
-from inspect import signature
 from pathlib import Path
 from typing import Any
 
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.data.sources.parsed import parsing_once
+from ...topology._support.signatures import parameters_of
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment
@@ -112,7 +112,7 @@ def forecast(
 
 
 def _require_study_arguments(function: str, options: Mapping[str, Any]) -> None:
-    if unknown := options.keys() - signature(study).parameters.keys():
+    if unknown := options.keys() - parameters_of(study).keys():
         raise TypeError(
             f"{function}() got an unexpected keyword argument {min(unknown)!r}; keys of an experiment or a study go "
             'into settings, as in settings={"seeds": 5}'

@@ -46,7 +46,7 @@ class PageTable:
     left_out: int = 0
 
     @staticmethod
-    def first(caption: str, heads: Sequence[str], cells: Sequence[Sequence[Any]]) -> "PageTable":
+    def first(caption: str, heads: Sequence[str], cells: Sequence[Sequence[Any]]) -> PageTable:
         """Returns the table of the first `MOST_ROWS` rows."""
         return PageTable(caption, heads, cells[:MOST_ROWS], len(cells[MOST_ROWS:]))
 

@@ -64,7 +64,7 @@ class RunDirectory:
         self._mirror: Mirror | None = None
 
     @staticmethod
-    def create(path: RunPath) -> "RunDirectory":
+    def create(path: RunPath) -> RunDirectory:
         """Creates the directory of a new run, or raises `RunDirectoryError`. An empty directory may exist already."""
         try:
             with reaching(path, "made"):
@@ -83,7 +83,7 @@ class RunDirectory:
         return RunDirectory(path, begun=False)
 
     @staticmethod
-    def open(path: RunPath) -> "RunDirectory":
+    def open(path: RunPath) -> RunDirectory:
         """Opens the directory of a run that has begun, or raises `RunDirectoryError`."""
         with reaching(path, "read"):
             begun = holds_run(path)

@@ -79,7 +79,7 @@ class Run:
         self._directory = RunDirectory.create(run_path(path))
 
     @staticmethod
-    def existing(path: Stored, most: int | None = None) -> "Run":
+    def existing(path: Stored, most: int | None = None) -> Run:
         """Opens a run like `read_run`, but reads each part on first use, so the directory must remain in place."""
         run = Run.__new__(Run)
         run._directory = RunDirectory.open(directory_of(path, "a Run"))
@@ -87,7 +87,7 @@ class Run:
         return run
 
     @staticmethod
-    def fresh(name: str, parent: Path = Path("runs")) -> "Run":
+    def fresh(name: str, parent: Path = Path("runs")) -> Run:
         """Creates a run in a new directory `runs/NAME-TIME`, with a number appended if that name is taken.
 
         The name is sanitised, so that it cannot lead out of `parent`.
@@ -236,7 +236,7 @@ class Run:
         return Clock.of_runner(play.runner, waits=play.mode != "asynchronous", in_seconds=network.in_seconds)
 
     @cached_property
-    def graph(self) -> "nx.DiGraph[Any] | None":
+    def graph(self) -> nx.DiGraph[Any] | None:
         """The graph with its weights α, or None if the directory holds no graph of individual players."""
         file = self._directory.require_folder() / "graph.graphml"
         return read_graph(str(file), labels=False) if file.is_file() else None  # type: ignore[return-value]
@@ -494,7 +494,7 @@ class Run:
                 logging.getLogger(__name__).warning("%s is damaged: %s", self.path, note)
         return rows
 
-    def _load(self) -> "Run":
+    def _load(self) -> Run:
         """Reads all parts of the run into the cache, so that the run no longer depends on its directory.
 
         Player records of more than 32 MB are read on first use.

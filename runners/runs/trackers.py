@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, Protocol, Self, TypeAlias, final
+from typing import Any, Protocol, Self, final
 
 import numpy as np
 
@@ -245,10 +245,10 @@ def _safe_names(names: Iterable[str]) -> list[str]:
 # --- TensorBoard, MLflow, and Weights & Biases -----------------------------------------------------------------------
 
 
-_Log: TypeAlias = Callable[[dict[str, float], int], None]
+type _Log = Callable[[dict[str, float], int], None]
 """Logs metrics at a step of a tracker."""
 
-_End: TypeAlias = Callable[[dict[str, float], int, str | None], None]
+type _End = Callable[[dict[str, float], int, str | None], None]
 """Logs the summary, the last step and the outcome, which is None after a failure, and ends the run of a tracker."""
 
 

@@ -252,7 +252,7 @@ def parquet_bytes(table: pa.Table | None) -> bytes | None:
     return sink.getvalue().to_pybytes()  # type: ignore[no-any-return]
 
 
-def _without_folder(graph: "nx.DiGraph[Any]") -> "nx.DiGraph[Any]":
+def _without_folder(graph: nx.DiGraph[Any]) -> nx.DiGraph[Any]:
     """Returns a view of a graph. The view does not reveal the folder of the graph's source file.
 
     The graph's note on its source has only the file name instead of the absolute path.

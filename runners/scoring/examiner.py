@@ -114,7 +114,7 @@ class Examiner:
         return ClassShares(self.game, self.label, self.references, names)
 
     @cached_property
-    def real(self) -> "RealRows | None":
+    def real(self) -> RealRows | None:
         """The real rows with which the diversity of generated rows is compared, or None for more than 200 players.
 
         They are normally sampled from the private rows of all players. If there is an evaluation classifier, they are
@@ -152,7 +152,7 @@ class Examiner:
         samples = map(observed.samples.get, measurement.players)
         return replace(
             measurement,
-            varieties=tuple(map(self._variety, samples, measurement.shares)),
+            varieties=tuple(map(self._variety, samples, measurement.shares, strict=False)),
             gains=with_design_effects(measurement.gains, self._design_effects or {}),
         )
 
@@ -171,7 +171,7 @@ class Examiner:
             yield replace(player, quality=quality, classes_present=self.classes_present(rows))
 
     @cached_property
-    def private_texts(self) -> "PrivateTexts | None":
+    def private_texts(self) -> PrivateTexts | None:
         """The six-word passages in the players' private texts, or None if no player has texts.
 
         They are used to detect generated text that copies a private text.

@@ -11,11 +11,10 @@ import math
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import replace
-from typing import TypeAlias
 
 from ...agents.metrics.gains import Gain, Gains, Rows
 
-DesignEffects: TypeAlias = Mapping[str, Mapping[Rows, float]]
+type DesignEffects = Mapping[str, Mapping[Rows, float]]
 """The factor m for each player's name and each kind of rows. It is 1 where it is missing."""
 
 

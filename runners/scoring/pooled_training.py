@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, partial
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import numpy as np
 
@@ -37,7 +37,7 @@ from ..engines.measurements import Measurements
 from .player_scores import PlayerScore
 from .run_results import RunResults
 
-Trainer: TypeAlias = Callable[[Hashable, bool], GenerativeModel]
+type Trainer = Callable[[Hashable, bool], GenerativeModel]
 """A function that returns a player's model of the pooled rows: its personal model if asked for, or its generator."""
 
 

@@ -69,7 +69,7 @@ class Resemblance:
         return {"columns": list(self.names), "scores": self.scores.tolist()}
 
     @classmethod
-    def from_json(cls, stored: Mapping[str, Any]) -> "Resemblance":
+    def from_json(cls, stored: Mapping[str, Any]) -> Resemblance:
         """Restores the scores from the result of `as_json`."""
         return cls(tuple(stored["columns"]), np.array(stored["scores"], np.float64))
 

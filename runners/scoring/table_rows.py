@@ -37,7 +37,7 @@ class Sample(NamedTuple):
         """The number of rows."""
         return len(self.owners)
 
-    def select(self, rows: NDArray[np.bool_] | slice) -> "Sample":
+    def select(self, rows: NDArray[np.bool_] | slice) -> Sample:
         """Returns the rows that a mask or a slice selects."""
         return Sample(self.cells.select(rows), self.owners[rows], None if self.groups is None else self.groups[rows])
 

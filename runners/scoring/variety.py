@@ -55,7 +55,7 @@ class RealRows:
         self._rows, self._view, self._classes = rows / self._scale, view, classes
 
     @staticmethod
-    def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
+    def of(game: Game, classes: NDArray[np.float64] | None) -> RealRows | None:
         """Draws a sample of all players' private rows, restricted to the variables that all of these rows have.
 
         The result is None if there is no such variable, or if the variables have too many features.
@@ -126,7 +126,7 @@ class PrivateTexts:
         self._passages = {passage for rows in texts for passage in _passages(decode_texts(rows))}
 
     @staticmethod
-    def of(game: Game) -> "PrivateTexts | None":
+    def of(game: Game) -> PrivateTexts | None:
         """Collects the word passages of all private texts in a game, or returns None if no player has texts."""
         texts = text_arrays([part for spec in specs_of(game) for part in spec.parts])
         return PrivateTexts(texts) if texts else None

@@ -52,7 +52,7 @@ class Work:
         return [place, ["--first", *self.first], ["--later", *self.later]]
 
     @staticmethod
-    def of(arguments: Sequence[str]) -> "Work":
+    def of(arguments: Sequence[str]) -> Work:
         """Creates a `Work` from the command-line arguments that the method `arguments` produces."""
         if arguments[:1] != ["--directory"] or not {"--first", "--later"} <= set(arguments):
             raise ValueError("expected --directory, --first and --later; write the script with `nashgossip slurm`")
@@ -143,7 +143,7 @@ def _run(arguments: Sequence[str], variables: dict[str, str], stop_requested: Ca
     return status if status >= 0 else 128 - status
 
 
-def _await_save(process: "subprocess.Popen[bytes]") -> None:
+def _await_save(process: subprocess.Popen[bytes]) -> None:
     """Waits for a command that was asked to stop, and aborts it shortly before Slurm would end the job."""
     begun = time.monotonic()
     try:

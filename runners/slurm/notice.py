@@ -36,5 +36,5 @@ def seconds_left(job: dict[str, str]) -> float:
         if job["TimeLimit"] == "UNLIMITED":
             return math.inf
         return max(0, seconds_of(job["TimeLimit"]) - seconds_of(job["RunTime"]))
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         raise QueryError("scontrol printed no valid time limit") from None

@@ -1,7 +1,6 @@
 """Result directories: their format version and their write lock."""
 
 import contextlib
-import inspect
 import logging
 import os
 import secrets
@@ -16,6 +15,7 @@ from upath import UPath
 
 from ...topology._support.file_locks import has_file_locks
 from ...topology._support.json_text import load_json, load_record
+from ...topology._support.signatures import parameters_of
 from .atomic import DRAFT, write_json
 from .paths import RunPath, StorageError, listing, reaching, real_path
 
@@ -85,7 +85,7 @@ def write_note(folder: RunPath, key: str, value: object) -> None:
 def _read_note(folder: RunPath, key: str) -> int | None:
     try:
         about: dict[str, int] = load_json(folder / "about.json", dict)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None  # missing or damaged; damage is reported where the whole file is read
     return about.get(key)
 
@@ -185,7 +185,7 @@ def _leased(lock: UPath) -> Iterator[None]:
 
     def acquire() -> bool:
         # Older versions of fsspec have no exclusive creation, and for local files it is not atomic.
-        if not isinstance(lock, Path) and "mode" in inspect.signature(storage.pipe_file).parameters:
+        if not isinstance(lock, Path) and "mode" in parameters_of(storage.pipe_file):
             with contextlib.suppress(FileExistsError):
                 if _lease(lock) is None:
                     renew(mode="create")

@@ -135,7 +135,7 @@ def version_of(folder: RunPath) -> str | None:
     """Returns the version that began a run or study. The releases of the formats 1 to 4 were all called 0.1.0."""
     try:
         return str(load_json(folder / "about.json")["versions"]["nashgossip"])
-    except (OSError, ValueError, LookupError, TypeError):  # Damage is reported where the whole file is read.
+    except OSError, ValueError, LookupError, TypeError:  # Damage is reported where the whole file is read.
         return None
 
 
@@ -171,7 +171,7 @@ def _graph_files(file: Path) -> list[Any]:
     """Reads a JSON list of times and graph files. Without it the run still opens, but its experiment cannot play."""
     try:
         return [[entry["time"], str(file.parent / entry["file"])] for entry in load_json(file)]
-    except (OSError, ValueError, LookupError, TypeError):
+    except OSError, ValueError, LookupError, TypeError:
         return [[0.0, str(file)]]
 
 

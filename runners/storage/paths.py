@@ -8,7 +8,6 @@ import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TypeAlias
 from urllib.parse import unquote, urlsplit
 
 from fsspec import get_filesystem_class
@@ -18,7 +17,7 @@ from ...topology._support.phrases import error_text
 from .credentials import LOGIN, without_credentials
 from .file_names import LONGEST_NAME, LONGEST_PATH
 
-RunPath: TypeAlias = Path | UPath
+RunPath = Path | UPath
 """A local path or a path on a remote storage. Both are joined with `/`, and have the same methods to read and write."""
 
 _URL = re.compile(r"(?P<protocol>[A-Za-z][A-Za-z0-9+.-]*)(?:::[A-Za-z][A-Za-z0-9+.-]*)*://")
@@ -97,7 +96,7 @@ def listing(folder: RunPath) -> list[RunPath]:
         folder.fs.invalidate_cache(folder.path)  # another process may have written since the last listing
     try:
         return sorted(folder.iterdir(), key=lambda path: path.name)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return []
 
 

@@ -1,7 +1,7 @@
 """Finds the directory of a run or a study that is given as an object or as a path, and lists what it stores."""
 
 import os
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 from .paths import RunPath, run_path
 
@@ -39,7 +39,7 @@ class HasDirectory(Protocol):
         """The directory, or its URL."""
 
 
-Stored: TypeAlias = HasDirectory | RunPath | str
+type Stored = HasDirectory | RunPath | str
 """A `Run` or a `Study`, or the path or URL of its directory."""
 
 

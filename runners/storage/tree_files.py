@@ -19,7 +19,7 @@ from collections import Counter, defaultdict
 from functools import cache
 from operator import attrgetter
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -37,7 +37,7 @@ _NARROWEST_DEFLATED = 50
 _name_of = cache(attrgetter("name"))
 """Returns the name of a data type, which NumPy takes microseconds to compute."""
 
-_Tensors: TypeAlias = dict[str, list[NDArray[Any]]]
+type _Tensors = dict[str, list[NDArray[Any]]]
 """The arrays that are concatenated in each tensor of a file."""
 
 

@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...topology._support.values.mappings import by_key
 from ..plain_values import finite
@@ -11,14 +11,14 @@ from ..plain_values import finite
 Rows = list[dict[str, Any]]
 """The rows of a table, each with its values by column."""
 
-ReadOnlyRows: TypeAlias = Sequence[Mapping[str, Any]]
+type ReadOnlyRows = Sequence[Mapping[str, Any]]
 """Rows that a function only reads, such as trials, settings or players. Each has its values by column."""
 
 
 _REFERENCE = re.compile(r'\{"kind": "([^"]+)", "options": \{[^{}]*\}\}')
 """The JSON in which a table holds a function, a class or another part that is given by name."""
 
-Selection: TypeAlias = Mapping[str, Any]
+Selection = Mapping[str, Any]
 """A value, or a list of alternative values, for each of some varied keys."""
 
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...topology._support.plugins import Reference
 from ..experiments.derived.notice import tell_caller
@@ -28,7 +28,7 @@ from .results import Study, failure_note, successful_trials
 from .reuse.reconciling import reconcile
 from .reuse.revisions import OtherRulesError
 
-_Metric: TypeAlias = StudyMetric | Reference
+type _Metric = StudyMetric | Reference
 
 
 def study(

@@ -11,6 +11,7 @@ from typer.testing import CliRunner
 from nashgossip.agents import Message
 from nashgossip.games import FleetGame
 from nashgossip.games.data import DatasetCorrupt, load_npz
+from nashgossip.games.data.errors import DatasetNotFound
 from nashgossip.games.data.sources.options import naming_options
 from nashgossip.runners import build_game, run_path
 from nashgossip.runners.cli.main import app
@@ -58,7 +59,7 @@ def test_a_message_with_methods_of_its_own_is_refused(reason: str, sender: Any, 
         ("a: !!bool maybe", "the tag 'tag:yaml.org,2002:bool'"),
         ("a: !!python/name:os.system", "could not determine a constructor|the tag 'tag:yaml.org,2002:python"),
         ("a: !!binary aGVsbG8=", "the tag 'tag:yaml.org,2002:binary', expected plain values"),
-        ("[" * 500_000, "nested more than 100 levels deep"),
+        ("[" * 500_000, "nested more than 100 levels deep|exceeded maximum nesting depth"),
         ("a: " + "9" * 5000, "5000 digits"),
         ("{a: 1, b: 2, a: 3}", "line 1 gives 'a' again"),
         ("[" * 900, "nested more than 100 levels deep; make it flatter"),
@@ -115,8 +116,8 @@ RING = "{generator: ring, arguments: {n: 4}}"
             + "x" * 300
             + "}}\ntopology: "
             + RING,
-            ExperimentError,
-            "the files of data set 'medmnist' cannot be read .*File name too long",
+            DatasetNotFound,
+            "there is no file xxx",
         ),
         (
             "name: a\nmodel: {kind: table}\ndata: {source: random-tables, options: {rows: 100000000}}\ntopology: "

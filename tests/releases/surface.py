@@ -46,7 +46,7 @@ def _arguments(call):
     """As in a signature, without types and values: `game runner= * seed=`; None where Python does not tell."""
     try:
         parameters = inspect.signature(call).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
     words, named = [], False
     for p in parameters:

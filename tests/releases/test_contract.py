@@ -55,7 +55,7 @@ def breaks(name, old):
     title = name.removeprefix("nashgossip.")
     try:
         today = described(found(name))
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         yield title
         return
     yield from (title + call for call in refused(old.get("arguments"), today.get("arguments")))

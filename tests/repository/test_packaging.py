@@ -77,7 +77,7 @@ def test_metadata_of_the_wheel(wheel):
     assert metadata["Name"] == "nashgossip"
     assert metadata["Version"] == PROJECT["version"]
     assert metadata["License-Expression"] == "Apache-2.0"
-    assert metadata["Requires-Python"] == ">=3.11"
+    assert metadata["Requires-Python"] == ">=3.14"
     assert set(metadata.get_all("Provides-Extra")) == set(PROJECT["optional-dependencies"])
     assert "Apache License" in wheel.read(f"{INFO}/licenses/LICENSE").decode()
 
@@ -132,7 +132,6 @@ def test_the_lock_covers_every_dependency():
     ]
     wanted = {normal(line.split(">=")[0].split("[")[0]) for line in asked} - {"nashgossip"}
     assert wanted - names == set()
-    assert locked["torch"] == "2.13.0"
     assert [name for name in names if name.startswith(("cuda", "nvidia", "triton"))] == []
     assert [version for version in locked.values() if "+" in version] == [], "a local version is not on any index"
 

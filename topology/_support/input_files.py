@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from itertools import islice
 from pathlib import Path, PurePath
-from typing import IO, Any, Self, TypeAlias, final
+from typing import IO, Any, Self, final
 
 STORED_INPUTS = "inputs"
 """The folder of a run or a study that holds the objects with which it was played."""
@@ -73,7 +73,7 @@ class Given(str):
         return given
 
     @staticmethod
-    def of_bytes(name: str, content: bytes, value: Any = None) -> "Given":
+    def of_bytes(name: str, content: bytes, value: Any = None) -> Given:
         """Returns the object whose file has this content."""
         return Given(name, value, partial(_write_bytes, content))
 
@@ -90,7 +90,7 @@ class Given(str):
         return self
 
 
-InputFile: TypeAlias = Path | Given
+InputFile = Path | Given
 """What readers take. They use only `name`, `suffix` and `str` of it, apart from reading it."""
 
 

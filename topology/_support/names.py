@@ -8,10 +8,7 @@ from contextlib import contextmanager
 from functools import wraps
 from importlib import import_module
 from importlib.metadata import entry_points
-from typing import Any, ParamSpec, TypeVar
-
-T = TypeVar("T")
-P = ParamSpec("P")
+from typing import Any
 
 _TRUSTED: list[str] = []
 
@@ -58,7 +55,7 @@ def did_you_mean(name: str, known: Iterable[str], cutoff: float = 0.6) -> str:
     return f"did you mean {near[0]!r}?" if near else ""
 
 
-def named(kind: str, name: str, known: Mapping[str, T]) -> T:
+def named[T](kind: str, name: str, known: Mapping[str, T]) -> T:
     """Looks up a built-in name, a name from an installed package, or `my_module:Name` in a trusted module.
 
     A package provides a name through an entry point. The entry point's group is `nashgossip.KIND`, such as
@@ -131,7 +128,7 @@ def trusted() -> tuple[str, ...]:
     return tuple(_TRUSTED)
 
 
-def trusting(function: Callable[P, T]) -> Callable[P, T]:
+def trusting[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Wraps a function that will run in another process, so that the other process trusts the same modules as this one.
 
     The wrapper calls `trust` with the currently trusted modules before it calls the function.

@@ -3,9 +3,9 @@
 import json
 import shlex
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Literal, NamedTuple, Self, TypeAlias, final
+from typing import Any, Literal, NamedTuple, Self, final
 
-Kind: TypeAlias = Literal[
+Kind = Literal[
     # Notes on data
     "discarded",  # Data was lost in reading, although no setting asks for that. The note is also a finding.
     "guess",  # Texts were read as missing values, similar spellings were kept apart, or a century was chosen.
@@ -134,11 +134,11 @@ class Note(str):
         note.about = about
         return note
 
-    def renamed(self, about: str | None) -> "Note":
+    def renamed(self, about: str | None) -> Note:
         """Returns the same note on another name, or with None, without the name of its subject."""
         return Note(*self.parts, kind=self.kind, about=about)
 
-    def without(self, kind: Kind) -> "Note":
+    def without(self, kind: Kind) -> Note:
         """Returns the note without its parts of a kind."""
         return Note(*(part for part in self.parts if not has_kind(part, kind)), kind=self.kind, about=self.about)
 

@@ -8,12 +8,13 @@ import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import fields, is_dataclass
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from .names import named, require_name, trust
 from .phrases import error_text
+from .signatures import parameters_of
 
-Reference: TypeAlias = str | Mapping[str, Any]
+Reference = str | Mapping[str, Any]
 """A reference to a plug-in: its name, or a mapping with the keys `kind` and `options`."""
 
 
@@ -48,7 +49,7 @@ def load_plugin(
         found = named(role, kind, known or {})
     name = f"{role} {plugin_name(found) if found is given else kind}"
     if options and callable(found):
-        parameters = inspect.signature(found).parameters
+        parameters = parameters_of(found)
         for option in () if has_kwargs(parameters) else options:
             require_name(f"option of {key}" if key else f"option of {name},", option, parameters)
     if isinstance(found, type):

@@ -4,13 +4,11 @@ import math
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, TypeAlias, TypeVar, final
+from typing import Any, NamedTuple, final
 
 from .tables import MISSING_MARKS, Cells
 
-T = TypeVar("T")
-
-Columns: TypeAlias = Mapping[str, Any]
+type Columns = Mapping[str, Any]
 """A mapping from roles, such as `from` or `time`, to columns.
 
 A column is given by its name, or by its number counted from 1. A list joins several columns, and None states that no
@@ -64,7 +62,7 @@ class Roles:
     timed: bool = False
 
     @staticmethod
-    def of(columns: "Columns | Roles | None") -> "Roles":
+    def of(columns: Columns | Roles | None) -> Roles:
         """Converts the argument `columns` of a public function."""
         return columns if isinstance(columns, Roles) else Roles(columns or {})
 
@@ -95,13 +93,13 @@ class Column(NamedTuple):
         """Returns the error for one cell."""
         return ValueError(f"{self.place(row)} has {self.cells[row]!r:.60}, expected {expected}")
 
-    def parsed(self, convert: Callable[[str], T], expected: str) -> list[T]:
+    def parsed[T](self, convert: Callable[[str], T], expected: str) -> list[T]:
         """Converts each distinct cell once, and names the first one for which `convert` fails."""
         values = {}
         for cell in dict.fromkeys(self.cells):
             try:
                 values[cell] = convert(cell)
-            except (ValueError, KeyError):
+            except ValueError, KeyError:
                 raise self.error(self.cells.index(cell), expected) from None
         return [values[cell] for cell in self.cells]
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from itertools import chain, islice
 from statistics import multimode
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,7 +15,7 @@ from .input_files import InputError
 from .json_text import parse_json
 from .values.mappings import without
 
-Row: TypeAlias = tuple[int, list[Any]]
+Row = tuple[int, list[Any]]
 """The number of a row's first line, and its cells. An empty cell is an empty string."""
 
 SAMPLE_ROWS = 200
@@ -106,7 +106,15 @@ def sheet_rows(name: str, data: bytes, sheet: str | None) -> tuple[Iterator[Row]
     """Returns the rows of a sheet, by default the largest, its name, and the names of all sheets that have cells."""
     import pandas as pd
 
-    book = pd.read_excel(io.BytesIO(data), None, header=None, dtype=object, na_filter=False, engine="calamine")
+    book = pd.read_excel(
+        io.BytesIO(data),
+        None,
+        header=None,
+        dtype=object,
+        na_filter=False,
+        engine="calamine",
+        engine_kwargs={"load_merged_cells": False},
+    )
     grids = {title: frame.to_numpy(object, na_value="") for title, frame in book.items()}
     sizes = {title: size for title, grid in grids.items() if (size := np.count_nonzero(grid != ""))}
     if sheet is not None and sheet not in sizes:

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from itertools import chain, islice, pairwise
 from statistics import mode, multimode
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,7 +27,7 @@ MISSING_MARKS = {
 }
 """The texts that mark a missing number, in lower case."""
 
-Header: TypeAlias = bool | Callable[[list[str]], bool] | None
+type Header = bool | Callable[[list[str]], bool] | None
 
 _NUMBER = re.compile(r"[-+−(]?[.,]?\d[\d.,'\s]*(?:[eE][-+]?\d+)?\)?")
 _DATE = re.compile(r"\d+[-/:]\d+(?:[-/.: T+]\d+)*Z?|\d+\.\d\d?\.\d+(?:[ :]\d+)*")
@@ -141,7 +141,7 @@ def parsing(name: str) -> Iterator[None]:
     """Converts the errors of a library that parses a file to `InputError`. There are dozens for damaged files."""
     try:
         yield
-    except (InputError, MemoryError):
+    except InputError, MemoryError:
         raise
     except Exception as error:
         raise InputError(f"{name} is not a valid table ({error_text(error):.200})") from None

@@ -2,9 +2,9 @@
 
 import re
 from decimal import Decimal
-from typing import Any, Literal, TypeAlias, final
+from typing import Any, Literal, final
 
-Dimension: TypeAlias = Literal["time", "bandwidth", "size", "rate"]
+Dimension = Literal["time", "bandwidth", "size", "rate"]
 
 
 @final

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from numbers import Real
-from typing import Any, TypeAlias
+from typing import Any
 
 import networkx as nx
 
@@ -16,7 +16,7 @@ from .._support.roles import Column, Roles
 from .._support.values.scalars import plain_number
 from ..graph import AnyGraph, GraphFileError, name_some
 
-Edge: TypeAlias = tuple[Any, Any, dict[str, Any]]
+type Edge = tuple[Any, Any, dict[str, Any]]
 """The sender, the receiver and the attributes of an edge."""
 
 BY_IDS = "players"

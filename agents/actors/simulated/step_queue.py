@@ -16,7 +16,7 @@ class _Slot:
     """The place of one message, which may arrive before or after the steps that deliver it."""
 
     message: Message | None = None
-    waiting: "_Entry | None" = None
+    waiting: _Entry | None = None
     discarded: bool = False
 
 

@@ -2,13 +2,13 @@
 
 from collections.abc import Hashable
 from dataclasses import dataclass, field
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from ...forecast import Forecast, Outline
 from ...metrics.view_table import ViewTable
 from ...placement import Connection
 
-Key: TypeAlias = tuple[int, int, int]
+Key = tuple[int, int, int]
 """Identifies a message by the `serial` of its step, its index in the step's outline, and its receiver's position."""
 
 
@@ -66,7 +66,7 @@ class ViewStep(NamedTuple):
     has_read: bool
 
 
-Step: TypeAlias = MoveStep | AnswerStep | ReceiveStep | ConnectStep | ForecastStep | ViewStep
+Step = MoveStep | AnswerStep | ReceiveStep | ConnectStep | ForecastStep | ViewStep
 
 
 def needs_outline(step: MoveStep | AnswerStep) -> bool:

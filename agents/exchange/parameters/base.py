@@ -3,7 +3,6 @@
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeAlias
 
 import numpy as np
 
@@ -22,7 +21,7 @@ from ..plan import ExchangePlan
 from .local_model import LocalModel
 from .method import Method
 
-_Audience: TypeAlias = tuple[Sequence[Hashable], Generate]
+type _Audience = tuple[Sequence[Hashable], Generate]
 """A group of receivers, with the content of their message."""
 
 

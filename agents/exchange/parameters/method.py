@@ -48,7 +48,7 @@ class Method:
         self.reciprocal = is_reciprocal(plan.settings.loaded)
         self.format = self._chosen_format(player, plan)
 
-    def detached(self) -> "Method":
+    def detached(self) -> Method:
         """Returns a copy whose calls leave this method unchanged."""
         other = copy.copy(self)
         other.plugin = Plugin("exchange method", self.plugin.function)

@@ -2,7 +2,6 @@
 
 from collections.abc import Hashable, Mapping, Sequence
 from operator import itemgetter
-from typing import TypeAlias
 
 from ....games import Batch
 from ....games.player_spec import Stream
@@ -14,7 +13,7 @@ from ..edge_weights import move_weights
 from ..interface import Exchanger, Participant, ReceivedRows
 from .move_log import log_move
 
-_Weighted: TypeAlias = Mapping[Hashable, tuple[float, Sequence[Received]]]
+type _Weighted = Mapping[Hashable, tuple[float, Sequence[Received]]]
 """The weight and the stored messages of each sender."""
 
 _new_tuple = tuple.__new__

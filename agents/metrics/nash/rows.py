@@ -4,7 +4,7 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -39,7 +39,7 @@ _FEWEST_OF_SLICE = 4
 FARTHEST = 5.0
 """The bound on standardised values."""
 
-Matrix: TypeAlias = NDArray[np.float32]
+type Matrix = NDArray[np.float32]
 
 
 class Block(NamedTuple):
@@ -96,7 +96,7 @@ def compared_rows(sources: Sequence[Source], generated: Batch, rng: np.random.Ge
     if not variables:
         return None
     ends = np.cumsum([columns.shape[1] for columns in encoded])
-    blocks = list(map(Block, variables, np.split(np.arange(ends[-1]), ends[:-1])))
+    blocks = list(map(Block, variables, np.split(np.arange(ends[-1]), ends[:-1]), strict=True))
     mixture, drawn = np.split(np.hstack(encoded), [len(weights)])
     is_private = np.repeat([source.own for source in sample], sizes)
 

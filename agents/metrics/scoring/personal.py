@@ -42,7 +42,7 @@ class PersonalResult:
     state: State | None = None
     model: GenerativeModel | None = None
 
-    def with_generator(self, scores: Scores | None, baseline: BaselineResult | None) -> "PersonalResult":
+    def with_generator(self, scores: Scores | None, baseline: BaselineResult | None) -> PersonalResult:
         """Returns the result, completed by whatever was measured of the generator; see `generator_scores`."""
         if baseline is None or not generator_stands_in(self.baseline.gains, baseline.gains):
             scores = joined_scores(self.scores, scores)

@@ -39,7 +39,7 @@ def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
     with model_failures(player, "learn or log_density of a clone"):
         try:
             return gain_of_clone(player.model, clone, sources, player.spec.holdout_parts, steps, rng)
-        except (BoundaryError, TooFewRowsError):
+        except BoundaryError, TooFewRowsError:
             return None
 
 

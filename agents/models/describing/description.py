@@ -6,7 +6,7 @@ methods. The runners read descriptions, and never ask which generator they have.
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Protocol, TypeAlias, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 import numpy as np
 
@@ -15,7 +15,7 @@ from ....games.model_traits import ModelTags, tags_of
 from ..exponential_family import ExponentialFamilyModel
 from ..protocol import Array, HasClasses
 
-Options: TypeAlias = dict[str, Any]
+type Options = dict[str, Any]
 
 COSTLY_ROWS = 250
 """The `most_rows` of a network that generates each row token by token."""

@@ -68,7 +68,7 @@ class Committee:
     @staticmethod
     def fit(
         x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.random.Generator, groups: Groups | None = None
-    ) -> "Committee":
+    ) -> Committee:
         """Fits the members to rows whose weights sum to 1. `classes` is 0 for a numeric target."""
         from sklearn import config_context  # imported late, so that players start without scikit-learn
 
@@ -107,7 +107,7 @@ class Committee:
         return result
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "Committee":
+    def load(state: Mapping[str, Any]) -> Committee:
         """Restores a committee from `dataclasses.asdict` of it."""
         kinds = {"scaling": Scaling, "forest": Forest, "network": Network, "boosting": Forest, "trend": Network}
         parts = {name: kind(**state[name]) for name, kind in kinds.items() if state[name] is not None}

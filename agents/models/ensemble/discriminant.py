@@ -58,7 +58,7 @@ class Rows(NamedTuple):
         """The number of rows, counting those of a group as one."""
         return independent_rows(len(self.y), self.groups)
 
-    def select(self, rows: NDArray[Any]) -> "Rows":
+    def select(self, rows: NDArray[Any]) -> Rows:
         """Returns the rows of a mask or of indices. Their weights sum to 1."""
         groups = None if self.groups is None else self.groups[rows]
         return Rows(self.x[rows], self.y[rows], self.weights[rows] / self.weights[rows].sum(), groups)
@@ -93,7 +93,7 @@ class Received(NamedTuple):
     shapes: Shapes | None
 
     @staticmethod
-    def of(received: Rows, own: Rows, shape: tuple[int, ...]) -> "Received":
+    def of(received: Rows, own: Rows, shape: tuple[int, ...]) -> Received:
         """Summarises the received rows. Rows of the `shape` of images are compared in their lowest frequencies."""
         origin = own.x.mean(axis=0, dtype=np.float64)
         classes = _classes(received.x - origin, received)
@@ -237,7 +237,7 @@ class _Covariance(NamedTuple):
     mean: float
 
     @staticmethod
-    def of(root: Array, axes: Array) -> "_Covariance":
+    def of(root: Array, axes: Array) -> _Covariance:
         variances = np.einsum("nk,nk->k", root, root)
         projected = root if len(axes) == root.shape[1] else root @ axes.T
         inside = projected.T @ projected

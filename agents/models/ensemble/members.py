@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ..narrow_types import narrowed
 from ..protocol import Array
 
-Matrix: TypeAlias = NDArray[np.float32]
+type Matrix = NDArray[np.float32]
 
 _STEPS = 4
 """The number of levels that all rows descend together."""
@@ -38,7 +38,7 @@ class Forest:
     offset: Array
 
     @staticmethod
-    def of(estimators: Sequence[Any], factor: float, offset: float = 0.0) -> "Forest":
+    def of(estimators: Sequence[Any], factor: float, offset: float = 0.0) -> Forest:
         """Converts fitted trees, and multiplies their values by `factor`."""
         trees = [estimator.tree_ for estimator in estimators]
         roots = np.cumsum([0, *(tree.node_count for tree in trees[:-1])])

@@ -135,7 +135,7 @@ class Ensemble(ABC):
         if labelled := self.inputs.labelled(sources):
             self._prepare_own(_rows(self.inputs.examples(labelled), labelled), _own_mask(labelled), rng)
 
-    def _reuse_own(self, played: "Ensemble") -> None:
+    def _reuse_own(self, played: Ensemble) -> None:
         """Spares a model that was trained alone the fits that `played` has made of the same private rows."""
         if self._fit_own is not None:
             self._fit_own = partial(self._fit_own, played=played._own_stack())

@@ -75,8 +75,8 @@ class OwnStack:
         classes: int,
         reduced: bool,
         rng: np.random.Generator,
-        played: "OwnStack | None" = None,
-    ) -> "OwnStack":
+        played: OwnStack | None = None,
+    ) -> OwnStack:
         """Fits the models and their weights. `classes` is 0 for a numeric target.
 
         Training alone takes its quick models from `played`, a stack of the same private rows, unless received rows have
@@ -110,7 +110,7 @@ class OwnStack:
         theirs = QuickPair.fit(received, classes, Scaling.fit(received.x), effort * _VALIDATION_TREES, rng)
         return alone._with_exchange(theirs, own, validated @ weights, targets)
 
-    def _with_exchange(self, theirs: QuickPair, own: Rows, alone: Array, targets: Array) -> "OwnStack":
+    def _with_exchange(self, theirs: QuickPair, own: Rows, alone: Array, targets: Array) -> OwnStack:
         """Adds the exchange. `alone` holds the predictions of training alone for the private rows."""
         predicted = theirs(own.x).mean(axis=-1)
         if len(self.counts):
@@ -152,7 +152,7 @@ class OwnStack:
         return row_shares(joint)
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "OwnStack":
+    def load(state: Mapping[str, Any]) -> OwnStack:
         """Restores a stack from `dataclasses.asdict` of it."""
         pairs = {name: QuickPair.load(state[name]) for name in ("local", "received")}
         committee = None if state["committee"] is None else Committee.load(state["committee"])

@@ -6,14 +6,14 @@ Source: Kingma & Ba, *Adam: A Method for Stochastic Optimization*, 2015.
 """
 
 from collections.abc import Iterable
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .members import Matrix, Network
 
-Stage: TypeAlias = tuple[float, NDArray[np.int64]]
+type Stage = tuple[float, NDArray[np.int64]]
 """A learning rate, and the positions of the rows of each step, `[steps, batch]`."""
 
 _WIDTH = 96

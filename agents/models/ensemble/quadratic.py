@@ -23,7 +23,7 @@ class Shapes(NamedTuple):
     factors: Array
 
     @staticmethod
-    def of(roots: list[Array]) -> "Shapes":
+    def of(roots: list[Array]) -> Shapes:
         """Fits probabilistic PCA to each class, given a matrix R, `[n, k]`, for which RᵀR is its covariance."""
         values, vectors = np.linalg.eigh(np.array([root.T @ root for root in roots]))
         rest = values.shape[1] - min(_FACTORS, values.shape[1] // 2)

@@ -10,7 +10,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..protocol import Array
-from ..scikit_learn.logistic_regression import logistic_regression
 from ..seeding import draw_seed
 from .committee import probabilities
 from .discriminant import Rows
@@ -48,7 +47,7 @@ class QuickPair:
     limits: Array | None = None
 
     @staticmethod
-    def fit(rows: Rows, classes: int, scaling: Scaling, trees: int, rng: np.random.Generator) -> "QuickPair":
+    def fit(rows: Rows, classes: int, scaling: Scaling, trees: int, rng: np.random.Generator) -> QuickPair:
         """Fits both to rows of equal weight. `classes` is 0 for a numeric target."""
         from sklearn import config_context  # imported late, so that players start without scikit-learn
 
@@ -75,7 +74,7 @@ class QuickPair:
         return result
 
     @staticmethod
-    def load(state: Mapping[str, Any] | None) -> "QuickPair | None":
+    def load(state: Mapping[str, Any] | None) -> QuickPair | None:
         """Restores a pair from `dataclasses.asdict` of it."""
         if state is None:
             return None
@@ -96,11 +95,12 @@ def _linear(scaled: Matrix, plain: Array, y: NDArray[Any], classes: int) -> Netw
 
 def _logistic(x: Array, y: NDArray[Any]) -> tuple[Array, Array]:
     from sklearn.exceptions import ConvergenceWarning
+    from sklearn.linear_model import LogisticRegression
 
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ConvergenceWarning)  # The limit on the steps is intended.
         warnings.filterwarnings("ignore", "The number of unique classes")  # Small players have few rows per class.
-        model = logistic_regression(0.3, max_iter=30, tol=5e-3).fit(x.astype(np.float32), y)
+        model = LogisticRegression(alpha=1 / 0.3, max_iter=30, tol=5e-3).fit(x.astype(np.float32), y)
     return model.coef_.T, model.intercept_
 
 

@@ -39,7 +39,7 @@ class Scaling:
     deviation: Array
 
     @staticmethod
-    def fit(x: Matrix) -> "Scaling":
+    def fit(x: Matrix) -> Scaling:
         """Fits the scaling to rows, `[n, d]`. The two values of an indicator end up 1 apart, however rare it is."""
         columns = np.flatnonzero(np.ptp(x, axis=0) > 0)
         values = x[:, columns].astype(np.float64)
@@ -58,7 +58,7 @@ class Scaling:
         margin = _WIDE * spread
         return Scaling(columns, low - margin, high + margin, centre, width, compressed.mean(axis=0), deviation)
 
-    def matches(self, other: "Scaling") -> bool:
+    def matches(self, other: Scaling) -> bool:
         """Returns whether two encodings of the same rows, to which these were fitted, differ only in their units."""
         if not np.array_equal(self.columns, other.columns):
             return False

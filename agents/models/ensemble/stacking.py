@@ -63,7 +63,7 @@ class Expert:
     axes: Matrix | None
 
     @staticmethod
-    def fit(rows: Rows, classes: int, axes: Matrix | None, rng: np.random.Generator) -> "Expert":
+    def fit(rows: Rows, classes: int, axes: Matrix | None, rng: np.random.Generator) -> Expert:
         """Fits a committee. `classes` is 0 for a numeric target."""
         x = rows.x if axes is None else rows.x @ axes
         return Expert(Committee.fit(x, rows.y, rows.weights, classes, rng, rows.groups), axes)
@@ -78,7 +78,7 @@ class Expert:
         return np.asarray(np.log(self(x) / np.where(shares > 0, shares, 1.0) + _FLOOR))
 
     @staticmethod
-    def load(state: Mapping[str, Any] | None) -> "Expert | None":
+    def load(state: Mapping[str, Any] | None) -> Expert | None:
         """Restores an expert from `dataclasses.asdict` of it."""
         return None if state is None else Expert(Committee.load(state["committee"]), state["axes"])
 
@@ -107,7 +107,7 @@ class ClassStack:
     @staticmethod
     def fit(
         own: Rows, received: Rows, prior: Array, shape: tuple[int, ...] | None, reduced: bool, rng: np.random.Generator
-    ) -> "ClassStack":
+    ) -> ClassStack:
         """Fits the experts and their weights. `shape` is that of a row of arrays, and None for a table."""
         classes = len(prior)
         of_own = _reduced_expert(own, classes, len(own.y) if reduced else None, rng)
@@ -180,7 +180,7 @@ class ClassStack:
         return _updated(p, weights[0] * evidence[:, 0], self.own_trust)
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "ClassStack":
+    def load(state: Mapping[str, Any]) -> ClassStack:
         """Restores a stack from `dataclasses.asdict` of it."""
         discriminant = state["discriminant"]
         if discriminant is not None:
@@ -200,7 +200,7 @@ class ValueStack:
     offset: float
 
     @staticmethod
-    def fit(own: Rows, received: Rows, reduced: bool, rng: np.random.Generator) -> "ValueStack":
+    def fit(own: Rows, received: Rows, reduced: bool, rng: np.random.Generator) -> ValueStack:
         """Fits the experts and their weights."""
         from scipy.optimize import nnls
 
@@ -225,7 +225,7 @@ class ValueStack:
         return np.asarray(self.offset + self.weights[0] * self.own(x) + self.weights[1] * self.received(x))
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "ValueStack":
+    def load(state: Mapping[str, Any]) -> ValueStack:
         """Restores a stack from `dataclasses.asdict` of it."""
         return ValueStack(**{**state, **{name: Expert.load(state[name]) for name in ("own", "received")}})
 

@@ -33,7 +33,7 @@ class ClassRows:
         sources: Sequence[Source],
         chosen: Sequence[Indices],
         prints: Mapping[str, Sequence[Fingerprints]],
-    ) -> "ClassRows":
+    ) -> ClassRows:
         """Joins the `chosen` rows of each source. Rows with equal fingerprints count once, not as a cluster of many."""
         x = columns.stacked([source.batch for source in sources], chosen)
         counts = [len(rows) for rows in chosen]

@@ -2,7 +2,7 @@
 
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,8 +12,8 @@ from ..encoding import standardising
 from ..protocol import Array, State
 from .tails import Tails
 
-Matrix: TypeAlias = NDArray[np.float32]
-Indices: TypeAlias = NDArray[np.int64]
+type Matrix = NDArray[np.float32]
+type Indices = NDArray[np.int64]
 
 CODES = 256
 """The number of values that an entry of a quantile table can take, since it is stored in one byte."""
@@ -48,7 +48,7 @@ class Scale:
     tails: Tails | None = None
 
     @staticmethod
-    def of(variable: Variable, batches: Sequence[Batch], *, by_value: bool = False) -> "Scale":
+    def of(variable: Variable, batches: Sequence[Batch], *, by_value: bool = False) -> Scale:
         """Estimates the scale from the batches that have the variable. Without any, the variable is constant.
 
         With `by_value`, each value of a continuous variable has its own scale, as measurements in different units need.
@@ -68,7 +68,7 @@ class Scale:
         return Scale(float(sample.mean()), 1.0 if constant else spread, levels if discrete else np.empty(0))
 
     @staticmethod
-    def by_column(variable: Variable, batches: Sequence[Batch]) -> "Scale":
+    def by_column(variable: Variable, batches: Sequence[Batch]) -> Scale:
         """Estimates a scale for each value, so that a fit does not depend on the unit of any of them.
 
         The spread is the standard deviation, but at least an eighth of the range. A pixel that is nearly always black,
@@ -98,7 +98,7 @@ class Scale:
         return Scale(centre, spread, np.empty(0), grid, whole, non_negative, tails)
 
     @staticmethod
-    def load(state: State) -> "Scale":
+    def load(state: State) -> Scale:
         """Returns the scale that a result of `dataclasses.asdict` describes."""
         fields = dict(state)
         if fields.get("tails") is not None:

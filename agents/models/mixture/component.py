@@ -70,7 +70,7 @@ class Component:
     @staticmethod
     def fit(
         label: int, x: Matrix, weights: Array, columns: Columns, rank: int, private: bool, rng: np.random.Generator
-    ) -> "Component":
+    ) -> Component:
         """Fits a component to at least two standardised rows `[n, d]`.
 
         With m effective rows the rank is at most (m − 1) / 2, so that the factors do not span the rows. If some rows
@@ -102,7 +102,7 @@ class Component:
     @staticmethod
     def of_gaussian(
         label: int, weight: float, rows: float, mean: Array, factors: Array, residual: Array, columns: Columns
-    ) -> "Component":
+    ) -> Component:
         """Returns the component N(mean, WᵀW + diag(residual)), where W is `factors`, `[rank, d]`, strongest first.
 
         The values of a discrete variable are censored at its extreme levels, and keep their mean and variance.
@@ -125,7 +125,7 @@ class Component:
     @staticmethod
     def of_censored(
         label: int, rows: float, mean: Array, factors: Array, residual: Array, bounds: Array, columns: Columns
-    ) -> "Component":
+    ) -> Component:
         """Returns a component of continuous values with about these moments, within standardised bounds `[2, d]`."""
         whole = np.zeros(columns.size, bool)
         for _, scale, at in columns:
@@ -138,7 +138,7 @@ class Component:
         gains, coupling = _copula(component.loadings, component.lengths**2 + component.residual, quantiles)
         return replace(component, gains=gains, coupling=coupling * component.directions[gains > 0].any(axis=0))
 
-    def within(self, lowest: Array, highest: Array, columns: Columns) -> "Component":
+    def within(self, lowest: Array, highest: Array, columns: Columns) -> Component:
         """Returns the component with the values of continuous variables clipped to standardised bounds `[d]`."""
         quantiles = (self.low[:, None] + self.step[:, None] * self.codes).clip(lowest[:, None], highest[:, None])
         codes, low, step = _quantised(quantiles)
@@ -146,7 +146,7 @@ class Component:
         codes[discrete] = self.codes[discrete]
         return replace(self, codes=codes, low=low, step=step)
 
-    def censored(self, lowest: Array, highest: Array, whole: NDArray[np.bool_], columns: Columns) -> "Component":
+    def censored(self, lowest: Array, highest: Array, whole: NDArray[np.bool_], columns: Columns) -> Component:
         """Returns a component of continuous values with about this one's moments, within standardised bounds `[d]`.
 
         The columns in the mask `whole` take only integers, and keep their mean all the same.
@@ -227,7 +227,7 @@ class Component:
         z += table.take(left, mode="wrap")
         return z
 
-    def gaussian(self, columns: Columns, seen: NDArray[np.bool_]) -> "FactorGaussian":
+    def gaussian(self, columns: Columns, seen: NDArray[np.bool_]) -> FactorGaussian:
         """Returns the Gaussian of the columns in the mask `seen`, regularised for scoring new rows."""
         noise = self.residual + np.float32(1 / (self.rows + 1))
         for _, _, at in columns:

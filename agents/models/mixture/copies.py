@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ....games import Variable
 from ....games.variables.variable import Units
 
-Fingerprints: TypeAlias = NDArray[np.uint64]
+type Fingerprints = NDArray[np.uint64]
 
 ONE_HOT = Units(unit="category")
 """The units of the bits that stand for a category. However many they are, they identify no row."""

@@ -135,7 +135,7 @@ class _LinearRule(NamedTuple):
     offsets: Array
 
     @staticmethod
-    def of(means: Matrix, weights: Array) -> "_LinearRule":
+    def of(means: Matrix, weights: Array) -> _LinearRule:
         return _LinearRule(weights, -np.einsum("cd,dc->c", means, weights) / 2)
 
     def scores(self, x: Matrix) -> Array:
@@ -149,7 +149,7 @@ class _QuadraticRule(NamedTuple):
     roots: Array
 
     @staticmethod
-    def of(samples: Matrix, labels: Indices) -> "_QuadraticRule":
+    def of(samples: Matrix, labels: Indices) -> _QuadraticRule:
         groups = [samples[labels == c].astype(np.float64) for c in range(labels.max() + 1)]
         covariances = np.stack([np.cov(group.T) for group in groups])
         common = covariances.mean(axis=0)

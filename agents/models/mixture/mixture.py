@@ -70,7 +70,7 @@ class Mixture:
         rank: int,
         max_clusters: int = MAX_CLUSTERS,
         share_residual: bool = False,
-    ) -> "Mixture":
+    ) -> Mixture:
         """Fits a mixture to sources that have the given labels. A variable that they all lack is constant.
 
         With `share_residual`, it also fits `shared`, in which all classes have the same weight.
@@ -108,7 +108,7 @@ class Mixture:
     @staticmethod
     def fit_pooled(
         columns: Columns, sources: Sequence[Source], labels: Sequence[Indices], rng: np.random.Generator
-    ) -> "Mixture":
+    ) -> Mixture:
         """Fits one component to each class, from sources that may lack variables and labels; see `pooled_components`.
 
         Raises:
@@ -212,7 +212,7 @@ class Mixture:
         }
 
     @staticmethod
-    def load(variables: tuple[Variable, ...], state: State) -> "Mixture":
+    def load(variables: tuple[Variable, ...], state: State) -> Mixture:
         """Returns the mixture over these variables that a result of `state()` describes."""
         saved = copy.deepcopy(state)
         columns = Columns(variables, tuple(Scale.load(scale) for scale in saved["scales"]))

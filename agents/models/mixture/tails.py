@@ -20,7 +20,7 @@ class Tails:
     width: Array
 
     @staticmethod
-    def of(sample: Array, ranges: Array) -> "Tails | None":
+    def of(sample: Array, ranges: Array) -> Tails | None:
         """Returns the map for rows `[n, size]` of columns with the given ranges, or None if no column needs one."""
         lower, median, upper = np.quantile(sample, [0.25, 0.5, 0.75], axis=0)
         width = upper - lower

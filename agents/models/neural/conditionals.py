@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias
+from typing import Protocol
 
 import torch
 from torch import Tensor, nn
@@ -24,7 +24,7 @@ from .tensors import (
     pixel_log_sigma,
 )
 
-Seen: TypeAlias = Mapping[str, Tensor]
+Seen = Mapping[str, Tensor]
 """A mask that marks which input variables a network can see. It has a boolean `[n]` for each variable name."""
 
 
@@ -106,7 +106,7 @@ class PaperConditionals(ConditionalArchitecture):
 
 # --- the network of one variable --------------------------------------------------------------------------------------
 
-_Sizes: TypeAlias = FastConditionals | PaperConditionals
+type _Sizes = FastConditionals | PaperConditionals
 
 _WIDEST = 6.0
 """The bound on the absolute value of a predicted log standard deviation.
@@ -132,7 +132,7 @@ class FlatConditional(nn.Module):
         sizes: _Sizes,
         depth: int,
         *,
-        body: "Callable[[Inputs, int], nn.Module] | None" = None,
+        body: Callable[[Inputs, int], nn.Module] | None = None,
     ) -> None:
         super().__init__()
         self._target, self._categories, self.inputs = target, target.categories or 1, Inputs(others)

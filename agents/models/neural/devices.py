@@ -45,7 +45,7 @@ def device_or_cpu(*arguments: Any) -> torch.device:
     device = torch.device(*arguments)
     try:
         torch.empty(0, device=device)
-    except (RuntimeError, AssertionError, ImportError):
+    except RuntimeError, AssertionError, ImportError:
         return torch.device("cpu")
     return device
 

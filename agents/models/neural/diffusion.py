@@ -12,6 +12,7 @@ from torch import Tensor, nn
 from ....games import Space, SpaceError
 from ....games.model_traits import ModelTags
 from ....topology._support.phrases import on_one_line
+from ....topology._support.signatures import parameters_of
 from ..describing.description import Description
 from ..encoding import Encoding, by_range
 from .pretrained import PretrainedError, loading
@@ -226,7 +227,7 @@ def denoised(
     """Turns noise into images between −1 and 1. `predict` takes images and a time, and `template` is a scheduler."""
     scheduler = type(template).from_config(template.config)  # a copy, as schedulers are stateful
     scheduler.set_timesteps(steps, device=noise.device)
-    options = {"generator": stream} if "generator" in inspect.signature(scheduler.step).parameters else {}
+    options = {"generator": stream} if "generator" in parameters_of(scheduler.step) else {}
     x: Tensor = noise * scheduler.init_noise_sigma
     for time in scheduler.timesteps:
         x = scheduler.step(predict(scheduler.scale_model_input(x, time), time), time, x, **options).prev_sample

@@ -1,6 +1,5 @@
 """Features of sentences and images from pretrained Hugging Face networks."""
 
-import inspect
 from collections.abc import Sequence
 from typing import Any, final
 
@@ -9,6 +8,7 @@ import torch
 from numpy.typing import NDArray
 
 from ....games.data.preprocessing.encoders.pixels import rgb_bytes
+from ....topology._support.signatures import parameters_of
 from .pooling import SentencePooling, image_features
 from .pretrained import PretrainedError, load_backbone, loading, without_progress
 
@@ -82,7 +82,7 @@ class ImageNetwork:
         self._pooling = pooling
         self._size = size
         self._options: dict[str, Any] = {}
-        if size is not None and "interpolate_pos_encoding" in inspect.signature(self._network.forward).parameters:
+        if size is not None and "interpolate_pos_encoding" in parameters_of(self._network.forward):
             self._options["interpolate_pos_encoding"] = True  # ViT and CLIP otherwise accept only their training size.
 
     def __call__(self, images: Sequence[NDArray[Any]]) -> NDArray[np.float32]:

@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
-from typing import Any, Literal, Self, TypeAlias, cast
+from typing import Any, Literal, Self, cast
 
 import numpy as np
 import torch
@@ -51,7 +51,7 @@ from .tensors import (
 )
 from .training import TorchModel
 
-LogFactor: TypeAlias = Callable[[], Tensor]
+type LogFactor = Callable[[], Tensor]
 """A function that returns the logarithm, `[n]`, of one factor in a density.
 
 The value is wrapped in a function so that it is computed only for the few callers that need it.

@@ -58,14 +58,14 @@ class Judge:
     [0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1]
     """
 
-    def __init__(self, network: "_Network", accuracy: float) -> None:
+    def __init__(self, network: _Network, accuracy: float) -> None:
         self._network = network.eval()
         self.accuracy = accuracy
 
     @classmethod
     def train(
         cls, images: ArrayLike, labels: ArrayLike, *, classes: int, seed: int, epochs: int | None = None
-    ) -> "Judge":
+    ) -> Judge:
         """Trains a classifier on 90 % of the images, with Adam and a learning rate that decays linearly to 0.
 
         Arguments:
@@ -114,7 +114,7 @@ class Judge:
     @classmethod
     def cached(
         cls, images: ArrayLike, labels: ArrayLike, *, classes: int, seed: int, epochs: int | None = None
-    ) -> "Judge":
+    ) -> Judge:
         """Works like `Judge.train`, but caches the result on disk for the same images, labels and options.
 
         Classifiers are cached as pickles, which can run code when they are read. They are therefore read only from the

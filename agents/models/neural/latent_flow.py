@@ -141,7 +141,7 @@ class LatentFlowModel(TorchModel["_Networks"]):
         return np.asarray(shares / shares.sum())
 
     @property
-    def _learned(self) -> "_Networks":
+    def _learned(self) -> _Networks:
         if not self.network.has_learned:
             raise not_learned("flow")
         return self.network

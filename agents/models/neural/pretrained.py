@@ -42,7 +42,7 @@ def loading(what: str, name: Any, extra: str) -> Iterator[None]:
         yield
     except ModuleNotFoundError as error:
         raise PretrainedError(missing_extra("this", extra, error.name)) from None
-    except (PretrainedError, MemoryLimitError):
+    except PretrainedError, MemoryLimitError:
         raise
     except Exception as error:
         cause = on_one_line(error)

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
@@ -23,10 +23,10 @@ _LEAST = 8
 _STACKED = 64
 """The maximum number of networks in one stack. A larger stack would not fit into the caches of a CPU."""
 
-_Model: TypeAlias = Any
+type _Model = Any
 """A `TorchModel`, whose module imports this one."""
 
-_Requests: TypeAlias = Sequence[tuple[Any, np.random.Generator]]
+type _Requests = Sequence[tuple[Any, np.random.Generator]]
 """The arguments of `learn` or `generate` for each model."""
 
 

@@ -1,6 +1,5 @@
 """Functions that several subclasses of `TorchModel` need."""
 
-import inspect
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -8,6 +7,7 @@ from ....games import Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
 from ....topology import named, require_name
 from ....topology._support.plugins import Reference, split_reference
+from ....topology._support.signatures import parameters_of
 from ..protocol import require_whole
 from .steps import (
     SourceRows,
@@ -38,7 +38,7 @@ def named_architecture(architectures: Mapping[str, Any], given: Reference, netwo
     make = named("architecture", name, architectures)
     arguments.update(networks or {})
     for option in arguments:
-        require_name(f"option of architecture {name!r},", option, inspect.signature(make).parameters)
+        require_name(f"option of architecture {name!r},", option, parameters_of(make))
     return make(**arguments)
 
 

@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import Any, TypeAlias, TypeVar, cast, final
+from typing import Any, cast, final
 
 import numpy as np
 import torch
@@ -19,7 +19,7 @@ from ..encoding import Encoding
 
 # --- rows -------------------------------------------------------------------------------------------------------------
 
-Rows: TypeAlias = dict[str, Tensor]
+type Rows = dict[str, Tensor]
 """Tensors by variable name, with the rows along the first axis. Categories are int64, and other values float32."""
 
 
@@ -128,10 +128,7 @@ class StackedStreams:
         return self.generators[0].device
 
 
-TorchStream: TypeAlias = torch.Generator | StackedStreams
-
-
-Stream = TypeVar("Stream", bound=TorchStream)
+TorchStream = torch.Generator | StackedStreams
 
 
 @final
@@ -158,7 +155,7 @@ def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Genera
     return stream
 
 
-def stratify_by(stream: Stream, groups: Tensor) -> Stream:
+def stratify_by[Stream: TorchStream](stream: Stream, groups: Tensor) -> Stream:
     """Returns a stream that stratifies within each group of rows, or `stream` itself if it does not stratify.
 
     This function is the counterpart of `games.stratify_by` for torch generators. `groups` holds the integer group label
@@ -275,9 +272,8 @@ class _ForEachPlayer(torch.autograd.Function):
 
 # --- many networks as one ---------------------------------------------------------------------------------------------
 
-Result = TypeVar("Result")
 
-Work: TypeAlias = Callable[[Sequence[Rows], StackedStreams], Result]
+type Work[Result] = Callable[[Sequence[Rows], StackedStreams], Result]
 """A function that a `Stack` evaluates for each network, given its rows and its random stream."""
 
 
@@ -308,7 +304,7 @@ class Stack:
             for of_one in zip(*slots, strict=True)
         ]
 
-    def compute(self, work: Work[Result], rows: Sequence[Rows], chosen: Sequence[int] | None = None) -> Result:
+    def compute[Result](self, work: Work[Result], rows: Sequence[Rows], chosen: Sequence[int] | None = None) -> Result:
         """Evaluates `work` for each network, and returns the stacked results.
 
         Arguments:
@@ -384,7 +380,9 @@ def _adam_state(optimizer: torch.optim.Adam, parameter: Tensor) -> dict[str, Ten
     return optimizer.state.get(parameter) or {"step": torch.zeros(()), "exp_avg": zeros, "exp_avg_sq": zeros}
 
 
-def call_with_weights(network: nn.Module, weights: Mapping[str, Tensor], function: Callable[[], Result]) -> Result:
+def call_with_weights[Result](
+    network: nn.Module, weights: Mapping[str, Tensor], function: Callable[[], Result]
+) -> Result:
     """Calls `function` while the network's weights are temporarily replaced by `weights`.
 
     The replacement applies to every use of the network during the call.
@@ -401,5 +399,5 @@ class _Around(nn.Module):
         super().__init__()
         self.network = network
 
-    def forward(self, function: Callable[[], Result]) -> Result:
+    def forward[Result](self, function: Callable[[], Result]) -> Result:
         return function()

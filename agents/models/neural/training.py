@@ -9,7 +9,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, ClassVar, Generic, TypeVar, final
+from typing import Any, ClassVar, final
 
 import numpy as np
 import torch
@@ -43,8 +43,6 @@ from .steps import (
 )
 from .tensors import Rows, TorchStream, as_array, to_batch, torch_stream
 
-Net = TypeVar("Net", bound=nn.Module)
-
 _INTERNAL = {
     *("accountant", "_mode", "_trainer", "_private", "_query", "_requested_device", "_row_encoding"),
     *("_stacking_key", "_untrained_values", "_harmless_paths"),
@@ -55,7 +53,7 @@ _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
 """The types of the attributes that count as settings."""
 
 
-class TorchModel(ABC, Generic[Net]):
+class TorchModel[Net: nn.Module](ABC):
     """The base class of generative models with a PyTorch network.
 
     The network is trained by Adam, optionally with DP-SGD.
@@ -365,7 +363,7 @@ class TorchModel(ABC, Generic[Net]):
 
     @final
     def at_once(
-        self, method: str, models: "Sequence[TorchModel[Any]]", requests: Sequence[tuple[Any, ...]]
+        self, method: str, models: Sequence[TorchModel[Any]], requests: Sequence[tuple[Any, ...]]
     ) -> list[tuple[Any] | None]:
         """Calls `learn` or `generate` for several models at once, by running their networks as one batched network.
 

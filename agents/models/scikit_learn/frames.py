@@ -51,7 +51,7 @@ class Layout:
         return [{**column.as_json(), "source_dtype": column.source_dtype} for column in self.columns]
 
     @classmethod
-    def from_state(cls, state: Sequence[dict[str, Any]]) -> "Layout":
+    def from_state(cls, state: Sequence[dict[str, Any]]) -> Layout:
         """Restores a result of `state()`."""
         return cls(tuple(map(Column.from_json, state)))
 

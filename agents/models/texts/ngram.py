@@ -3,7 +3,7 @@
 import itertools
 import math
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -14,7 +14,7 @@ from ....games.variables.variable import is_text
 from ....topology._support.values.mappings import by_key
 from ..protocol import Array, Source, State, contributing, not_learned
 
-Ids: TypeAlias = NDArray[np.int64]
+type Ids = NDArray[np.int64]
 
 
 class NgramModel:
@@ -180,7 +180,7 @@ class NgramModel:
             rows = _cut((rows - 1) % size, size - 1)
         self._fit(rows, state["weights"])
 
-    def _learned(self) -> "Contexts":
+    def _learned(self) -> Contexts:
         """Returns the counts, which are made on first use."""
         if self._words is None:
             raise not_learned("n-gram model")

@@ -3,7 +3,7 @@
 import hashlib
 import math
 from collections.abc import Sequence
-from typing import TypeAlias, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,7 +32,7 @@ _SILENT = -1
 _NEGLIGIBLE = 1e-6
 """The weight of the end of a text that was cut. It is not 0, because each state needs a transition."""
 
-_Ids: TypeAlias = NDArray[np.int64]
+type _Ids = NDArray[np.int64]
 
 
 def substitutes(private: Batch, name: str, label: str | None, margin: int) -> list[str]:

@@ -10,7 +10,6 @@ from ....games.variables.variable import is_text
 from ..encoding import Inputs
 from ..protocol import Array, Source, State
 from ..sampling import row_weights
-from ..scikit_learn.logistic_regression import logistic_regression
 
 _BUCKETS = 32_749
 _LONGEST = 5
@@ -40,6 +39,7 @@ class TextClassifier:
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits the regression to the rows with a text and a label."""
         from scipy.sparse import vstack
+        from sklearn.linear_model import LogisticRegression
 
         labelled = self.inputs.require_labelled(sources)
         labels = np.concatenate([source.batch[self.inputs.label] for source in labelled])
@@ -49,7 +49,7 @@ class TextClassifier:
         if len(seen) == 1:
             return
         weights = row_weights(labelled)
-        model = logistic_regression(_INVERSE_PENALTY, class_weight=self._class_weight, tol=1e-3, max_iter=300)
+        model = LogisticRegression(alpha=1 / _INVERSE_PENALTY, class_weight=self._class_weight, tol=1e-3, max_iter=300)
         model.fit(vstack([self._features(source.batch) for source in labelled]), labels, weights / weights.mean())
         fitted = seen[-len(model.coef_) :]  # Of two classes, only the second has parameters.
         self._slopes[fitted] = model.coef_

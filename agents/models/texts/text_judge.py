@@ -10,7 +10,6 @@ from numpy.typing import ArrayLike, NDArray
 from ....games import Batch, Space, Variable
 from ....games.metadata.texts import decode_texts, text_variable
 from ..protocol import Array, Source
-from ..scikit_learn.logistic_regression import logistic_regression
 from .ngram import NgramModel
 
 # --- classes of texts -------------------------------------------------------------------------------------------------
@@ -56,7 +55,7 @@ class TextJudge:
         self.accuracy = 0.0
 
     @classmethod
-    def train(cls, texts: ArrayLike, labels: ArrayLike, *, classes: int, seed: int) -> "TextJudge":
+    def train(cls, texts: ArrayLike, labels: ArrayLike, *, classes: int, seed: int) -> TextJudge:
         """Trains an evaluation classifier on labelled real texts.
 
         Arguments:
@@ -70,6 +69,7 @@ class TextJudge:
         """
         from sklearn.decomposition import TruncatedSVD
         from sklearn.feature_extraction.text import TfidfVectorizer
+        from sklearn.linear_model import LogisticRegression
 
         written, targets = decode_texts(texts), np.asarray(labels)
         if len(written) < 10 or len(np.unique(targets)) < 2:
@@ -82,7 +82,7 @@ class TextJudge:
         letters = TfidfVectorizer(analyzer="char", ngram_range=(1, 4), max_features=50_000, sublinear_tf=True)
         counts = letters.fit_transform([written[k] for k in kept])
         projection = TruncatedSVD(min(_FEATURES, counts.shape[1] - 1), random_state=seed).fit(counts)
-        classifier = logistic_regression(30.0, max_iter=1000).fit(counts, targets[kept])
+        classifier = LogisticRegression(alpha=1 / 30.0, max_iter=1000).fit(counts, targets[kept])
         rows = np.asarray(texts)
         parts = [rows[kept][targets[kept] == kind] for kind in np.unique(targets[kept])]
         space = Space((text_variable(rows.shape[1], _TEXT),))
@@ -251,7 +251,7 @@ class LanguageIdentifier:
         self._classes = classes
 
     @classmethod
-    def train(cls, batch: Batch, label: str, *, seed: int = 0) -> "LanguageIdentifier":
+    def train(cls, batch: Batch, label: str, *, seed: int = 0) -> LanguageIdentifier:
         """Trains a language identifier on labelled real words.
 
         Arguments:

@@ -175,7 +175,7 @@ class Chain:
         return asdict(self)
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "Chain":
+    def load(state: Mapping[str, Any]) -> Chain:
         """Restores a chain from a result of `state()`."""
         codings = [
             Coding(

@@ -1,12 +1,12 @@
 """The class prior with which the table model classifies."""
 
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import numpy as np
 
 from ..protocol import Array
 
-Prior: TypeAlias = Literal["fitted", "received", "equal"]
+Prior = Literal["fitted", "received", "equal"]
 
 _SMALLEST_RATIO = 0.5
 """The part of its fitted share that a class keeps under the prior `received`, even if no sender knows it."""

@@ -33,7 +33,7 @@ class Curve:
     stepped: bool
 
     @staticmethod
-    def fit(x: Array, y: Array, *, stepped: bool) -> "Curve":
+    def fit(x: Array, y: Array, *, stepped: bool) -> Curve:
         """Fits a curve to points. A value of x is a knot only if it is repeated, so that no single row is stored."""
         values, group, counts = np.unique(x, return_inverse=True, return_counts=True)
         means = np.bincount(group, y) / counts

@@ -43,7 +43,7 @@ class Logistic:
     starts: NDArray[np.int64]
 
     @staticmethod
-    def fit(data: Coded, target: int, tree: Tree, effect_scale: float = 1.0) -> "Logistic":
+    def fit(data: Coded, target: int, tree: Tree, effect_scale: float = 1.0) -> Logistic:
         """Fits the logistic regression, by finding the maximum a posteriori effects with L-BFGS.
 
         `effect_scale` multiplies the prior standard deviations for the bins of numeric columns.

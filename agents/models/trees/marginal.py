@@ -138,7 +138,7 @@ class Marginal:
         exact: bool = False,
         real: int | None = None,
         smooth: bool = False,
-    ) -> "Marginal":
+    ) -> Marginal:
         """Estimates the distribution of weighted values.
 
         Frequent values keep their own probability. The other values are smoothed by interpolating between quantiles. If

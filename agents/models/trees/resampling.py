@@ -61,7 +61,7 @@ class Resampler:
         }
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> "Resampler":
+    def load(state: Mapping[str, Any]) -> Resampler:
         """Restores a result of `state()`."""
         received = PackedRows(state["values"], state["states"], state["weights"])
         private = None if state["private"] is None else Chain.load(state["private"])

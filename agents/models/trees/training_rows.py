@@ -29,26 +29,26 @@ class WeightedRows:
     weights: Array
 
     @staticmethod
-    def of(grid: Grid, sources: Sequence[Source]) -> "WeightedRows":
+    def of(grid: Grid, sources: Sequence[Source]) -> WeightedRows:
         """Joins sources, and divides the weight of each among its rows."""
         return WeightedRows(grid.cells([s.batch for s in sources]), row_weights(sources))
 
     def __len__(self) -> int:
         return len(self.weights)
 
-    def equals(self, other: "WeightedRows") -> bool:
+    def equals(self, other: WeightedRows) -> bool:
         """Returns whether both have the same cells and weights."""
-        return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights)))
+        return all(map(np.array_equal, (*self.cells, self.weights), (*other.cells, other.weights), strict=False))
 
-    def select(self, rows: Any) -> "WeightedRows":
+    def select(self, rows: Any) -> WeightedRows:
         """Returns some of the rows."""
         return WeightedRows(self.cells.select(rows), self.weights[rows])
 
-    def normalised(self) -> "WeightedRows":
+    def normalised(self) -> WeightedRows:
         """Returns the rows with the mean weight 1. Rounding makes the result independent of their total weight."""
         return WeightedRows(self.cells, (self.weights / self.weights.mean()).astype(np.float32).astype(np.float64))
 
-    def distinct(self) -> "WeightedRows":
+    def distinct(self) -> WeightedRows:
         """Returns each row once, in the order of first occurrence, with the total weight of its copies."""
         firsts: dict[bytes, int] = {}
         table = np.ascontiguousarray(np.hstack(self.cells))
@@ -57,7 +57,7 @@ class WeightedRows:
         rows = list(firsts.values())
         return WeightedRows(self.cells.select(rows), np.bincount(first_of, self.weights)[rows].astype(np.float64))
 
-    def thinned(self, most: int) -> "WeightedRows":
+    def thinned(self, most: int) -> WeightedRows:
         """Returns at most this many evenly spaced rows, with the same total weight."""
         if len(self) <= most:
             return self
@@ -86,7 +86,7 @@ class PackedRows:
     weights: Array
 
     @staticmethod
-    def of(rows: WeightedRows) -> "PackedRows":
+    def of(rows: WeightedRows) -> PackedRows:
         """Packs the rows."""
         return PackedRows(narrowed(rows.cells.values), narrowed(rows.cells.states), rows.weights)
 

@@ -58,7 +58,7 @@ class Tree:
     table: Array
 
     @staticmethod
-    def fit(data: Coded, target: int, parents: Sequence[int], leaf: float, seed: int) -> "Tree":
+    def fit(data: Coded, target: int, parents: Sequence[int], leaf: float, seed: int) -> Tree:
         """Grows a tree on the rows in which the target was observed, prunes it, and smooths its histograms.
 
         Arguments:

@@ -184,7 +184,7 @@ class History:
     def _mean(self, sender: Hashable, held: Sequence[Received]) -> Array:
         """Returns the mean statistics over all stored rows from one sender. The model trains on the same rows."""
         before = self._latest.get(sender)
-        if before is None or len(before[0]) != len(held) or not all(map(is_, before[0], held)):
+        if before is None or len(before[0]) != len(held) or not all(map(is_, before[0], held, strict=True)):
             means = [np.sum([share * self.statistics.mean(rows) for rows, share in one.parts()], 0) for one in held]
             mean = means[0] if len(held) == 1 else np.average(means, axis=0, weights=[len(m.batch) for m in held])
             before = self._latest[sender] = held, mean

@@ -29,7 +29,7 @@ class Objective:
     variances: Array
     rows: int
 
-    def restrict(self, sources: NDArray[np.int64]) -> "Objective":
+    def restrict(self, sources: NDArray[np.int64]) -> Objective:
         """Returns the objective for a subset of the sources, given by their indices.
 
         The first index must be 0, the index of the private rows.

@@ -10,4 +10,4 @@ tables:
       | [a table of letters, label skew](docs/results/tables.md#comparison-with-scikit-learn) | {default-tables: game("letters"):.1} | **{default-tables: sklearn_pooled("letters"):.1}** for scikit-learn on the pooled rows, and {default-tables: sklearn_alone("letters"):.1} alone |
 published:
   Flower's replication of NIID-Bench: 88.6
-constants: 3.11 2.5 2.0
+constants: 3.14 3.15 2.5 2.0

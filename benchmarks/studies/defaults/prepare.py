@@ -10,23 +10,23 @@ five players. $NASHGOSSIP_DATA must hold the files that are named here.
 import os
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 from sklearn.discriminant_analysis import LinearDiscriminantAnalysis
+from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
-from nashgossip.agents.models.scikit_learn.logistic_regression import logistic_regression
 from nashgossip.games import load_dataset
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.sections.data.loading import load_data
 
 from ..tables.public import adult
 
-Labelled: TypeAlias = tuple[NDArray[Any], NDArray[Any]]
+type Labelled = tuple[NDArray[Any], NDArray[Any]]
 
 PLAYERS = 6
 PARTS = 5
@@ -67,7 +67,10 @@ def linear_accuracy(arrays: dict[str, Any]) -> float:
     train = arrays["x_train"].reshape(len(arrays["y_train"]), -1)
     test = arrays["x_test"].reshape(len(arrays["y_test"]), -1)
     scores = []
-    for model in (LinearDiscriminantAnalysis(solver="lsqr", shrinkage=0.1), logistic_regression(0.05, max_iter=500)):
+    for model in (
+        LinearDiscriminantAnalysis(solver="lsqr", shrinkage=0.1),
+        LogisticRegression(alpha=1 / 0.05, max_iter=500),
+    ):
         pipeline = make_pipeline(StandardScaler(), model).fit(train, arrays["y_train"])
         scores.append(pipeline.score(test, arrays["y_test"]))
     return float(max(scores))

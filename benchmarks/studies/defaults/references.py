@@ -7,11 +7,11 @@ import pandas as pd
 from sklearn import ensemble, linear_model
 from sklearn.dummy import DummyClassifier
 from sklearn.impute import SimpleImputer
+from sklearn.linear_model import LogisticRegression
 from sklearn.metrics import get_scorer
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
-from nashgossip.agents.models.scikit_learn.logistic_regression import logistic_regression
 from nashgossip.games.data.preprocessing.columns.frames import table_of
 from nashgossip.runners import Outcome
 
@@ -66,7 +66,7 @@ def site_references(outcome: Outcome) -> dict[str, float]:
             learner = ensemble.VotingRegressor([("a", trees), ("b", linear_model.RidgeCV(np.logspace(-1, 3, 9)))])
         elif np.ptp(y[rows]):
             trees = ensemble.ExtraTreesClassifier(60, max_features=0.5, random_state=0)
-            members = [("a", trees), ("b", logistic_regression(0.3))]
+            members = [("a", trees), ("b", LogisticRegression(alpha=1 / 0.3))]
             learner = ensemble.VotingClassifier(members, voting="soft")
         else:
             learner = DummyClassifier()

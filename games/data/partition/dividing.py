@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from ....topology import named, require_name
+from ....topology._support.signatures import parameters_of
 from ..dataset import Dataset
 from ..preprocessing.classes import classes_of
 from ..preprocessing.columns.columns import key_of
@@ -52,7 +53,7 @@ def split_dataset(
     ([[0, 1], [1, 2], [2, 3]], 36)
     """
     split = named("split", kind, SPLITS)
-    parameters = inspect.signature(split).parameters
+    parameters = parameters_of(split)
     keywords = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
     for option in options:
         require_name(f"option of split {kind!r},", option, keywords)

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain, compress
-from typing import TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +16,7 @@ from ..streams import Purpose, spawned_rng
 from .parts import Part, lacks_labels
 from .shards import Rows
 
-PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
+PrivateRows = Batch | tuple[Batch, ...]
 
 
 def private_rows(parts: Mapping[int, Part], spaces: Sequence[Space], spec: DataSpec) -> list[tuple[PrivateRows, Batch]]:

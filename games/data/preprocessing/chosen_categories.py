@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import TypeAlias
 
 import numpy as np
 
@@ -19,7 +18,7 @@ from .columns.columns import OTHER, listed, words_of
 from .columns.gap_variables import gap_name
 from .columns.known_columns import stand_in
 
-Chosen: TypeAlias = Mapping[str, Sequence[str]]
+type Chosen = Mapping[str, Sequence[str]]
 """The categories of each undeclared variable, the commonest first. An empty text means that cells may be empty."""
 
 

@@ -37,7 +37,7 @@ from .pixel_scales import require_scale, with_scales
 from .repairs import repaired
 
 
-def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list["Preprocessor"], list[Dataset]]:
+def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preprocessor], list[Dataset]]:
     """Infers what the specification does not declare, and returns the preprocessor and the rows of each source.
 
     The rows equal those that `Preprocessor.transform` gives for the same files.
@@ -80,9 +80,9 @@ class Preprocessor:
     template: Dataset
     sheet: str | None = None
     inferred: tuple[Inference, ...] = ()
-    unrestricted: "Preprocessor | None" = None
+    unrestricted: Preprocessor | None = None
 
-    def restricted(self, dataset: Dataset, spec: DataSpec) -> "Preprocessor":
+    def restricted(self, dataset: Dataset, spec: DataSpec) -> Preprocessor:
         """Returns the preprocessor that also applies `spec.chosen`, which has given `dataset`."""
         inferred = inferences_of(dataset, self.source, spec)
         return Preprocessor(self.source, spec, dataset.select(np.arange(0)), self.sheet, inferred, self)

@@ -103,7 +103,7 @@ def _all_docstrings() -> list[str]:
             continue
         try:
             tree = ast.parse(file.read_bytes())
-        except (SyntaxError, ValueError):  # tests of the parser itself
+        except SyntaxError, ValueError:  # tests of the parser itself
             continue
         docstrings = [ast.get_docstring(node) for node in ast.walk(tree) if isinstance(node, _DOCUMENTED)]
         texts.append("\n\n".join(text for text in docstrings if text))

@@ -7,6 +7,7 @@ from typing import Any
 
 from ....topology import named, require_name
 from ....topology._support.plugins import has_kwargs
+from ....topology._support.signatures import parameters_of
 from ..dataset import Dataset, has_items
 from ..errors import DatasetOptionError
 from ..readers.arrays.items import dataset_of_items
@@ -49,7 +50,7 @@ def load_dataset(name: str | Any, **options: Any) -> Dataset:
         loader = partial(dataset_of_items, loader)
     elif not callable(loader):
         raise DatasetOptionError(f"data set {name!r} is not a loader or a torch Dataset; for a table, use Dataset.of")
-    everything = inspect.signature(loader).parameters
+    everything = parameters_of(loader)
     parameters = {key: p for key, p in everything.items() if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)}
     for option in () if has_kwargs(everything) else options:
         require_name(f"option of data set {name!r},", option, parameters)

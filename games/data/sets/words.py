@@ -219,7 +219,7 @@ class Lexicon:
         return Dataset("words", self.space.batch(arrays), "language")
 
     @classmethod
-    def read(cls, languages: Sequence[str], *, length: int = 12, top: int = 5000) -> "Lexicon":
+    def read(cls, languages: Sequence[str], *, length: int = 12, top: int = 5000) -> Lexicon:
         """Reads the word lists of the given languages from the package wordfreq; see `read_word_list`."""
         require_option("languages", languages, not isinstance(languages, str), "a list of codes, such as [en, de]")
         return cls(tuple(read_word_list(code, length=length, top=top) for code in languages), length)

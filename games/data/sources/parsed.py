@@ -3,9 +3,7 @@
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 _PARSED: ContextVar[dict[Hashable, Any] | None] = ContextVar("parsed files", default=None)
 
@@ -23,7 +21,7 @@ def parsing_once() -> Iterator[None]:
         _PARSED.reset(token)
 
 
-def parsed(key: Hashable, parse: Callable[[], T]) -> T:
+def parsed[T](key: Hashable, parse: Callable[[], T]) -> T:
     """Returns `parse()`, which is called once for each key within `parsing_once`. The result must not be modified."""
     results = _PARSED.get()
     if results is None:

@@ -1,12 +1,12 @@
 """Reads one source, without regard to the others."""
 
-import inspect
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
 from ....topology import UnknownNameError, require_name
+from ....topology._support.signatures import parameters_of
 from ....topology._support.values.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError, EmptyLabel
@@ -132,7 +132,7 @@ def _data_set(source: Source, spec: DataSpec) -> Dataset:
         require_name("data source", name, [*OWN_FILES, *DATA_SETS])
     if source.label == "hidden":
         del options["label"]
-    if name in DATA_SETS and "encoders" in inspect.signature(DATA_SETS[name]).parameters:
+    if name in DATA_SETS and "encoders" in parameters_of(DATA_SETS[name]):
         options["encoders"] = encoders_of(source, spec)
         if source.variable:
             options["variable"] = source.variable

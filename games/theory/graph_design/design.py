@@ -48,7 +48,7 @@ class Design:
         errors_alone: the errors if every player trains alone, `[N]`.
     """
 
-    graph: "nx.DiGraph[Any]"
+    graph: nx.DiGraph[Any]
     errors: Array
     errors_before: Array
     errors_alone: Array
@@ -163,7 +163,7 @@ def require_optimisable(game: Game) -> None:
         )
 
 
-def _graph_of(alpha: Array, given: "nx.DiGraph[Any]") -> "nx.DiGraph[Any]":
+def _graph_of(alpha: Array, given: nx.DiGraph[Any]) -> nx.DiGraph[Any]:
     """Returns the graph of a mixing matrix, with the players of `given` and their attributes."""
     graph: nx.DiGraph[Any] = nx.DiGraph()
     graph.add_nodes_from(given.nodes(data=True))

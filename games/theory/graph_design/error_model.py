@@ -1,7 +1,7 @@
 """The predicted squared error of each player as a function of the weights, with its gradient."""
 
 from dataclasses import dataclass, replace
-from typing import Literal, TypeAlias
+from typing import Literal
 
 import numpy as np
 
@@ -14,7 +14,7 @@ from ..equilibrium import ClosedForm
 from ..message_noise import balanced_variance, rounding_variances, typical_spread
 from .true_means import estimate_true_means
 
-Objective: TypeAlias = Literal["own", "pooled"]
+Objective = Literal["own", "pooled"]
 
 _TOLERANCE = 1e-13
 """The relative tolerance at which the series for the stationary covariance (a Lyapunov equation) is truncated."""

@@ -1,6 +1,6 @@
 """Local search for the mixing matrix with the least predicted error, with an optional limit on incoming edges."""
 
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -10,7 +10,7 @@ from ....topology._support.values.shares import row_shares
 from ...families.base import Array
 from .error_model import ErrorModel, GameErrors
 
-Edges: TypeAlias = NDArray[np.bool_]
+type Edges = NDArray[np.bool_]
 """A mask of edges, `[N, N]`. Entry (i, j) is True if player i may receive from player j. The diagonal is False."""
 
 LEAST_SELF_WEIGHT = 0.01

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 from math import gcd
-from typing import Any, TypeAlias
+from typing import Any
 
 import networkx as nx
 import numpy as np
@@ -32,7 +32,7 @@ _MOST_STEPS = 100_000
 _COVERED = {name: getattr(Gossip(), name) for name in ("memory", "echo", "weights", "sampling", "encoding")}
 """The `Gossip` fields that may have non-default values in `predict_collapse`, each with its default value."""
 
-_Place: TypeAlias = tuple[str, int, int]
+type _Place = tuple[str, int, int]
 """A key into the state of the collapse prediction. The key identifies a mean that a receiver keeps in its memory.
 
 The key is (`older`, sender, age) for an older message, (`all`, sender, 0) for the mean of all messages of a sender, or
@@ -476,9 +476,7 @@ class RealShare:
     error: float
 
 
-def best_real_share(
-    G: "nx.Graph[Any]", *, shared: bool = False, rows: float = 1.0, scheme: str = "uniform"
-) -> RealShare:
+def best_real_share(G: nx.Graph[Any], *, shared: bool = False, rows: float = 1.0, scheme: str = "uniform") -> RealShare:
     """Finds the weight of real data at which the stationary error is smallest, and returns the weight and the error.
 
     The computation assumes that in every move a player learns from new real rows and from the neighbours' newest

@@ -5,7 +5,7 @@ from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import groupby, islice
 from operator import itemgetter
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import networkx as nx
 import numpy as np
@@ -22,7 +22,7 @@ from ...training_weights import own_rows
 from .log_codes import CLIPPED
 from .move_log import MoveLog, Senders, senders_by_graph, stack_moves
 
-_Integers: TypeAlias = NDArray[np.int64]
+type _Integers = NDArray[np.int64]
 
 _AT_ONCE = 2048
 """The number of players that are processed together, which bounds the size of temporary arrays."""
@@ -64,7 +64,7 @@ class MoveInputs:
     """
 
     def __init__(
-        self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog, absent: Sequence[Container[Hashable]] = ()
+        self, game: Game, graphs: Sequence[nx.DiGraph[Any]], log: MoveLog, absent: Sequence[Container[Hashable]] = ()
     ) -> None:
         specs = specs_of(game)
         if any(spec.weighting is not None for spec in specs):

@@ -198,7 +198,7 @@ def senders_by_graph(
     game: Game,
     player: Hashable,
     place: Mapping[Hashable, int],
-    graphs: "Sequence[nx.DiGraph[Any]]",
+    graphs: Sequence[nx.DiGraph[Any]],
     absent: Sequence[Container[Hashable]],
     numbers: Collection[int],
 ) -> dict[int, Senders]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +13,7 @@ from ..message_noise import SIMULATED, simulated_errors
 from .result import Replay
 from .states import ReplayStates
 
-_Integers: TypeAlias = NDArray[np.int64]
+type _Integers = NDArray[np.int64]
 
 _MOST_COVARIED = 5000
 """The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""

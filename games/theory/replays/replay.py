@@ -38,7 +38,7 @@ def replay(
     log: MoveLog,
     records: NDArray[np.int64],
     *,
-    graphs: "Sequence[nx.DiGraph[Any]]" = (),
+    graphs: Sequence[nx.DiGraph[Any]] = (),
     absent: Sequence[Container[Hashable]] = (),
     equilibrium: Callable[[int], Array] | None = None,
     closed_form: ClosedForm | None = None,
@@ -87,7 +87,7 @@ def expected_means(
     log: MoveLog,
     records: NDArray[np.int64],
     closed_form: ClosedForm,
-    graphs: "Sequence[nx.DiGraph[Any]]" = (),
+    graphs: Sequence[nx.DiGraph[Any]] = (),
     absent: Sequence[Container[Hashable]] = (),
 ) -> Array:
     """Returns each player's expected mean parameters at the T times at which a run recorded metrics, `[T, N, d]`.

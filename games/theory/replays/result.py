@@ -83,7 +83,7 @@ class Replay:
             return 0.0
         return float(self.sampling[late].mean(axis=0).std(ddof=1) / np.sqrt(self.sampling.shape[1]))
 
-    def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> "Replay":
+    def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> Replay:
         """Returns the replay restricted to some players and to some of the times at which metrics were recorded.
 
         `records` holds the indices of these times, and `players` is a mask. The selected players must be present at all

@@ -1,7 +1,7 @@
 """The means and the noise of players, memories and messages, to which a replay applies the moves."""
 
 from collections.abc import Iterator
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +13,7 @@ from ..equilibrium import ClosedForm, is_of_bits
 from ..message_noise import effective_rows
 from .move_inputs import MoveInputs, ReplayError, in_parts, ranges
 
-_Integers: TypeAlias = NDArray[np.int64]
+type _Integers = NDArray[np.int64]
 
 HISTORIES = 256
 """The number of simulated realisations of the noise (histories) from which a replay estimates standard errors."""

@@ -1,7 +1,7 @@
 """The terminal tables of the predictions for a graph."""
 
 from collections.abc import Hashable, Iterator, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 from rich.table import Table
@@ -19,9 +19,6 @@ from .cells import MOST_LISTED, bare_table, one_line
 
 _MOST_NAMED = 8
 _SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
-
-
-Key = TypeVar("Key", bound=Hashable)
 
 
 def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
@@ -137,5 +134,5 @@ def variable_parts(flow: LabelFlow) -> Iterator[Table | str]:
             yield f"{len(groups) - MOST_LISTED} more sets of variables; --json lists them all"
 
 
-def _grouped(variables: Mapping[Key, tuple[str, ...]]) -> dict[tuple[str, ...], list[Key]]:
+def _grouped[Key: Hashable](variables: Mapping[Key, tuple[str, ...]]) -> dict[tuple[str, ...], list[Key]]:
     return by_key((tuple(sorted(names)), key) for key, names in variables.items())

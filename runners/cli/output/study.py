@@ -154,7 +154,7 @@ class _Column:
     width: int
 
     @staticmethod
-    def of(name: str, texts: TableTexts, rows: ReadOnlyRows) -> "_Column":
+    def of(name: str, texts: TableTexts, rows: ReadOnlyRows) -> _Column:
         heading = texts.heading(name)
         if heading == name:  # Keys are long.
             heading = name.replace(".", ".\n")

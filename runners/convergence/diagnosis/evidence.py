@@ -371,7 +371,7 @@ def _declared_theory(
         declared = game if known else Game(game.graph, specs, anchored=game.anchored)
         closed_form = known or ClosedForm.of(declared)
         closed_form._require_equilibrium()
-    except (NoClosedFormError, BoundaryError, GameError):
+    except NoClosedFormError, BoundaryError, GameError:
         return None, None
     if means is not None and means[0].shape != closed_form.equilibrium.shape:
         return None, None

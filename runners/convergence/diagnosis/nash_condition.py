@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Mapping
 from dataclasses import replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from ....agents.metrics.results import Difference, NashCheck
 from ....games import Game
@@ -16,7 +16,7 @@ _MOST_REASONS = 3
 _ALMOST_ALL = 0.995
 """A limit above this share is not quoted. Only a gross fault can then be distinguished from noise."""
 
-Verdict: TypeAlias = dict[str, Any]
+type Verdict = dict[str, Any]
 """The value of `PlayerOutcome.nash_check`."""
 
 

@@ -55,11 +55,11 @@ class DiagnosisData:
     tested: bool = True
     nash_checks: Finding | None = None
 
-    def overruled(self, outcome: str, reason: Finding, *further: Finding) -> "DiagnosisData":
+    def overruled(self, outcome: str, reason: Finding, *further: Finding) -> DiagnosisData:
         """Returns a copy with another outcome and reason. Its notes begin with `further` and the former reason."""
         return replace(self, outcome=outcome, reason=reason, notes=(*further, self.reason, *self.notes))
 
-    def with_notes(self, *notes: Finding) -> "DiagnosisData":
+    def with_notes(self, *notes: Finding) -> DiagnosisData:
         """Returns a copy with further notes at the end."""
         return replace(self, notes=self.notes + notes)
 

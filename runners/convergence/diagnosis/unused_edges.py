@@ -22,7 +22,7 @@ def unused_edges(
     log: MoveLog,
     first: Record,
     last: Record,
-    graphs: "Sequence[nx.DiGraph[Any]]",
+    graphs: Sequence[nx.DiGraph[Any]],
     absent: Sequence[Container[Hashable]],
     final: Game,
     *,

@@ -45,7 +45,7 @@ class Estimates(NamedTuple):
     move: Array
 
     @staticmethod
-    def of(record: Record) -> "Estimates":
+    def of(record: Record) -> Estimates:
         """Returns the estimates of a record that a `DistanceMeter` has measured."""
         assert record._estimates is not None
         return Estimates(*record._estimates[: len(Estimates._fields)])

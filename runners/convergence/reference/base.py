@@ -4,7 +4,7 @@ from bisect import bisect_right
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Literal, TypeAlias, cast
+from typing import Literal, cast
 
 import numpy as np
 
@@ -21,7 +21,7 @@ from ....topology import GraphSequence
 from ...engines.observation import Observation
 from ..trace import Record
 
-Kind: TypeAlias = Literal["equilibrium", "graphs", "phases", "long-run mean", "class shares", "quality", "none"]
+Kind = Literal["equilibrium", "graphs", "phases", "long-run mean", "class shares", "quality", "none"]
 """What a run is compared with.
 
 - `equilibrium`: the one equilibrium of a game on a fixed graph.
@@ -34,7 +34,7 @@ Kind: TypeAlias = Literal["equilibrium", "graphs", "phases", "long-run mean", "c
 - `none`: nothing. The diagnosis only tests whether the models stop changing.
 """
 
-AnyClosedForm: TypeAlias = ClosedForm | FleetClosedForm | TableClosedForm
+type AnyClosedForm = ClosedForm | FleetClosedForm | TableClosedForm
 
 
 @dataclass(frozen=True, eq=False)

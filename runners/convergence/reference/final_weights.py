@@ -14,7 +14,7 @@ from ..monitor import Monitor
 from .base import Reference
 
 
-def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
+def final_graph(game: Game, monitor: Monitor) -> nx.DiGraph[Any] | None:
     """Returns the graph with the last recorded aggregation weights as its α.
 
     Edges of weight 0 are removed, but a player keeps one edge if it would otherwise become isolated. The result is None
@@ -38,7 +38,7 @@ def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
     return graph
 
 
-def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -> Monitor | None:
+def with_final_weights(game: Game, monitor: Monitor, graph: nx.DiGraph[Any]) -> Monitor | None:
     """Returns a new monitor with the records of the run, compared with the equilibrium for the weights of `graph`.
 
     No convergence rate is predicted, because the early moves had other weights. The result is None if that game has no
@@ -51,7 +51,7 @@ def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -
         final = Game(graph, specs, anchored=False)
         closed_form = ClosedForm.of(final)
         closed_form._require_equilibrium()
-    except (GameError, NoClosedFormError):  # an attack may need an edge that has been dropped
+    except GameError, NoClosedFormError:  # an attack may need an edge that has been dropped
         return None
     prediction = predict(final, monitor.reference.prediction.schedule, closed_form=closed_form)
     prediction = replace(prediction, rate=None, mode=None, samples_factor=None)

@@ -87,7 +87,7 @@ def predict_long_run(engine: BaseEngine, game: Game) -> LongRun | None:
             return exact
     try:
         return _from_pilot(engine, honest, closed_form, recurrence)
-    except (NoClosedFormError, ReplayError):
+    except NoClosedFormError, ReplayError:
         return None
 
 

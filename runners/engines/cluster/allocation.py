@@ -99,8 +99,6 @@ def job_cluster(
         os.environ.update(hip_variables(os.environ))
         import ray  # It reads these variables when it is imported.
 
-        if count > 1 and not hasattr(ray.exceptions, "AuthenticationError"):
-            raise StartError(f"Ray {ray.__version__} has no tokens, so anybody could join; install Ray 2.52 or later")
         stack.enter_context(_logs_kept_on_failure(folder))
         if count == 1:
             stack.enter_context(loopback())
@@ -211,7 +209,7 @@ def _step_variables(variables: Mapping[str, str]) -> dict[str, str]:
 
 
 @contextlib.contextmanager
-def _on_all_nodes(command: Sequence[str], count: int, variables: dict[str, str]) -> Iterator["subprocess.Popen[bytes]"]:
+def _on_all_nodes(command: Sequence[str], count: int, variables: dict[str, str]) -> Iterator[subprocess.Popen[bytes]]:
     """Runs a command once on every node of the job, and closes the command's standard input after the block.
 
     This node is included, because a step on fewer nodes cannot satisfy a request for the whole job, such as `--gpus`.
@@ -232,7 +230,7 @@ def _on_all_nodes(command: Sequence[str], count: int, variables: dict[str, str])
                 step.terminate()  # srun then kills its tasks.
 
 
-def _await_nodes(count: int, step: "subprocess.Popen[bytes]", stop_requested: Callable[[], bool]) -> None:
+def _await_nodes(count: int, step: subprocess.Popen[bytes], stop_requested: Callable[[], bool]) -> None:
     deadline = time.monotonic() + JOIN_S
     while (joined := len(nodes())) < count and not stop_requested():
         if step.poll() is not None or time.monotonic() > deadline:

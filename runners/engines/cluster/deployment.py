@@ -199,7 +199,7 @@ class Deployment:
             if getattr(self, name) not in choices:
                 raise ValueError(f"{name} is {getattr(self, name)!r}, expected one of: {', '.join(choices)}")
 
-    def fitted(self, players: Sequence[Hashable], nodes: Sequence[Node]) -> "Deployment":
+    def fitted(self, players: Sequence[Hashable], nodes: Sequence[Node]) -> Deployment:
         """Returns a copy of the deployment with `players_per_actor` chosen to fit the nodes, if it is not set."""
         if self.players_per_actor is not None:
             return self

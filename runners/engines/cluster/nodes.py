@@ -36,7 +36,7 @@ class Request:
         return self == Request(labels=self.labels)
 
     @property
-    def explicit(self) -> "Request":
+    def explicit(self) -> Request:
         """A copy of the request that contains only the explicitly requested resources.
 
         If `cpus` is the placeholder for an equal share of the cluster's CPUs, the copy requests 0 CPUs.
@@ -94,7 +94,7 @@ class Node:
             return _times(self.gpus, request.occupied_gpus)
         return _times(getattr(self, resource), rounded(getattr(request, resource)))
 
-    def without(self, request: Request) -> "Node":
+    def without(self, request: Request) -> Node:
         """Returns a copy of the node with the resources that remain after a process with this request is placed."""
         return replace(
             self,

@@ -2,14 +2,13 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeAlias
 
 from rich.filesize import decimal
 
 from ....topology._support.phrases import abridged, counted
 from .nodes import RESOLUTION, RESOURCES, Node, Request, rounded
 
-Demand: TypeAlias = Mapping[Request, int]
+type Demand = Mapping[Request, int]
 """A mapping from each resource request to the number of processes that make this request."""
 
 _NAMES = {"cpus": "CPUs", "gpus": "GPUs", "memory": "memory"}

@@ -145,7 +145,7 @@ def _caller_holds_resources() -> bool:
     return bool(context.get_assigned_resources().get("CPU") or context.get_placement_group_id())
 
 
-def _require_consent(needed: Demand, wait: "_Wait") -> None:
+def _require_consent(needed: Demand, wait: _Wait) -> None:
     """Asks the autoscaler for all resources in `needed` at once, and waits until it agrees to provide them.
 
     The request is all or nothing, so the autoscaler starts no node if it declines. In that case `ShortageError` is
@@ -177,7 +177,7 @@ def _require_consent(needed: Demand, wait: "_Wait") -> None:
             wait.pause(f"nodes for {asked}; {use}{state.autoscaler}")
 
 
-def _grow(needed: Demand, wanted: Demand, wait: "_Wait") -> Sequence[Node]:
+def _grow(needed: Demand, wanted: Demand, wait: _Wait) -> Sequence[Node]:
     """Waits until the cluster stops growing, and returns its nodes.
 
     Each process in `wanted` is requested separately, so that the autoscaler can grant only some of them.
@@ -216,7 +216,7 @@ def _total(nodes: Sequence[Node]) -> str:
     return f"{cpus:g} CPU{'' if cpus == 1 else 's'}" + (f" and {gpus:g} GPU{'' if gpus == 1 else 's'}" if gpus else "")
 
 
-def _await_free(demand: Demand, wait: "_Wait") -> None:
+def _await_free(demand: Demand, wait: _Wait) -> None:
     """Waits until the free resources are enough for the demand. An autoscaler is asked to add what is missing."""
     since, group = time.monotonic(), None
     with contextlib.ExitStack() as asking:

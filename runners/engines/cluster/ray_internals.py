@@ -21,6 +21,8 @@ import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, final
 
+from ....topology._support.signatures import parameters_of
+
 _CONSTANTS = "ray._private.ray_constants"
 _NODE = "ray._private.node:Node"
 _SERIALIZATION = "ray._private.serialization"
@@ -200,7 +202,7 @@ def provide_token() -> None:
         loader = _find("ray._raylet", "AuthenticationTokenLoader").instance()
         reset_cache = loader.reset_cache
         has_token = loader.has_token(ignore_auth_mode=True)
-    except (AttributeError, TypeError):  # Ray 2.50 has no tokens, and a Ray with another loader creates its own.
+    except AttributeError, TypeError:  # A Ray with another loader creates its own.
         return
     if not has_token:
         os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
@@ -323,7 +325,7 @@ def _resolve(place: str) -> Any:
     """Imports `module` or `module:object`, or returns None if it does not exist."""
     try:
         return pkgutil.resolve_name(place if ":" in place else f"{place}:")
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return None
 
 
@@ -346,7 +348,7 @@ def _unsupported(missing: str) -> UnsupportedRayError:
 
 def _parameters(function: Any) -> list[str]:
     """Returns the names of the parameters of a Python function, or an empty list for anything else."""
-    return list(inspect.signature(function).parameters) if inspect.isfunction(function) else []
+    return list(parameters_of(function)) if inspect.isfunction(function) else []
 
 
 @contextlib.contextmanager

@@ -19,7 +19,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from ....topology._support.machine_limits import memory_limit, usable_cpus
 from ....topology._support.names import trusted, trusting
@@ -206,12 +206,10 @@ def limited_memory() -> tuple[int, int] | None:
     return max(limit - store, 1), store
 
 
-_Started = TypeVar("_Started")
-
 _STARTS = 4
 
 
-def start_with_retries(start: Callable[[], _Started]) -> _Started:
+def start_with_retries[Started](start: Callable[[], Started]) -> Started:
     """Calls `start` to start a Ray node, and tries up to four times if the start times out.
 
     Ray's start-up timeout is 30 s, which a busy machine can exceed.
@@ -246,7 +244,7 @@ def own_handlers() -> Iterator[None]:
 _ANSWER_S = 10.0
 
 _REFUSED = "AuthenticationError"
-"""The name of the exception that Ray 2.52 and later raises if a token is missing or differs from the cluster's."""
+"""The name of the exception that Ray raises if a token is missing or differs from the cluster's."""
 
 
 def answers(host: str, port: int) -> bool:
@@ -312,8 +310,8 @@ def loopback() -> Iterator[None]:
     By default, Ray's control store (`gcs_server`), its node daemon (`raylet`), every worker and this process listen on
     all interfaces. In a cluster that `ray start` creates with its defaults, the control store uses port 6379, and the
     workers and the driver use ports 10002 to 19999. The raylet uses two further ports, which `--node-manager-port` and
-    `--object-manager-port` set. Ray's agents and metrics endpoints use further ports, and before Ray 2.61 the metrics
-    need no token. The dashboard and the jobs API use port 8265, and listen only on 127.0.0.1.
+    `--object-manager-port` set. Ray's agents and metrics endpoints use further ports. The dashboard and the jobs API
+    use port 8265, and listen only on 127.0.0.1.
 
     The only switch that makes Ray's servers bind to 127.0.0.1 is `RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0`, the default on
     Windows and macOS. `ray.init(_node_ip_address="127.0.0.1")` has no such effect, because Ray replaces that address

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from functools import cached_property
 from itertools import pairwise
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,7 +18,7 @@ from ....games.fleet.prediction import FleetSchedule
 from .rounds import batch_sizes
 from .streams import CLOCK_NOISE, EVENTS
 
-Ints: TypeAlias = NDArray[np.int64]
+type Ints = NDArray[np.int64]
 
 ROUNDING = 1e-6
 """The tolerance for comparing times, which keeps a rounding error from adding an extra time slice."""

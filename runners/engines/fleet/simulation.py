@@ -39,7 +39,7 @@ def fleet(
     precision: Literal["float32", "float64"] = "float32",
     threads: int | None = None,
     resume: Resume | None = None,
-    on_pause: "Callable[[FleetRun], None] | None" = None,
+    on_pause: Callable[[FleetRun], None] | None = None,
 ) -> Iterator[Observation]:
     """Plays a game of one exponential family as arrays, sampling only the mean statistics of each message.
 

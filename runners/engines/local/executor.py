@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 from ....agents import Message, Player, State
 from ....agents.forecast import Work
@@ -12,10 +12,10 @@ from ..measurements import Measurements
 from .transfers import Payload
 from .world import Delivery
 
-OnDelivery: TypeAlias = Callable[[Hashable, Hashable, Message], None]
+type OnDelivery = Callable[[Hashable, Hashable, Message], None]
 """A callback that gets the sender, the receiver and the message of a delivery."""
 
-Sent: TypeAlias = tuple[Hashable, Sequence[tuple[Hashable, Payload]], Sequence[Hashable]]
+type Sent = tuple[Hashable, Sequence[tuple[Hashable, Payload]], Sequence[Hashable]]
 """A player, its messages with their receivers, and the neighbours to which it sends a pull request."""
 
 

@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -21,7 +21,7 @@ from ..usage import checked
 from .simulation import Simulation
 from .waiting import Mode
 
-Resume: TypeAlias = Mapping[str, Any] | Callable[[], Mapping[str, Any]]
+type Resume = Mapping[str, Any] | Callable[[], Mapping[str, Any]]
 """A saved `Simulation.state()` to resume from, or a function that returns such a state.
 
 Passing a function allows the memory of the state to be freed once the state is loaded.
@@ -95,7 +95,7 @@ def virtual(
             on_observation(simulation)
 
 
-def simulate(simulation: Simulation, timetable: "Timetable", resume: Resume | None) -> Iterator[Observation | None]:
+def simulate(simulation: Simulation, timetable: Timetable, resume: Resume | None) -> Iterator[Observation | None]:
     """Plays a simulation to its end, wherever its moves are computed.
 
     Yields:

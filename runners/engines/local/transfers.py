@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeAlias, final
+from typing import Any, Protocol, final
 
 
 class Payload(Protocol):
@@ -20,7 +20,7 @@ class Payload(Protocol):
         """Returns the form in which a checkpoint stores the payload."""
 
 
-RestorePayload: TypeAlias = Callable[[Hashable, Sequence[Any]], Payload]
+type RestorePayload = Callable[[Hashable, Sequence[Any]], Payload]
 """A function that restores a payload from its sender and its `state()`."""
 
 
@@ -57,7 +57,7 @@ class Transfer:
     @staticmethod
     def from_state(
         names: Sequence[Hashable], content: Sequence[Any], fields: Sequence[Any], payload: RestorePayload
-    ) -> "Transfer":
+    ) -> Transfer:
         """Restores a transfer from its `state()`."""
         sender, receiver = names[content[0]], names[content[1]]
         return Transfer(sender, receiver, payload(sender, content[2:]) if content[2:] else None, *fields)

@@ -4,7 +4,7 @@ import math
 from collections import Counter
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 
@@ -15,7 +15,7 @@ from .shared_links import SharedLinks
 from .transfers import RestorePayload, Transfer
 from .waiting import Waiting
 
-Edge: TypeAlias = tuple[Hashable, Hashable]
+type Edge = tuple[Hashable, Hashable]
 
 
 @final
@@ -65,7 +65,7 @@ class Transport:
         rates = given if isinstance(given, Mapping) else dict.fromkeys(self._order if given else (), given or 0.0)
         return {player: rates[player] * self._unit for player in self._order if player in rates}
 
-    def _new_path(self, edge: Edge) -> "_Path":
+    def _new_path(self, edge: Edge) -> _Path:
         network = self._network
         link = network.links.get(edge, network.link)
         fixed, bandwidth = (0.0, math.inf) if network.routes is None else network.routes.between(*edge)

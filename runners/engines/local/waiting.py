@@ -8,12 +8,12 @@ receiver waits for a lost message only until the time at which the message would
 import math
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
-from typing import Any, Literal, TypeAlias, final, get_args
+from typing import Any, Literal, final, get_args
 
 from .event_queue import BEGIN, EventQueue
 from .transfers import RestorePayload, Transfer
 
-Mode: TypeAlias = Literal["asynchronous", "synchronous", "neighbours"]
+Mode = Literal["asynchronous", "synchronous", "neighbours"]
 """The rule for waiting before the next move: no waiting, a global barrier, or a barrier among neighbours."""
 
 

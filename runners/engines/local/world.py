@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from operator import itemgetter
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 from ....agents.streams import stream
 from ....topology import GraphSequence
@@ -18,7 +18,7 @@ from .transfers import Payload, RestorePayload, Transfer
 from .transport import Transport
 from .waiting import GlobalBarrier, Mode, NeighbourBarrier, Waiting
 
-Event: TypeAlias = tuple[str, Any]
+Event = tuple[str, Any]
 """An event that the players must handle, as a pair of the event's kind and its data.
 
 For the kinds `open` (first publication) and `move`, the data is a list of players. For `request`, the data is a list of
@@ -26,7 +26,7 @@ pairs of the requesting player and its neighbour. For `deliver`, the data is a l
 `graph` has no data, and means that the graph has changed. The new graph is the graph at time `World.graph_at`.
 """
 
-Delivery: TypeAlias = tuple[Hashable, Hashable, Any, int]
+type Delivery = tuple[Hashable, Hashable, Any, int]
 """The sender, the receiver, the `Payload`, and the number of moves that the receiver has made since it was sent."""
 
 ROUNDING = 1e-9

@@ -76,7 +76,7 @@ class Reach:
     usual_senders: int
 
     @staticmethod
-    def of(graph: Any) -> "Reach":
+    def of(graph: Any) -> Reach:
         """Measures a graph with weights α."""
         used = nx.DiGraph(used_edges(graph))
         if not used:

@@ -3,7 +3,7 @@
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from ....games import PlayerSpec
 from ....games.checks.personal_scope import personal_variables
@@ -18,7 +18,7 @@ from ..sections.model.personal import personal_of
 from ..sections.section import Section
 from .predictor import Predictor
 
-Sections: TypeAlias = Mapping[tuple[str, ...], Mapping[str, Any]]
+type Sections = Mapping[tuple[str, ...], Mapping[str, Any]]
 """Keys with their values, by the path of their section, as in `{("model", "options"): {"prior": "own"}}`."""
 
 
@@ -45,7 +45,7 @@ class DerivedSettings:
         """Returns the derived keys of the section with this path."""
         return self.sections.get(section, {})
 
-    def with_values(self, *section: str, **values: Any) -> "DerivedSettings":
+    def with_values(self, *section: str, **values: Any) -> DerivedSettings:
         """Returns these settings with further keys of a section."""
         return replace(self, sections={**self.sections, section: {**self.within(*section), **values}})
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 from numpy.typing import NDArray
 
@@ -36,7 +36,7 @@ class Contents:
     arrays: Mapping[str, NDArray[Any]] = field(default_factory=dict)
     paths: Mapping[str, Sequence[Path]] = field(default_factory=dict)
     images: Mapping[str, Sequence[Path | bytes]] = field(default_factory=dict)
-    parts: Mapping[str, "Contents"] = field(default_factory=dict)
+    parts: Mapping[str, Contents] = field(default_factory=dict)
 
     @property
     def names(self) -> set[str]:
@@ -56,7 +56,7 @@ class Contents:
         return {str(cell).strip() for cell in pd.Series(cells, dtype=object).dropna()} - {"", "?"}
 
 
-Inspect: TypeAlias = Callable[[Kind, InputFile], Contents]
+type Inspect = Callable[[Kind, InputFile], Contents]
 """A function like `contents_of`, which knows the user's options and reads each file only once."""
 
 

@@ -76,7 +76,7 @@ class Draft:
         """Returns the validated experiment."""
         return experiment_of(self.content, self.content["name"])
 
-    def with_keys(self, keys: Mapping[str, Any]) -> "Draft":
+    def with_keys(self, keys: Mapping[str, Any]) -> Draft:
         """Returns the draft with these keys, which are nested in their sections."""
         return replace(self, content=_merged(self.content, keys))
 

@@ -164,7 +164,7 @@ def _encoder_code(given: Reference) -> CodeIdentity | None:
         return None
     try:
         return load_encoder(given).code
-    except (EncoderError, UnknownNameError):  # The error is reported if the encoder is used.
+    except EncoderError, UnknownNameError:  # The error is reported if the encoder is used.
         return None
 
 

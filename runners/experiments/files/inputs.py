@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
 from ....topology._support.input_files import Given
 from ....topology._support.notes import Note, reports
@@ -23,7 +23,7 @@ This key is never written to a file.
 GAME_INPUTS = ("data.", "model.", "topology.")
 """The prefixes of the keys whose input files are needed to build a game."""
 
-Role: TypeAlias = Literal["file", "model", "unchecked"]
+Role = Literal["file", "model", "unchecked"]
 """The kind of input that a path refers to: `file`, `model` or `unchecked`.
 
 A `model` path may also be the name of a model on a model hub. An `unchecked` input is either copied into the stored

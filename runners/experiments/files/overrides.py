@@ -5,7 +5,7 @@ import difflib
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import is_dataclass
 from functools import cache, lru_cache
-from typing import Any, TypeAlias, get_type_hints
+from typing import Any, get_type_hints
 
 import yaml
 from pydantic import BaseModel
@@ -17,7 +17,7 @@ from ..sections.section import Section
 from .inputs import with_names
 from .plain_yaml import YamlError, read_yaml
 
-Override: TypeAlias = str | tuple[str, Any]
+Override = str | tuple[str, Any]
 """A setting, as the text `key=value` of a command, or as the key and the value that a program has given."""
 
 _SYNONYMS = {

@@ -5,7 +5,7 @@ from dataclasses import asdict
 from datetime import date
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -21,7 +21,7 @@ from .key_patterns import leaves
 from .objects import with_objects
 from .overrides import Override
 
-Settings: TypeAlias = Mapping[str, Any] | Sequence[Override]
+Settings = Mapping[str, Any] | Sequence[Override]
 """Overrides, as a dictionary such as `{"play.moves": 20}` or as strings such as `"play.moves=20"`."""
 
 

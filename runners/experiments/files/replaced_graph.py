@@ -73,7 +73,7 @@ def _with_former_size(
         with warnings.catch_warnings(action="ignore"):  # The former graph is not played.
             former = former_experiment()
             players = len(bare_graph(former.topology, roles=topology_roles(former)))
-    except (ValueError, OSError):
+    except ValueError, OSError:
         return arguments
     completed = {"n": players, **arguments}
     try:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Hashable, Mapping
 from functools import partial
-from inspect import isfunction, ismethod, signature
+from inspect import isfunction, ismethod
 from typing import Any
 
 import numpy as np
@@ -10,6 +10,7 @@ import numpy as np
 from ....games.adversaries import ATTACKS, RULES, SCORES, Attack, ByJudge, Defence, Screen, Trust, Verifier
 from ....topology import named
 from ....topology._support.plugins import load_plugin
+from ....topology._support.signatures import parameters_of
 from ....topology._support.values.mappings import without
 from .player_names import PlayerNames
 from .section import REPLACED_FOR_ALL, Conflict, ExperimentError, NoEffect, NoEffectInGame, Section, key, require_unused
@@ -174,7 +175,7 @@ def _attack(settings: Mapping[str, Any], key: str) -> Any:
 def _is_factory(plugin: Callable[..., Any], options: Collection[str]) -> bool:
     """Returns whether a plug-in is a function that returns the attack. An attack has the argument `context`."""
     is_function = isfunction(plugin) or ismethod(plugin) or isinstance(plugin, partial)
-    return is_function and "context" not in signature(plugin).parameters.keys() - options
+    return is_function and "context" not in parameters_of(plugin).keys() - options
 
 
 def _defence(section: OneDefenceSection, key: str) -> Any:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Annotated, Any, TypeAlias
+from typing import Annotated, Any
 
 from pydantic import GetPydanticSchema, WrapValidator
 
@@ -13,10 +13,8 @@ def _keep_object(value: Any, validate: Callable[[Any], Any]) -> Any:
     return value if isinstance(value, Given) else validate(value)
 
 
-InputPath: TypeAlias = Annotated[
-    InputFile, GetPydanticSchema(lambda _, schema_of: schema_of(Path)), WrapValidator(_keep_object)
-]
+InputPath = Annotated[InputFile, GetPydanticSchema(lambda _, schema_of: schema_of(Path)), WrapValidator(_keep_object)]
 """A path, or a Python object in its place, which is written out as its name."""
 
-InputName: TypeAlias = Annotated[str, WrapValidator(_keep_object)]
+InputName = Annotated[str, WrapValidator(_keep_object)]
 """The same for a key that also takes names, which remain strings."""

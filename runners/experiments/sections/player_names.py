@@ -7,15 +7,13 @@ that site. The name of a node means that node unless a site has the same name.
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any, TypeVar, final
+from typing import Any, final
 
 from ....games.data.partition.splits import natural_key
 from ....topology._support.names import did_you_mean, require_name
 from ....topology.formats.assembly import plain_name
 from ....topology.graph import name_some
 from .section import ExperimentError
-
-T = TypeVar("T")
 
 
 @final
@@ -74,7 +72,7 @@ class PlayerNames:
             raise ExperimentError(f"{key} names one player as both {twice[0]!r} and {twice[1]!r}; use one of the names")
         return [found[name] for name in names]
 
-    def by_player(self, values: Mapping[str, T], key: str) -> dict[Any, T]:
+    def by_player[T](self, values: Mapping[str, T], key: str) -> dict[Any, T]:
         """Converts a mapping keyed by player names into one keyed by nodes."""
         return dict(zip(self.nodes(values, key), values.values(), strict=True))
 

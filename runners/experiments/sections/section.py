@@ -99,7 +99,7 @@ class Key:
     conditions: tuple[Condition, ...] = ()
     label: str | None = None
     unit: str = ""
-    parts: "Mapping[str, Key]" = field(default_factory=dict)
+    parts: Mapping[str, Key] = field(default_factory=dict)
 
 
 def key(

@@ -123,7 +123,7 @@ class _Axis:
     high: float
 
     @staticmethod
-    def around(low: float, high: float) -> "_Axis":
+    def around(low: float, high: float) -> _Axis:
         margin = max(0.06 * (high - low), 0.005 * abs(high), 0.005)
         return _Axis(low - margin, high + margin)
 

@@ -73,7 +73,7 @@ def draw_graph(run: Game | Outcome | Stored, by: str | None = None, *, ax: Axes 
 
 
 def _coloured_graph(
-    graph: "nx.DiGraph[Any]", values: NDArray[np.float64], norm: Normalize, label: str, ax: Axes | None
+    graph: nx.DiGraph[Any], values: NDArray[np.float64], norm: Normalize, label: str, ax: Axes | None
 ) -> Picture:
     figure, (panel,) = bare_picture((5.4, 4.6), ax=ax)
     lines = [(i, j) for i, j in graph.edges if i != j]

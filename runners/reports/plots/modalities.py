@@ -5,7 +5,7 @@ import re
 import textwrap
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,9 +18,9 @@ from ...evaluation.outcome import Outcome
 from ...runs.samples import MOST_SHOWN, is_image, plan_sheet
 from ...scoring.examiner import Examiner
 
-_Samples: TypeAlias = Mapping[Hashable, Batch | None]
+type _Samples = Mapping[Hashable, Batch | None]
 
-Sides: TypeAlias = Mapping[str, _Samples]
+type Sides = Mapping[str, _Samples]
 """The players' samples under the heading of each side of a figure. The last side is the end of the run."""
 
 SIDE_INCHES = 5.25

@@ -82,7 +82,7 @@ class RecordWriter:
                 schema = pa.schema([*schema, *added.get(name, {}).items()])
                 self._tables[name] = GrowingTable(directory, name, schema, (rows or {}).get(name, 0))
 
-    def __enter__(self) -> "RecordWriter":
+    def __enter__(self) -> RecordWriter:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -83,7 +83,7 @@ def stored_label(spec: PlayerSpec) -> str | None:
 
 def stored_players(
     run: Run, needs: tuple[str, ...] = ("model.",)
-) -> tuple[Experiment, list["StoredPlayer"], tuple[Column, ...], list[str]]:
+) -> tuple[Experiment, list[StoredPlayer], tuple[Column, ...], list[str]]:
     """Returns a run's experiment, its trained players, its table columns, and notes for the user.
 
     `needs` lists the prefixes of the keys whose input files must be present.

@@ -102,7 +102,7 @@ def _reference(metric: Any) -> dict[str, Any]:
     try:
         reference: dict[str, Any] = plain_content(metric)
         json.dumps(reference)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return {OBJECT: plugin_name(metric), "options": {"digest": _digest(metric)}}
     if reference["kind"].startswith("__main__:"):  # another process has another main module
         return {OBJECT: reference["kind"], "options": reference["options"]}

@@ -48,7 +48,7 @@ class Titles:
     size: str = "bytes"
 
     @staticmethod
-    def of(trials: ReadOnlyRows) -> "Titles":
+    def of(trials: ReadOnlyRows) -> Titles:
         """Returns the titles for these rows of a study's table."""
         return Titles(clocks_of(trials), reference_of(trials), distance_units(trials) == {"MMD"})
 

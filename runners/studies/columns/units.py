@@ -23,7 +23,7 @@ class Unit:
     size: float
 
     @property
-    def of_differences(self) -> "Unit":
+    def of_differences(self) -> Unit:
         """The unit of a difference of two values."""
         return Unit("points", _PERCENT) if self.size == _PERCENT else self
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from ...experiments.files.python_values import Settings
 from ...storage.paths import RunPath, run_path
@@ -11,7 +11,7 @@ from ..columns.metric_references import metric_entries, stored_entries
 from .loading import load_study, parse_study
 from .study_file import StudyError, StudyFile
 
-_Source: TypeAlias = str | RunPath | Mapping[str, Any]
+type _Source = str | RunPath | Mapping[str, Any]
 
 
 @dataclass(frozen=True)

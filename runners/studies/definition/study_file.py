@@ -82,13 +82,13 @@ class FigureSection(Section):
         return self.y_scale == "log"
 
     @model_validator(mode="after")
-    def _map_of_three(self) -> "FigureSection":
+    def _map_of_three(self) -> FigureSection:
         if self.kind == "map" and len(self.y) != 3:
             raise ValueError(f"a map has {len(self.y)} columns y, expected a height, one measured and one predicted")
         return self
 
     @model_validator(mode="after")
-    def _labels_of_shown_columns(self) -> "FigureSection":
+    def _labels_of_shown_columns(self) -> FigureSection:
         clocks = get_args(Axis) if self.kind == "curves" else ()
         shown = dict.fromkeys(name for name in (self.x, *self.y, self.by, *clocks) if name)
         if unknown := [name for name in self.labels if name not in shown]:
@@ -115,7 +115,7 @@ class Expectation(Section):
     less_than: dict[str, Any] | None = None
 
     @model_validator(mode="after")
-    def _one_comparison(self) -> "Expectation":
+    def _one_comparison(self) -> Expectation:
         given = (self.above, self.below, self.near, self.more_than, self.less_than)
         if sum(value is not None for value in given) != 1:
             raise ValueError("give one of `above`, `below`, `near`, `more_than` and `less_than`")
@@ -182,7 +182,7 @@ class TuneSection(Section):
         return self.reuse.get(key, {}).get(value_name(value), value)
 
     @model_validator(mode="after")
-    def _reuse_of_tuned_values(self) -> "TuneSection":
+    def _reuse_of_tuned_values(self) -> TuneSection:
         for key, sources in self.reuse.items():
             if key not in self.keys:
                 raise ValueError(f"reuse has {key!r}, expected a key of `for`; other keys always share their choices")
@@ -192,7 +192,7 @@ class TuneSection(Section):
         return self
 
     @model_validator(mode="after")
-    def _equal_terms(self) -> "TuneSection":
+    def _equal_terms(self) -> TuneSection:
         if len({len(options) for options in self.candidates.values()}) > 1:
             counts = ", ".join(f"{name} has {len(options)}" for name, options in self.candidates.items())
             raise ValueError(f"of the candidates, {counts}; expected the same number for every method")
@@ -256,13 +256,13 @@ class StudyFile(Section):
     tune: TuneSection | None = None
 
     @model_validator(mode="after")
-    def _curves_for_budget(self) -> "StudyFile":
+    def _curves_for_budget(self) -> StudyFile:
         if self.budget is not None and not self.curves:
             raise ValueError("a budget is read from the curves, but curves is false; leave one of them out")
         return self
 
     @model_validator(mode="after")
-    def _exclusions_from_grid(self) -> "StudyFile":
+    def _exclusions_from_grid(self) -> StudyFile:
         if not self.exclude:
             return self
         if self.mode != "grid":
@@ -388,14 +388,14 @@ class StudyFile(Section):
             return load_experiment(self.experiment, list(settings), to_play=False)
         return experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
 
-    def whole(self) -> "StudyFile":
+    def whole(self) -> StudyFile:
         """Returns a copy of the study that contains its complete experiment, instead of a name or a file path."""
         base = self.base()
         study = self.with_named_graphs(base["variants"])
         base["variants"] |= study.variants
         return study.model_copy(update={"experiment": base, "variants": {}})
 
-    def with_named_graphs(self, variants: Container[str]) -> "StudyFile":
+    def with_named_graphs(self, variants: Container[str]) -> StudyFile:
         """Turns `vary.topology` into a variant if it lists a generator or a file by name; see `graph_choices`.
 
         `variants` are the names of the existing variants, which take precedence.

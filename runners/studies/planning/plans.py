@@ -39,14 +39,14 @@ class Plans:
     devices: dict[int, set[str]] = field(default_factory=dict)
 
     @staticmethod
-    def of(file: StudyFile, base: Mapping[str, Any], sources: Sources, tuning: Tuning | None = None) -> "Plans":
+    def of(file: StudyFile, base: Mapping[str, Any], sources: Sources, tuning: Tuning | None = None) -> Plans:
         """Plans the trials on the test rows; see `plan_trials` and `tuned_settings`."""
         plans = Plans(file, base, sources)
         plans.trials.extend(plan_trials(file, base, plans._add, tuned=tuned_settings(file, tuning)))
         return plans
 
     @staticmethod
-    def of_candidates(file: StudyFile, base: Mapping[str, Any], sources: Sources) -> "Plans":
+    def of_candidates(file: StudyFile, base: Mapping[str, Any], sources: Sources) -> Plans:
         """Plans the trials on the validation rows. There are none without `tune`."""
         plans = Plans(file, base, sources)
         if file.tune is None:

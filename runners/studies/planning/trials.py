@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -31,7 +31,7 @@ _SAMPLE, _REPLICATE = 0x5A, 0x5E
 
 _IN_SECONDS = "network.in_seconds"
 
-Draw: TypeAlias = Callable[[np.random.Generator], Any]
+Draw = Callable[[np.random.Generator], Any]
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class Trial:
         settings = "".join(f"{key}={value}, " for key, value in self.values.items())
         return f"trial {self.number} ({settings}seed {self.seed})"
 
-    def with_settings(self, *settings: str) -> "Trial":
+    def with_settings(self, *settings: str) -> Trial:
         """Returns the trial with further settings, which are applied last."""
         return replace(self, settings=(*self.settings, *settings))
 

@@ -58,7 +58,7 @@ def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]
     try:
         with warnings.catch_warnings(action="ignore"):  # The study has warned about the settings.
             ready, _ = prepare_trial(base, trial)
-    except (ValueError, OSError):  # The data may be only where the trial is played, which also reports any error.
+    except ValueError, OSError:  # The data may be only where the trial is played, which also reports any error.
         return False
     return derived_text(ready.derived) == played
 

@@ -7,7 +7,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Generator, Mapping, Sequence
 from functools import cache, partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from ....agents.models.protocol import limit_process_threads
 from ....topology import trusting
@@ -29,7 +29,7 @@ from .backlog import Backlog
 from .resources import Needs, allocate
 from .single_trial import FAULTY_NODE, LOST, play_trial
 
-_Launch: TypeAlias = Callable[[Trial, Needs, str | None], Any]
+type _Launch = Callable[[Trial, Needs, str | None], Any]
 """A function that starts a trial as a Ray task, on a given node or on any, and returns the reference to its result."""
 
 _SURVEY_S = 2.0
@@ -235,7 +235,7 @@ def _result_of(task: Any, trial: Trial) -> Result:
         result: Result = ray.get(task)
     except ray.exceptions.WorkerCrashedError:
         return trial.failure("its process died") | {LOST: True}
-    except (ray.exceptions.NodeDiedError, ray.exceptions.ObjectLostError):
+    except ray.exceptions.NodeDiedError, ray.exceptions.ObjectLostError:
         return trial.failure("its node was lost") | {LOST: True}
     except ray.exceptions.RayError as error:
         lost = isinstance(error, ray.exceptions.OutOfMemoryError)

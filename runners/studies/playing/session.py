@@ -106,7 +106,7 @@ class Session:
             warn(f"tuning: {note}")
         return stage.finished
 
-    def _complete(self, stage: "_Stage") -> Generator[Result]:
+    def _complete(self, stage: _Stage) -> Generator[Result]:
         """Reuses or plays the pending trials of a stage, and stores them. Yields the results that are new."""
         self._reuse(stage)
         if self._on_start is not None:
@@ -125,7 +125,7 @@ class Session:
                     self._on_trial(result["row"])
                 yield result
 
-    def _reuse(self, stage: "_Stage") -> None:
+    def _reuse(self, stage: _Stage) -> None:
         reused = self._stored.earlier.reusable(stage.plans, stage.pending())
         if reused:
             warn(
@@ -134,7 +134,7 @@ class Session:
         for result in reused:
             self._keep(stage, result)
 
-    def _play_pending(self, stage: "_Stage") -> Generator[Result]:
+    def _play_pending(self, stage: _Stage) -> Generator[Result]:
         """Yields the result of each pending trial. A trial for which tuning chose nothing fails without play."""
         playable = []
         for trial in stage.pending():
@@ -149,7 +149,7 @@ class Session:
         digests = {METRIC_CODE: plans.sources.metrics, SOURCES: plans.digests[point]}
         return {key: value for key, value in digests.items() if value}
 
-    def _keep(self, stage: "_Stage", result: Result) -> None:
+    def _keep(self, stage: _Stage, result: Result) -> None:
         point = result["row"]["point"]
         # The inputs of a failed trial are not recorded, so that the user can still correct them.
         if _succeeded(result) and point not in stage.recorded_points:

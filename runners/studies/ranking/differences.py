@@ -31,7 +31,7 @@ class Comparisons:
     settings: Mapping[int, SeedValues]
 
     @staticmethod
-    def of(trials: Rows, column: str) -> "Comparisons":
+    def of(trials: Rows, column: str) -> Comparisons:
         """Returns the comparisons of all points at which these trials have values in a column."""
         points = rows_by([row for row in trials if isinstance(row.get(column), int | float)], "point")
         return Comparisons({k: SeedValues.of((row["seed"], row[column]) for row in at) for (k,), at in points.items()})

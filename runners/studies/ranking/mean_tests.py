@@ -31,7 +31,7 @@ class SeedValues:
         self.scale = max(map(abs, by_seed.values()))
 
     @staticmethod
-    def of(trials: Iterable[tuple[Hashable, float]]) -> "SeedValues":
+    def of(trials: Iterable[tuple[Hashable, float]]) -> SeedValues:
         """Collects pairs of a seed and a value. Trials with the same seed are not independent, and are averaged."""
         groups = by_key(trials)
         return SeedValues({seed: sum(values) / len(values) for seed, values in groups.items()})

@@ -2,11 +2,11 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from ..rows import readable_value
 
-_Row: TypeAlias = Mapping[str, Any]
+type _Row = Mapping[str, Any]
 
 _MOST_NAMED = 4
 
@@ -23,7 +23,7 @@ class Objective:
     failed_points: frozenset[int] = frozenset()
 
     @staticmethod
-    def parse(text: str) -> "Objective":
+    def parse(text: str) -> Objective:
         """Parses `max:COLUMN` or `min:COLUMN`.
 
         Raises:

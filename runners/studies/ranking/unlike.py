@@ -2,13 +2,13 @@
 
 import math
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 from ....topology._support.values.mappings import by_key
 from ....topology.graph import first_names
 from .objective import setting_text, trials_text
 
-_Values: TypeAlias = Mapping[str, Any]
+_Values = Mapping[str, Any]
 
 ROWS = "rows"
 """The optional key under which a trial's result holds its `rows_in_use`, or those entries that are known."""

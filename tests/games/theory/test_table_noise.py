@@ -24,7 +24,7 @@ def test_the_linearised_step_is_the_derivative_of_the_map() -> None:
     tables = list(table_equilibrium(game).tables)
     linear, rng, h = Linearised.of(game, tables), np.random.default_rng(0), 1e-6
     for _ in range(5):
-        moved = [p + h * d for p, d in zip(tables, map(tangent, tables, [rng] * 4), strict=True)]
+        moved = [p + h * d for p, d in zip(tables, map(tangent, tables, [rng] * 4, strict=True), strict=True)]
         found = 0.3 * (numbers(moved) - numbers(tables)) + 0.7 * (
             numbers(game.response(moved)) - numbers(game.response(tables))
         )

@@ -29,7 +29,7 @@ def test_job_on_two_nodes_survives_time_limit_preemption_and_scancel(tmp_path):
             time.sleep(0.5)  # Reading without pause would take a CPU from the job.
             try:
                 return float(read_run(slurm.shared / "run").frame()["time"].max())
-            except (ValueError, KeyError):  # The run has not begun.
+            except ValueError, KeyError:  # The run has not begun.
                 return 0.0
 
         def interrupt(state, *action):

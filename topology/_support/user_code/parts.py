@@ -31,6 +31,7 @@ _GLOBAL_GENERATORS = (id(vars(random)["_inst"]), id(vars(np.random.mtrand)["_ran
 
 _BOOKKEEPING = re.compile(
     r"_abc_impl|__(annotations|dict|doc|firstlineno|module|signature|slotnames|weakref)__"
+    r"|__(annotate_func|annotations_cache|classdictcell|conditional_annotations)__"
     r"|__(builtins|cached|file|loader|name|package|path|spec|warningregistry)__"
     r"|__pydantic_(core_schema|decorators|parent_namespace|serializer|validator)__"
 )
@@ -130,7 +131,7 @@ def _references(code: types.CodeType, namespace: dict[str, Any]) -> Iterator[Any
             value = namespace.get(name, _definitions(namespace) if name in ("eval", "globals") else None)
             following = steps[position + 1]
             is_users_module = isinstance(value, types.ModuleType) and is_users(value.__name__)
-            if is_users_module and following.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+            if is_users_module and following.opname == "LOAD_ATTR":
                 value = vars(value).get(following.argval, value)
             yield value
     for constant in code.co_consts:

@@ -1,11 +1,9 @@
 """Divides a sequence into blocks, to bound the memory or the size of one step."""
 
-from typing import Any, TypeVar
-
-Sliceable = TypeVar("Sliceable")
+from typing import Any
 
 
-def blocks_of(items: Sliceable, size: int) -> list[Sliceable]:
+def blocks_of[Sliceable](items: Sliceable, size: int) -> list[Sliceable]:
     """Returns consecutive slices of a list, an array or bytes. Only the last may have fewer than `size` items.
 
     >>> blocks_of([1, 2, 3], 2)

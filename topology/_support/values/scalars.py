@@ -17,5 +17,5 @@ def plain_number(value: Any) -> Any:
         return value
     try:
         return value.item()
-    except (ValueError, RuntimeError):  # NumPy and torch raise these for several elements.
+    except ValueError, RuntimeError:  # NumPy and torch raise these for several elements.
         return value

@@ -44,7 +44,7 @@ class Coordinates:
     radius: float
 
     @staticmethod
-    def fit(x: Array, rows: int, domain: Domain, queries: Queries) -> "Coordinates":
+    def fit(x: Array, rows: int, domain: Domain, queries: Queries) -> Coordinates:
         """Finds the coordinates of private rows `[n, d]`, whose public number is `rows`. Missing values are NaN."""
         images = _bases(x, rows, domain, queries)
         frames = []

@@ -44,7 +44,7 @@ class Range:
     known: bool = True
 
     @staticmethod
-    def between(variable: Variable, low: float | Array, high: float | Array) -> "Range":
+    def between(variable: Variable, low: float | Array, high: float | Array) -> Range:
         """Returns the range with these bounds."""
         return Range(variable, low / 2 + high / 2, high - low, bounded=True)
 
@@ -66,7 +66,7 @@ class Range:
         inside = clipped(offsets, float(self.width) * np.sqrt(self.variable.size) / 2)
         return inside / self.width, bool((np.abs(inside - offsets) > 1e-6 * self.width).any())
 
-    def narrowed(self, low: Array, high: Array) -> "Range":
+    def narrowed(self, low: Array, high: Array) -> Range:
         """Returns the part of the range in which u lies between two bounds, `[size]`. A bit keeps its range."""
         if self.variable.kind == "binary":
             return self
@@ -93,7 +93,7 @@ class Domain:
     ranges: tuple[Range, ...]
 
     @staticmethod
-    def of(variables: Sequence[Variable], bounds: Mapping[str, Sequence[Any]], clip: float | None) -> "Domain":
+    def of(variables: Sequence[Variable], bounds: Mapping[str, Sequence[Any]], clip: float | None) -> Domain:
         """Returns the domain that `bounds`, or else the variables themselves, declare.
 
         `bounds` has one interval for a variable, or one for each of its values. `clip` bounds the norm of each variable

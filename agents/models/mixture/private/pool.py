@@ -40,7 +40,7 @@ class Pool:
         rng: np.random.Generator,
         *,
         keep_means: bool = True,
-    ) -> "Pool":
+    ) -> Pool:
         """Mixes a release that has the given weight with sources. All of them must have every variable of `space`.
 
         With `keep_means`, the chosen rows of a class are shifted to the mean of those from which they were chosen. This
@@ -100,7 +100,7 @@ class Pool:
         return {"rows": rows, "shares": self.shares.copy(), "released": self.released}
 
     @staticmethod
-    def load(space: Space, state: Mapping[str, Any]) -> "Pool":
+    def load(space: Space, state: Mapping[str, Any]) -> Pool:
         """Restores a result of `state()`."""
         label = space.labels[0] if space.labels else None
         return Pool(space.batch(state["rows"]), label, np.array(state["shares"]), state.get("released", 0.0))

@@ -56,7 +56,7 @@ class PrivateRows:
         self._rows = None if plan is None else plan.rows
         self._released: Mixture | None = None
 
-    def release(self, own: Sequence[Source]) -> "Release":
+    def release(self, own: Sequence[Source]) -> Release:
         """Returns the release. Only the first call reads the private rows."""
         if self._released is None:
             budget, batches = self.accountant.budget, [source.batch for source in own]

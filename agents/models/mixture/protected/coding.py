@@ -54,7 +54,7 @@ class Coding:
     bounds: Array
 
     @staticmethod
-    def fit(variable: Variable, batch: Batch, rng: np.random.Generator) -> tuple["Coding", Array]:
+    def fit(variable: Variable, batch: Batch, rng: np.random.Generator) -> tuple[Coding, Array]:
         """Returns the coding for the private values of a variable, and their coordinates `[n, size]`."""
         from scipy.fft import dctn  # imported late, so that actors start without SciPy
 

@@ -104,7 +104,7 @@ class _Form:
         del residuals
         residuals = residuals_in(z, clusters)
         residuals *= np.sqrt(len(z) / max(len(z) - len(clusters), 1))
-        is_correlated, independent = zip(*map(_correlated, codings, rough), strict=True)
+        is_correlated, independent = zip(*map(_correlated, codings, rough, strict=True), strict=True)
         correlated = np.flatnonzero(np.concatenate(is_correlated))
         sizes = np.array([coding.variable.size for coding in codings])
         scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FunctionType
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, final
 
 import numpy as np
 import torch
@@ -18,7 +18,7 @@ from ...protocol import State
 from ..steps import ArchitectureError
 from ..tensors import as_array
 
-Path: TypeAlias = tuple[str, ...]
+Path = tuple[str, ...]
 """The attribute names, keys and indices that lead from a model to a value."""
 
 _OF_EVERY_MODULE = frozenset(vars(nn.Module()))
@@ -250,8 +250,6 @@ def _holders(owner: Any) -> list[Any]:
     """Returns the dictionaries or the sequence in which an object keeps its values."""
     if isinstance(owner, dict | list | tuple | deque):
         return [owner]
-    if isinstance(owner, torch.jit.ScriptModule):  # It keeps its values outside Python.
-        return []
     if isinstance(owner, nn.Module):
         return [vars(owner), owner._parameters, owner._buffers, owner._modules]
     if isinstance(owner, FunctionType):

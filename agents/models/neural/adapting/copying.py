@@ -5,17 +5,16 @@ import gc
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from types import CellType, FunctionType, ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 
-Copied = TypeVar("Copied")
 
-
-def copy_network(network: Copied) -> Copied:
+def copy_network[Copied](network: Copied) -> Copied:
     """Returns a deep copy of a network, or of a container that may hold networks.
 
     Unlike `copy.deepcopy`, it accepts the buffers of lazy layers, and attributes that were computed from parameters,
@@ -38,7 +37,7 @@ def copy_network(network: Copied) -> Copied:
     def owned_globals(function: FunctionType) -> list[str]:
         return [name for name in function.__code__.co_names if id(function.__globals__.get(name)) in owned]
 
-    # `deepcopy` shares functions. Their copies are registered empty, because they and the network refer to each other.
+    # The copies of functions begin empty, because they and the network refer to each other.
     functions = [f for f in parts if isinstance(f, FunctionType) and (uses_network(f) or owned_globals(f))]
     for function in functions:
         cells = tuple(copied.setdefault(id(cell), CellType()) for cell in function.__closure__ or ())
@@ -46,18 +45,23 @@ def copy_network(network: Copied) -> Copied:
         copied[id(function)] = FunctionType(function.__code__, names, closure=cells)
 
     def captured(value: Any) -> Any:
-        return copy.deepcopy(value, copied) if id(value) in copied or uses_network(value) else value
+        is_own = id(value) in copied or uses_network(value)
+        return _with_copied_functions(copy.deepcopy(value, copied), copied) if is_own else value
 
-    with torch.no_grad():  # Otherwise the copied parameters of TorchScript would depend on the original ones.
-        result = copy.deepcopy(network, copied)
-        for function in functions:
-            _fill_function(copied[id(function)], function, captured)
-            for name in owned_globals(function):
-                copied[id(function)].__globals__[name] = captured(function.__globals__[name])
+    result: Copied = _with_copied_functions(copy.deepcopy(network, copied), copied)
+    if not functions:
+        return result
+    for function in functions:
+        _fill_function(copied[id(function)], function, captured)
+        for name in owned_globals(function):
+            copied[id(function)].__globals__[name] = captured(function.__globals__[name])
     for part in parts:
-        if isinstance(part, torch.jit.ScriptModule) and id(part) in copied:
-            for new, old in zip(copied[id(part)].parameters(), part.parameters(), strict=True):
-                new.requires_grad = old.requires_grad
+        _replace_functions(copied.get(id(part)), copied)
+    if shared := [part for part in _reachable(result) if isinstance(part, FunctionType) and part in functions]:
+        raise ValueError(
+            f"the function {shared[0].__qualname__} uses the network, and cannot be copied for each player; keep it "
+            "in an attribute, a list or a dictionary, or make it a method"
+        )
     return result
 
 
@@ -68,6 +72,23 @@ def views_of_parameters(network: nn.Module) -> list[str]:
     memory = {id(one): one.untyped_storage().data_ptr() for one in dense}
     users = Counter(memory.values())
     return [name for name, parameter in network.named_parameters() if users[memory.get(id(parameter), 0)] > 1]
+
+
+def _replace_functions(holder: Any, copied: dict[int, Any]) -> None:
+    """Puts the copies of functions into the copy of an object, because `deepcopy` shares them despite its memo."""
+    if isinstance(holder, list):
+        holder[:] = _with_copied_functions(tuple(holder), copied)
+    elif isinstance(holder, partial):
+        function, arguments = _with_copied_functions((holder.func, holder.args), copied)
+        holder.__setstate__((function, arguments, holder.keywords, vars(holder)))  # type: ignore[attr-defined]
+    elif isinstance(entries := holder if isinstance(holder, dict) else getattr(holder, "__dict__", None), dict):
+        entries.update({key: _with_copied_functions(value, copied) for key, value in entries.items()})
+
+
+def _with_copied_functions(value: Any, copied: dict[int, Any]) -> Any:
+    if type(value) is tuple:
+        return tuple(_with_copied_functions(one, copied) for one in value)
+    return copied.get(id(value), value) if isinstance(value, FunctionType) else value
 
 
 def _fill_function(new: FunctionType, old: FunctionType, captured: Callable[[Any], Any]) -> None:

@@ -6,7 +6,7 @@ A trial can detect an effect, but cannot prove that there is none.
 from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
 from itertools import product
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
@@ -19,7 +19,7 @@ from ..steps import RowLosses
 from ..tensors import length
 from .attributes import Path, Snapshot
 
-LossesOf: TypeAlias = Callable[[Batch, torch.Generator], Iterator[RowLosses]]
+type LossesOf = Callable[[Batch, torch.Generator], Iterator[RowLosses]]
 """A function that yields a model's losses on a minibatch of these private rows."""
 
 _ROWS = 8

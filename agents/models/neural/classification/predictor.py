@@ -222,7 +222,7 @@ class TorchPredictor(ABC):
         """Returns copies of the floating-point buffers that training does not change, such as masks."""
         return only(_copied_buffers(self.network), self._constants)
 
-    def start_like(self, other: "TorchPredictor") -> None:
+    def start_like(self, other: TorchPredictor) -> None:
         """Copies the parameters of another network, and the constants that have the same name and shape in both."""
         self.set_parameters(other.get_parameters())
         buffers = dict(self.network.named_buffers())

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 import torch
@@ -24,7 +24,7 @@ _RESERVED = {
 }
 """The options that would make a message depend on the clock or on padding, or change its form or its end token."""
 
-_Processor: TypeAlias = Callable[[Tensor, Tensor], Tensor]
+type _Processor = Callable[[Tensor, Tensor], Tensor]
 """A function that changes the logits of the next token, given the preceding tokens and these logits."""
 
 

@@ -33,7 +33,7 @@ _SAVED = 3
 _LOGITS_LEARNING, _LOGITS_DRAWING = 3, 5
 """The numbers of logit-sized tensors that exist at once during a backward pass and during sampling."""
 
-_LIVE: "WeakKeyDictionary[Any, MemoryEstimate]" = WeakKeyDictionary()
+_LIVE: WeakKeyDictionary[Any, MemoryEstimate] = WeakKeyDictionary()
 """The memory estimates of this process's models. A model is included once it has started training."""
 
 

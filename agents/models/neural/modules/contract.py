@@ -1,6 +1,5 @@
 """Calls the methods of a plain torch module, and checks what they return."""
 
-import inspect
 import math
 import traceback
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -11,6 +10,7 @@ import torch
 from torch import Tensor, nn
 
 from .....topology._support.phrases import error_text
+from .....topology._support.signatures import parameters_of
 from ...protocol import UnsuitableDataError
 from ..steps import is_out_of_memory
 
@@ -45,7 +45,7 @@ def is_conditional(module_class: type) -> bool:
         ContractError: see `training_method`. It is also raised if the module trains on labels, but samples without.
     """
     method = training_method(module_class)
-    trains, samples = ("y" in inspect.signature(getattr(module_class, one)).parameters for one in (method, "sample"))
+    trains, samples = ("y" in parameters_of(getattr(module_class, one)) for one in (method, "sample"))
     if trains and not samples:
         raise ContractError(
             f"{module_class.__name__}.{method} takes the labels y, but its method sample does not, so generated rows "
@@ -58,7 +58,7 @@ def asks_for_tokens(module: object, options: Collection[str]) -> bool:
     """Returns whether the constructor of a class needs `vocab_size`, and neither a default nor an option gives it."""
     if not isinstance(module, type) or "vocab_size" in options:
         return False
-    parameter = inspect.signature(module).parameters.get("vocab_size")
+    parameter = parameters_of(module).get("vocab_size")
     return parameter is not None and parameter.default is parameter.empty
 
 

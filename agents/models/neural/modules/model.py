@@ -1,11 +1,10 @@
 """The adapter that lets a plain torch module play."""
 
-import inspect
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import partial
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 import torch
@@ -14,6 +13,7 @@ from torch import Tensor, nn
 
 from .....games import Batch, Space, SpaceError
 from .....games.model_traits import ModelTags
+from .....topology._support.signatures import parameters_of
 from .....topology._support.values.mappings import only
 from ...describing.description import Description
 from ...protocol import Array, Source, State, contributing, not_learned, note_activity, require_at_least
@@ -41,7 +41,7 @@ _LABEL_HINT = "the labels go only to a parameter named y"
 _TRIAL_ROWS = 5
 """The rows of the trial sample. The number is unlikely to equal the length of another axis."""
 
-_TrainingRows: TypeAlias = tuple[NDArray[Any], NDArray[Any], NDArray[np.int64]]
+type _TrainingRows = tuple[NDArray[Any], NDArray[Any], NDArray[np.int64]]
 """Encoded rows, their classes, and the indices of the rows in the order in which the minibatches take them."""
 
 
@@ -357,7 +357,7 @@ class ModuleModel:
 
     def _extra_state(self) -> State:
         """Returns the entries of the module's `state_dict` that a snapshot does not see, as plain values."""
-        parts = [part for part in self.network.modules() if not isinstance(part, torch.jit.ScriptModule)]
+        parts = self.network.modules()
         seen = {id(one) for part in parts for one in (*part._parameters.values(), *part._buffers.values())}
         entries = self.network.state_dict(keep_vars=True)
         return {name: encoded(value) for name, value in entries.items() if id(value) not in seen}
@@ -391,7 +391,7 @@ class ModuleModel:
         }
         if isinstance(self._rows, TokenArray):
             known["vocab_size"] = self._rows.vocab_size
-        named = inspect.signature(self._module).parameters
+        named = parameters_of(self._module)
         filled = only(known, named)
         return self._module(**filled | copy_network(self._options))  # It may change a list that all players get.
 

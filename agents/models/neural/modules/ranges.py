@@ -44,7 +44,7 @@ class Bulk(NamedTuple):
     high: float
 
     @staticmethod
-    def of(values: NDArray[Any]) -> "Bulk | None":
+    def of(values: NDArray[Any]) -> Bulk | None:
         """Returns the bulk of values, `[n, *shape]`, if outliers would squeeze it into a small part of their range."""
         low, high = np.quantile(values[:: math.ceil(len(values) / _SAMPLED_ROWS)].astype(float), [_TAIL, 1 - _TAIL])
         whole = float(values.max()) - float(values.min())

@@ -27,7 +27,7 @@ class Margin:
     order: NDArray[np.int64]
 
     @staticmethod
-    def of(histogram: Histogram, conditional: Array, weights: Array) -> "Margin":
+    def of(histogram: Histogram, conditional: Array, weights: Array) -> Margin:
         """Orders categories by the groups that they indicate, so that those with a similar meaning are neighbours."""
         if not histogram.field.categories:
             return Margin(histogram, conditional, np.arange(histogram.bins))

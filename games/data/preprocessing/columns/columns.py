@@ -72,7 +72,7 @@ class Table:
         matches = [column for column in names if key_of(column) == key_of(str(name))]
         return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", str(name), names)
 
-    def renamed(self, names: Mapping[str, str]) -> "Table":
+    def renamed(self, names: Mapping[str, str]) -> Table:
         """Returns the table with every column renamed according to `names`."""
         units = {names[column]: unit for column, unit in self.units.items()}
         types = {names[column]: dtype for column, dtype in self.types.items()}

@@ -173,7 +173,7 @@ def utc_offset(zone: str, local: datetime) -> timedelta | None:
         return timedelta(hours=_HOURS[name])
     try:
         return ZoneInfo(name).utcoffset(local) if "/" in name else None
-    except (ZoneInfoNotFoundError, OSError):
+    except ZoneInfoNotFoundError, OSError:
         return None
 
 

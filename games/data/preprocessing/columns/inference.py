@@ -3,7 +3,7 @@
 from collections import Counter
 from dataclasses import replace
 from statistics import mode
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -34,7 +34,7 @@ For a Poisson distribution, the variance equals the mean.
 """
 
 
-Inferred: TypeAlias = tuple[Column, Values | None]
+type Inferred = tuple[Column, Values | None]
 """The metadata and the values of a column. The values are None if the column is omitted."""
 
 

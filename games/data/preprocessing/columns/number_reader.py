@@ -277,7 +277,7 @@ def _plain_numbers(column: Any, decimal: str | None) -> tuple[NDArray[np.float64
         return column.to_numpy(np.float64, na_value=np.nan), set()
     try:
         cells = pa.table({"cells": pa.array(column, pa.string(), from_pandas=True)})["cells"]
-    except (pa.ArrowInvalid, pa.ArrowTypeError, TypeError):  # Some cells are not strings.
+    except pa.ArrowInvalid, pa.ArrowTypeError, TypeError:  # Some cells are not strings.
         return np.full(len(column), np.nan), set()
     coded = pc.dictionary_encode(cells.combine_chunks())  # Most columns repeat their cells, and patterns are slow.
     texts = coded.dictionary

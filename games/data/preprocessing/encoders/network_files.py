@@ -18,7 +18,7 @@ def network_file(name: str, revision: str | None, file: str) -> Path | None:
 
         _download_once(name, revision, file)
         found = try_to_load_from_cache(name, file, revision=revision)
-    except (ModuleNotFoundError, ValueError):  # Loading the network reports a missing library or an invalid name.
+    except ModuleNotFoundError, ValueError:  # Loading the network reports a missing library or an invalid name.
         return None
     return Path(found) if isinstance(found, str) else None
 

@@ -7,7 +7,7 @@ import json
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,8 +18,8 @@ from ....space import Batch, Space
 from ....variables.variable import Variable
 from .rule_syntax import Check, Clause, number_of
 
-Array: TypeAlias = NDArray[np.float64]
-Mask: TypeAlias = NDArray[np.bool_]
+Array = NDArray[np.float64]
+type Mask = NDArray[np.bool_]
 
 _SLACK = 1e-6
 """The tolerance, in steps of a column, within which a number of a rule counts as a whole number of steps."""

@@ -110,7 +110,7 @@ class Schema:
     clauses: tuple[Clause, ...] = ()
 
     @staticmethod
-    def of(content: Any) -> "Schema":
+    def of(content: Any) -> Schema:
         """Builds a schema from a mapping (docs/reference/formats.md). Numbers and booleans may be given as strings.
 
         Raises:
@@ -367,5 +367,5 @@ def _days_of(value: Any) -> float:
     try:
         stamp = datetime.fromisoformat(f"1970-01-01 {text}" if text[2:3] == ":" else text)
         return (stamp.replace(tzinfo=None) - (stamp.utcoffset() or timedelta()) - EPOCH) / timedelta(days=1)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return math.nan

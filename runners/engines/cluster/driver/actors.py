@@ -135,7 +135,7 @@ class ActorPool:
             for index, request in requests.items()
         }
 
-    def __enter__(self) -> "ActorPool":
+    def __enter__(self) -> ActorPool:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -53,7 +53,7 @@ class Counts:
             for name, count in heard.items():
                 self._recorded[name][k] = count or 0
 
-    def copy(self) -> "Counts":
+    def copy(self) -> Counts:
         """Returns an independent copy of the counts."""
         return deepcopy(self)
 

@@ -69,7 +69,7 @@ def _placed(game: Game, deployment: Deployment, homes: NDArray[np.int64]) -> NDA
 
 
 def _partitioned(
-    edges: "sparse.csr_array[np.int64]", deployment: Deployment, homes: NDArray[np.int64]
+    edges: sparse.csr_array[np.int64], deployment: Deployment, homes: NDArray[np.int64]
 ) -> NDArray[np.int64]:
     """Returns `homes`, or a permutation of it that cuts fewer edges.
 
@@ -138,14 +138,14 @@ def _swap(busy: NDArray[np.intp], idle: NDArray[np.intp], work: NDArray[np.int64
     return moved
 
 
-def _work(game: Game, senders: "sparse.csr_array[np.int64]") -> NDArray[np.int64]:
+def _work(game: Game, senders: sparse.csr_array[np.int64]) -> NDArray[np.int64]:
     """Estimates the work of each player's move as the number of rows that it trains on and generates, `[N]`."""
     specs = specs_of(game)
     samples = np.array([spec.samples for spec in specs], np.int64)
     return np.array([spec.rows for spec in specs], np.int64) + senders @ samples + samples
 
 
-def _senders(game: Game) -> "sparse.csr_array[np.int64]":
+def _senders(game: Game) -> sparse.csr_array[np.int64]:
     """Returns the matrix whose entry (i, j) is 1 if player i receives from another player j."""
     position, senders = by_position(game.players), game.graph.pred
     degrees = [len(senders[player]) for player in game.players]

@@ -1,7 +1,7 @@
 """Measures players inside their actors, and fetches their final states."""
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import ray
 
@@ -13,7 +13,7 @@ from .....topology._support.values.mappings import by_position
 from ...measurements import Measurements, MeasurePlayer
 from .layout import Layout
 
-Call: TypeAlias = Callable[..., Mapping[int, Any]]
+type Call = Callable[..., Mapping[int, Any]]
 """A function that calls a method on all actors, like `ActorPool.call`, and handles their failures."""
 
 

@@ -42,12 +42,12 @@ def with_encoder_references(experiment: Experiment, change: Callable[[str, Refer
     return experiment.model_copy(update={"data": data})
 
 
-def pretrained_encoder(given: Reference) -> "_Pretrained | None":
+def pretrained_encoder(given: Reference) -> _Pretrained | None:
     """Returns the encoder of the kind `image` or `sentence` that a reference names, or None if it names no such one."""
     try:
         kind, options = split_reference("encoder", given)
         return PRETRAINED[kind](**options) if kind in PRETRAINED else None
-    except (TypeError, ValueError):  # Loading the encoder reports invalid options.
+    except TypeError, ValueError:  # Loading the encoder reports invalid options.
         return None
 
 

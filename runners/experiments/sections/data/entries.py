@@ -4,7 +4,7 @@ In this module, `own` is the group's entry in `data.players`.
 """
 
 from collections.abc import Hashable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from .....games.data.sources.cells import TABLE_SUFFIXES
 from .....games.data.spec import OWN_FILES
@@ -12,8 +12,6 @@ from .....topology._support.values.mappings import without
 from ...experiment import Experiment, ExperimentError
 from ..player_names import PlayerNames
 from .keys import PLAYER_KEYS
-
-T = TypeVar("T")
 
 
 def groups_of(experiment: Experiment, players: Sequence[Hashable]) -> list[tuple[dict[str, Any], list[int]]]:
@@ -28,7 +26,7 @@ def groups_of(experiment: Experiment, players: Sequence[Hashable]) -> list[tuple
     return list(groups.values())
 
 
-def entries_of(key: str, section: Mapping[str, T], names: PlayerNames) -> list[tuple[str, T | None]]:
+def entries_of[T](key: str, section: Mapping[str, T], names: PlayerNames) -> list[tuple[str, T | None]]:
     """Looks up each player in a section that is keyed by player name, and falls back to the entry `default`.
 
     Returns a pair for each player: the dotted key of the entry that applies, and the value of that entry.

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import TypeAlias
 
 from .....games import ExponentialFamily, Space, family_for
 from .....games.data.partition.parts import Part
@@ -15,7 +14,7 @@ from .....games.space import over_space
 from ...experiment import Experiment, ExperimentError
 from .loading import as_experiment_errors
 
-FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
+type FamilyShard = tuple[ExponentialFamily, Shard]
 
 
 _MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000

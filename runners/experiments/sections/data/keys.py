@@ -78,7 +78,7 @@ def _file_keys(source: str) -> tuple[str, ...]:
 
 
 def _taken_by_source(name: str) -> Conflict:
-    def is_refused(section: "DataSection", _: object) -> bool:
+    def is_refused(section: DataSection, _: object) -> bool:
         names_common_label = name == "label" and section.separate
         return section.source != "synthetic" and name not in _file_keys(section.source) and not names_common_label
 
@@ -117,7 +117,7 @@ class SizeRange(Section):
     max: _Size
 
     @model_validator(mode="after")
-    def _ascending(self) -> "SizeRange":
+    def _ascending(self) -> SizeRange:
         if self.min > self.max:
             raise ValueError("min is above max")
         return self
@@ -478,7 +478,7 @@ class DataSection(_WithSchema):
             ) from None
 
     @model_validator(mode="after")
-    def _schema_of_table(self) -> "DataSection":
+    def _schema_of_table(self) -> DataSection:
         if self.schema is not None and "table" not in self.sources:
             raise ValueError(f"source is {self.source!r}, but a schema declares a table; leave it out")
         return self

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Collection
 from dataclasses import replace
-from inspect import Parameter, Signature, signature
+from inspect import Parameter, Signature
 from typing import Any
 
 from ..... import agents
@@ -11,6 +11,7 @@ from .....agents.models.describing.description import COSTLY_ROWS, Description
 from .....games import Space
 from .....games.model_traits import ModelTags
 from .....topology._support.extras import is_instance
+from .....topology._support.signatures import parameters_of
 from .....topology._support.values.mappings import without
 from ..section import ExperimentError
 
@@ -93,7 +94,7 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
     if asks_for_tokens(module, given):
         description = replace(description, takes_tokens=True, takes_texts=True, most_rows=COSTLY_ROWS)
     of_module = without(_module_options(module), *defaults) if is_class else {}
-    of_training = without(signature(ModuleModel).parameters, "module", "options", *of_module)
+    of_training = without(parameters_of(ModuleModel), "module", "options", *of_module)
     training_names = list(of_training)
 
     def build(space: Space, *, label: str | None = None, **options: Any) -> Any:
@@ -112,7 +113,7 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
 def _module_options(module_class: type) -> dict[str, Parameter]:
     """Returns the parameters of a constructor as options. Those that follow from the data are optional."""
     options = {}
-    for name, parameter in signature(module_class).parameters.items():
+    for name, parameter in parameters_of(module_class).items():
         if parameter.kind is parameter.VAR_KEYWORD:
             options[name] = parameter
         elif parameter.kind is not parameter.VAR_POSITIONAL and name not in _FILLED:

@@ -4,7 +4,7 @@ from collections import ChainMap
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, TypeAlias
+from typing import Any
 
 from .....agents.models.describing.description import describe
 from .....games import Gossip, PlayerSpec
@@ -17,7 +17,7 @@ from ...experiment import Experiment, ExperimentError
 from .keys import ModelSection
 from .kinds import find_kind
 
-KindAndOptions: TypeAlias = tuple[str, dict[str, Any]]
+type KindAndOptions = tuple[str, dict[str, Any]]
 
 ENTRY_KEYS = ("kind", "options", "personal", "publish", "samples", "balanced", "send", "receive")
 

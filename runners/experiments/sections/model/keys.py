@@ -187,7 +187,7 @@ class ModelSection(Section):
         return _with_network_as_kind(value) | ({"players": players} if players else {})
 
     @model_validator(mode="after")
-    def _valid_messages(self) -> "ModelSection":
+    def _valid_messages(self) -> ModelSection:
         for name, entry in self.players.items():
             samples = entry.get("samples", 1)
             if type(samples) is not int or not 1 <= samples <= MAX_ROWS:
@@ -197,7 +197,7 @@ class ModelSection(Section):
         return self
 
     @model_validator(mode="after")
-    def _family_or_kind(self) -> "ModelSection":
+    def _family_or_kind(self) -> ModelSection:
         if self.kind == "family" and self.family is None:
             raise ValueError("give `family`, or the `kind` of a black-box model")
         if self.kind != "family" and self.family is not None:

@@ -5,8 +5,8 @@ import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from inspect import Parameter, isfunction, signature
-from typing import Any, TypeAlias, get_args
+from inspect import Parameter, isfunction
+from typing import Any, get_args
 
 from ..... import agents
 from .....agents.models.describing.description import Description, cluster_options, describe
@@ -16,6 +16,7 @@ from .....games.model_traits import ModelTags, declared_tags, members_below, tag
 from .....topology import named
 from .....topology._support.extras import is_instance, missing_extra
 from .....topology._support.plugins import has_kwargs
+from .....topology._support.signatures import parameters_of
 from ....storage.model_cache import cached_model, is_cached_name
 from ..section import ExperimentError
 from .adapters import adapted, adapted_object, module_factory
@@ -62,7 +63,7 @@ class ModelKind:
         of_constructors = _constructor_parameters(self.model)
         if not self.declared:
             return of_constructors
-        if not has_kwargs(signature(self.build).parameters):
+        if not has_kwargs(parameters_of(self.build)):
             return self._own_parameters
         forwarded = {name: p for name, p in of_constructors.items() if p.kind is p.KEYWORD_ONLY}
         return forwarded | self._own_parameters
@@ -81,7 +82,7 @@ class ModelKind:
     @property
     def takes_any_option(self) -> bool:
         """Whether the model is a function that takes arbitrary keyword arguments."""
-        return isfunction(self.model) and has_kwargs(signature(self.model).parameters)
+        return isfunction(self.model) and has_kwargs(parameters_of(self.model))
 
     @property
     def takes_seed(self) -> bool:
@@ -111,11 +112,11 @@ class ModelKind:
 
     @cached_property
     def _own_parameters(self) -> dict[str, Parameter]:
-        after_space = list(signature(self.build).parameters.values())[1:]
+        after_space = list(parameters_of(self.build).values())[1:]
         return {p.name: p for p in after_space if p.kind in (p.KEYWORD_ONLY, p.POSITIONAL_OR_KEYWORD)}
 
 
-KindFinder: TypeAlias = Callable[[str, Collection[str]], ModelKind]
+type KindFinder = Callable[[str, Collection[str]], ModelKind]
 """A function like `find_kind`."""
 
 
@@ -215,10 +216,10 @@ def _load(name: str, options: Collection[str]) -> Any:
 
 def _constructor_parameters(model: Any) -> dict[str, Parameter]:
     """Returns the parameters of a class or function. A class with `**kwargs` also has those of its base classes."""
-    latest = signature(model).parameters
+    latest = parameters_of(model)
     parameters = dict(latest)
     for base in getattr(model, "__mro__", ())[1:]:
         if has_kwargs(latest) and "__init__" in vars(base):
-            latest = signature(base).parameters
+            latest = parameters_of(base)
             parameters.update(latest)
     return parameters

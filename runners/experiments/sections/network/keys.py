@@ -170,7 +170,7 @@ class SitesSection(Section):
             raise ValueError("expected auto, name, order, sample, even, or a mapping from players to sites") from None
 
     @model_validator(mode="after")
-    def _one_source(self) -> "SitesSection":
+    def _one_source(self) -> SitesSection:
         if self.file is not None and self.regions:
             raise ValueError("give either `file` or `regions`")
         return self
@@ -283,7 +283,7 @@ class NetworkSection(Section):
     _short = field_validator("compute", "latency", mode="before")(_duration)
 
     @model_validator(mode="after")
-    def _unit_of_durations(self) -> "NetworkSection":
+    def _unit_of_durations(self) -> NetworkSection:
         """Sets `in_seconds` if the durations in a trace file have a time unit.
 
         A stored experiment keeps only the numbers, so the unit would otherwise be lost.

@@ -86,7 +86,7 @@ class PrivacySection(OnePrivacySection):
         """Writes only the keys that an entry has, so that it still inherits the others when it is read."""
         return {name: one.model_dump(exclude_unset=True) for name, one in players.items()}
 
-    def with_entry(self, entry: OnePrivacySection | None) -> "PrivacySection":
+    def with_entry(self, entry: OnePrivacySection | None) -> PrivacySection:
         """Returns the settings of a player that has this entry in `players`."""
         return self if entry is None else self.model_copy(update=entry.model_dump(exclude_unset=True))
 

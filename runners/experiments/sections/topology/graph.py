@@ -154,7 +154,7 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
     return graph
 
 
-def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
+def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> nx.DiGraph[Any]:
     """Returns `graph_with_alpha` for a graph of all players of an experiment.
 
     Raises:
@@ -171,7 +171,7 @@ def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, 
 
 def graph_with_alpha(
     graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int], names: PlayerNames | None = None
-) -> "nx.DiGraph[Any]":
+) -> nx.DiGraph[Any]:
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
     `sizes` holds the number of rows of each player, which the scheme `size` needs. Without `names`, the section can
@@ -217,7 +217,7 @@ def with_chosen_self_weight(experiment: Experiment) -> Experiment:
         return experiment
     try:
         graph = bare_graph(topology, roles=topology_roles(experiment))
-    except (OSError, ValueError):  # Building the game reports it.
+    except OSError, ValueError:  # Building the game reports it.
         return experiment
     if not _loops(graph):
         return experiment

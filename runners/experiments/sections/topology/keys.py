@@ -19,7 +19,7 @@ _NOT_WITH_RECURRING = Conflict(
 _UNUSED_BY_BASE = NoEffect(lambda s, e: e.changes.kind == "base", "changes.kind base fixes all weights")
 
 
-def _suits_recurring(alpha: "AlphaSection", kind: str) -> bool:
+def _suits_recurring(alpha: AlphaSection, kind: str) -> bool:
     from .....topology.recurring import RECURRING_SCHEMES  # It imports SciPy, which loading does not need.
 
     return alpha.edges is None and (kind == "cycle" or alpha.scheme in RECURRING_SCHEMES)
@@ -86,7 +86,7 @@ class TopologySection(Section):
         return self.generator in (None, "edges") or ":" in str(self.generator)
 
     @model_validator(mode="after")
-    def _one_of_two(self) -> "TopologySection":
+    def _one_of_two(self) -> TopologySection:
         if (self.generator is None) == (self.file is None):
             raise ValueError("give either `generator` or `file`; topology={file: my.graphml} replaces both")
         return self

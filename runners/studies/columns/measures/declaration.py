@@ -7,11 +7,11 @@ quarter of the run.
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias
+from typing import Any
 
 from .....agents.metrics.declaration import Declaration
 
-Figures: TypeAlias = dict[str, Any]
+Figures = dict[str, Any]
 """A mapping from column names to values, with None for a missing value."""
 
 

@@ -192,7 +192,7 @@ def test_copies_move_no_training_row_under_a_budget():
     before = divided(rows, BUDGET)
     training, _, test, _ = before
     rows.iloc[training[0]] = rows.iloc[test[0]]
-    assert all(map(np.array_equal, before[:3], divided(rows, BUDGET)[:3]))
+    assert all(map(np.array_equal, before[:3], divided(rows, BUDGET)[:3], strict=True))
 
     rows.iloc[training[:20]] = rows.iloc[test[:20]].to_numpy()
     after = divided(rows, BUDGET)

@@ -87,7 +87,6 @@ def test_variables_and_switches_have_their_names() -> None:
     assert "ray_constants.ENABLE_RAY_CLUSTER" in inspect.getsource(services.get_node_ip_address)
 
 
-@pytest.mark.skipif(ray.__version__.startswith("2.50."), reason="this Ray has neither tokens nor the switch")
 def test_ray_looks_for_a_token_and_can_leave_signals_alone() -> None:
     assert callable(_raylet.AuthenticationTokenLoader.has_token)
     assert callable(_raylet.AuthenticationTokenLoader.reset_cache)

@@ -74,8 +74,6 @@ def test_a_cluster_that_does_not_answer_is_named(name: str, tmp_path: Path, monk
 
 
 def test_an_unreadable_token_of_a_local_ray_is_not_blamed_on_a_cluster() -> None:
-    if not hasattr(ray.exceptions, "AuthenticationError"):
-        pytest.skip("tokens need Ray 2.52")
     told = sessions.why_not("local", ray.exceptions.AuthenticationError("the file tokens/mine is empty"))
     assert "tokens/mine" in told
     assert "RAY_AUTH_TOKEN_PATH" in told

@@ -167,15 +167,6 @@ def test_a_bounded_last_activation_is_refused(activation):
         play(game_of(kind, "fedavg"), moves=1)
 
 
-@pytest.mark.filterwarnings("ignore:.*torch.jit")
-def test_a_torchscript_network_trains_like_its_source():
-    source = torch.nn.Sequential(networks.body(), torch.nn.Linear(8, 3))
-    plain, scripted = (built(network, steps=2) for network in (source, torch.jit.script(source)))
-    for model in (plain, scripted):
-        model.learn([Source(images(40), 1.0)], np.random.default_rng(0))
-    assert_same(scripted.state()["network"], plain.network)
-
-
 def test_two_unnamed_heads_are_refused_before_training():
     kind = networks.returning("Heads", lambda net, x, logits: (logits, -logits) if net.training else logits)
     with pytest.raises(ValueError, match=r"the shapes \[\[3, 3\], \[3, 3\]\].*return only the logits"):

@@ -127,7 +127,7 @@ def test_half_precision_resumes_exactly(folders: tuple[Path, Path]) -> None:
     models[1].load(models[0].state())
     for model in models:
         model.learn(sources, np.random.default_rng(1))
-    assert all(map(torch.equal, models[0].network.parameters(), models[1].network.parameters()))
+    assert all(map(torch.equal, models[0].network.parameters(), models[1].network.parameters(), strict=True))
     assert models[0].generate(5, np.random.default_rng(1)) == models[1].generate(5, np.random.default_rng(1))
 
 
@@ -245,7 +245,7 @@ def test_a_model_that_the_machine_cannot_hold_is_refused_at_once() -> None:
 def test_parameters_in_half_precision_can_be_exchanged() -> None:
     first, second = (of_two_bytes(precision="bfloat16", seed=seed) for seed in (0, 1))
     second.set_parameters(first.get_parameters())
-    assert all(map(torch.equal, first.network.parameters(), second.network.parameters()))
+    assert all(map(torch.equal, first.network.parameters(), second.network.parameters(), strict=True))
 
 
 @pytest.mark.filterwarnings("ignore:fan_in_fan_out")

@@ -102,7 +102,7 @@ def test_an_object_needs_a_token_for_each_byte():
 
 def test_an_object_plays_and_stays_unchanged(experiment, tmp_path):
     run = ng.run_experiment(experiment, SMALL, out=tmp_path / "run")
-    assert all(map(torch.equal, experiment["model"]["kind"].parameters(), new_gpt().parameters()))
+    assert all(map(torch.equal, experiment["model"]["kind"].parameters(), new_gpt().parameters(), strict=True))
     scores = run.frame("scores").query("metric == 'perplexity'")
     assert sorted(scores.player + " " + scores.population) == ["a all", "a own", "b all", "b own"]
     assert (scores.gain == scores.alone - scores.score).all()

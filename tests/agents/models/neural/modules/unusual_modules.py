@@ -1,7 +1,7 @@
 """Valid modules with unusual parameters, state or first steps. All take rows of `SIZE` values."""
 
 import random
-import warnings
+from functools import partial
 
 import numpy as np
 import torch
@@ -75,10 +75,11 @@ class Closures(Linear):
         self.second, self.gain = nn.Linear(SIZE, SIZE), nn.Parameter(torch.ones(()))
         layers = [self.second]
         self.steps = [lambda x: self.layer(x), lambda x: layers[0](x), lambda x, gain=self.gain: gain * x]
+        self.last = (partial(lambda shift, x: x * self.gain + shift, 0.1),)
         self.layer.register_forward_hook(lambda layer, inputs, output: output + self.gain)
 
     def code(self, x):
-        for step in self.steps:
+        for step in (*self.steps, *self.last):
             x = step(x)
         return x
 
@@ -213,13 +214,6 @@ class Accumulating(Linear):
             self.sgd.zero_grad()
 
 
-class Scripted(Linear):
-    def __init__(self):
-        super().__init__()
-        with warnings.catch_warnings(action="ignore"):  # TorchScript is deprecated.
-            self.layer = torch.jit.script(self.layer)
-
-
 class CapturedState(Linear):
     """Only a closure holds the running mean on which its loss depends."""
 
@@ -233,7 +227,7 @@ class CapturedState(Linear):
 
 
 MODULES = [
-    *(Accumulating, CapturedState, Scripted),
+    *(Accumulating, CapturedState),
     *(Sliced, ByColumns, Retracted, OwnFusedAdam, Complex, Closures, Tied, Unseeded, ExtraState),
     *(FittedToFirstBatch, ParameterOfFirstBatch, LazyWithScheduler, Bits, ChecksItsRows, FixedBatch, MixedPrecision),
 ]

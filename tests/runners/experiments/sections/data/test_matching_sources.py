@@ -25,7 +25,6 @@ from nashgossip.runners.experiments.sections.data.loading import (
 )
 from nashgossip.topology import trust
 
-
 LABELS = np.repeat([0, 1, 2], 10)
 PIXELS = (80 * LABELS[:, None, None] + np.random.default_rng(0).integers(2, 60, (30, 4, 4))).astype(np.uint8)
 TREES = ["ash", "elm", "fir", "oak"]

@@ -23,7 +23,12 @@ class Values(NamedTuple):
 
 
 def as_array(value: Any) -> NDArray[Any]:
-    """Converts any input of `numpy.asarray`, or a tensor that has a gradient or is on another device."""
+    """Converts any input of `numpy.asarray`, or a tensor that has a gradient or is on another device.
+
+    The masked entries of a masked array become missing values.
+    """
+    if np.ma.is_masked(value):
+        return np.asarray(value.astype(float if value.dtype.kind in "biuf" else object).filled(np.nan))
     return np.asarray(value.detach().cpu() if hasattr(value, "detach") else value)
 
 

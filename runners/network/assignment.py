@@ -24,9 +24,11 @@ def assign_sites(
     """
     n, count = len(players), len(sites.latency)
     names = [plain_name(str(player)) for player in players]
-    is_named = not set(names).isdisjoint(map(plain_name, sites.names or ()))
-    if assignment == "name" or (assignment == "auto" and is_named):
-        assignment = {name: name for name in names}
+    own = [plain_name(name) for name in sites.names or ()]
+    spellings = {name.casefold(): name for name in own} | {name: name for name in own}
+    matches = {name: spellings.get(name) or spellings.get(name.casefold(), name) for name in names}
+    if assignment == "name" or (assignment == "auto" and not set(own).isdisjoint(matches.values())):
+        assignment = matches
     if isinstance(assignment, Mapping):
         indices, how = _mapped(sites, names, assignment), "by name"
     elif assignment == "even":

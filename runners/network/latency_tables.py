@@ -9,7 +9,8 @@ from numpy.typing import NDArray
 
 from ...topology._support.input_files import InputFile
 from ...topology._support.roles import Roles, RoleTable
-from ...topology._support.tables import read_table
+from ...topology._support.tables import read_table, without_margins
+from ...topology.formats.assembly import usual_spellings
 from ...topology.formats.matrix_tables import matrix_in
 from .time_column import parse_durations
 
@@ -43,7 +44,7 @@ def read_latencies(file: InputFile, roles: Roles, unit: str | None = None) -> La
     Raises:
         ValueError: the file cannot be read or is too large, its layout is unclear, or a latency is invalid.
     """
-    cells = read_table(file, header=False, comments="#", ragged=True)
+    cells = without_margins(read_table(file, header=False, comments="#", ragged=True))
     if cells.frame.empty:
         raise ValueError(f"{file} holds no latencies, expected a square matrix or a list of pairs")
     matrix = None if roles.columns else matrix_in(str(file), cells)
@@ -68,6 +69,8 @@ def _of_list(source: str, table: RoleTable, unit: str | None) -> LatencyTable:
     column = table["latency"]
     times = parse_durations(column._replace(name=column.name.lower().removesuffix("min")), unit)  # It is a minimum.
     pairs = pd.DataFrame({"from": table["from"].cells, "to": table["to"].cells, "latency": times.values})
+    spelling = usual_spellings([*pairs["from"], *pairs["to"]])
+    pairs[["from", "to"]] = pairs[["from", "to"]].map(spelling.get)
     for k in np.flatnonzero((pairs["from"] == "") | (pairs["to"] == "") | np.isinf(times.values)).tolist():
         raise ValueError(f"{table.place(k)} is incomplete, expected two sites and a finite latency")
     pairs = pairs[times.values >= 0]

@@ -14,6 +14,7 @@ _EXPECTED = "a time such as 2.5, 20 min, 08:30, 2024-03-01 08:30 or a Unix time"
 _CLOCK = re.compile(r"\d+(:[0-5]\d){1,2}(\.\d+)?")
 _ZONE = re.compile(r":[\d.]+ ?[Z+-]")
 
+_DAY = 86_400
 _UNIX_1980, _UNIX_2100 = 315_532_800, 4_102_444_800
 
 _SPREADSHEET = "spreadsheet"
@@ -60,6 +61,8 @@ def parse_times(column: Column, roles: Roles, plain_until: float = 0.0) -> Times
         raise column.error(k, _EXPECTED)
     if unit == _SPREADSHEET:
         return Times((values - _SERIAL_1970 * times.tick).round(3), "dates", times.tick)
+    if _CLOCK.fullmatch(column.cells[0]):
+        _refuse_midnight(column, values)
     if first <= plain_until:
         return times
     for per_second in (1, 1e3, 1e6, 1e9) if times.kind == "plain" else (1,):
@@ -95,6 +98,15 @@ def parse_durations(column: Column, unit: str | None = None) -> Times:
             raise column.error(k, "a unit, as other cells have one")
         amounts[k] *= tick or 1.0
     return Times(np.array(amounts), "seconds", tick or 1.0)
+
+
+def _refuse_midnight(column: Column, seconds: NDArray[np.float64]) -> None:
+    """Refuses times of day that would lie closer together if each long step back began a new day."""
+    begins_day = np.diff(seconds, prepend=seconds[0]) < -_DAY / 2
+    if np.ptp(seconds + _DAY * np.cumsum(begins_day)) < np.ptp(seconds):
+        raise column.error(
+            int(begins_day.argmax()), "a date or an hour above 23 if it is past midnight, and otherwise sorted lines"
+        )
 
 
 def _amount(cell: str) -> float:

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from ...topology._support.input_files import InputFile, decoded, read_input
 from ...topology._support.roles import DATE, Column, Roles, RoleTable, is_numeric
-from ...topology._support.tables import read_table
+from ...topology._support.tables import read_table, without_margins
 from ...topology._support.units import Timed
 from ...topology.files import read_edges
 from ...topology.formats.assembly import FileGraph
@@ -42,7 +42,7 @@ def read_events(file: InputFile, known: Sequence[str], roles: Roles, plain_until
     Raises:
         ValueError: the file cannot be read, lacks a column, or has a cell that is not a time or an event.
     """
-    cells = read_table(file, header=False, comments="#")
+    cells = without_margins(read_table(file, header=False, comments="#", ragged=True))
     if cells.frame.empty:
         return None
     table = RoleTable(cells, roles, _EVENT_ROLES)

@@ -1,6 +1,7 @@
 """Messages that carry their kind, their subject and their remedies, so that no code has to read their wording."""
 
 import json
+import re
 import shlex
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Literal, NamedTuple, Self, final
@@ -75,8 +76,9 @@ class Remedy(NamedTuple):
 
     @property
     def setting(self) -> str:
-        """The text `key=value`. A string is not quoted, so it must be a plain word or a path."""
-        text = self.value if isinstance(self.value, str) else json.dumps(self.value, ensure_ascii=False)
+        """The text `key=value`. A string is quoted only if it begins with a symbol of YAML, or would be null."""
+        is_plain = isinstance(self.value, str) and not re.match(r"[-#?*&!%@|>]|(?i:null)$", self.value)
+        text = self.value if is_plain else json.dumps(self.value, ensure_ascii=False)
         return f"{self.key}={text}"
 
     def __str__(self) -> str:

@@ -106,15 +106,7 @@ def sheet_rows(name: str, data: bytes, sheet: str | None) -> tuple[Iterator[Row]
     """Returns the rows of a sheet, by default the largest, its name, and the names of all sheets that have cells."""
     import pandas as pd
 
-    book = pd.read_excel(
-        io.BytesIO(data),
-        None,
-        header=None,
-        dtype=object,
-        na_filter=False,
-        engine="calamine",
-        engine_kwargs={"load_merged_cells": False},
-    )
+    book = pd.read_excel(io.BytesIO(data), None, header=None, dtype=object, na_filter=False, engine="calamine")
     grids = {title: frame.to_numpy(object, na_value="") for title, frame in book.items()}
     sizes = {title: size for title, grid in grids.items() if (size := np.count_nonzero(grid != ""))}
     if sheet is not None and sheet not in sizes:

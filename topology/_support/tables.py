@@ -2,6 +2,7 @@
 
 import io
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
@@ -31,6 +32,7 @@ type Header = bool | Callable[[list[str]], bool] | None
 
 _NUMBER = re.compile(r"[-+−(]?[.,]?\d[\d.,'\s]*(?:[eE][-+]?\d+)?\)?")
 _DATE = re.compile(r"\d+[-/:]\d+(?:[-/.: T+]\d+)*Z?|\d+\.\d\d?\.\d+(?:[ :]\d+)*")
+_TOTAL = re.compile(r"((grand )?totals?|sum|average|mean|gesamt|summe|gesamtergebnis|mittelwert):?", re.IGNORECASE)
 _MOST_TITLES = 50
 _BYTES_PER_LINE = 50
 """The part of the limit on a file's size that one line uses up, however short it is."""
@@ -154,6 +156,32 @@ def kind_of(text: str) -> str:
     if _DATE.fullmatch(text):
         return "date"
     return "number" if _NUMBER.fullmatch(text.lstrip("<>≤≥~")) else "word"
+
+
+def is_total(text: str) -> bool:
+    """Returns whether a stripped cell names a row or a column of totals or averages."""
+    return _TOTAL.fullmatch(text) is not None
+
+
+def without_margins(cells: Cells) -> Cells:
+    """Removes the titles and a last row of totals from a table of edges or events that was read without a header.
+
+    Both begin with a word that no other row has below the first. A title has no further cell, and totals only numbers.
+    """
+    if cells.lines is None or cells.header or len(cells.frame) < 3 or cells.frame.shape[1] < 2:
+        return cells
+    rows = cells.texts()
+    counts = Counter(chain.from_iterable(rows))
+    first = 0
+    for title, *rest in rows[: min(_MOST_TITLES, len(rows) - 2)]:
+        if any(rest) or kind_of(title) != "word" or counts[title] > 1:
+            break
+        first += 1
+    name, *rest = rows[-1]
+    is_player = counts[name] > 1 + (rows[first][-1] == name) or rest[-1] == "0"  # 0 ends the diagonal of a matrix.
+    has_totals = is_total(name) and not is_player and "word" not in map(kind_of, rest)
+    kept = slice(first, len(rows) - has_totals)
+    return replace(cells, frame=cells.frame[kept].reset_index(drop=True), lines=cells.lines[kept])
 
 
 def usual_kinds(rows: Sequence[Sequence[str]], width: int) -> list[str]:

@@ -163,6 +163,22 @@ def plain_name(text: str) -> str:
     return " ".join(unicodedata.normalize("NFC", text).split())
 
 
+def usual_spellings(names: Sequence[str]) -> dict[str, str]:
+    """Maps each name to the most common of its spellings in lower case, in capitals and with capital initials.
+
+    Other names may be codes in which capitals matter, so they stay as they are.
+
+    >>> usual_spellings(["Oslo", "oslo", "Oslo", "a", "A", "xYz", "xyz"])
+    {'Oslo': 'Oslo', 'oslo': 'Oslo', 'a': 'a', 'A': 'A', 'xYz': 'xYz', 'xyz': 'xyz'}
+    """
+    usual: dict[str, str] = {}
+    spellings = {}
+    for name, _ in Counter(names).most_common():
+        is_word = re.match(r"[^\W\d_]{3}", name) and name in (name.lower(), name.upper(), name.title())
+        spellings[name] = usual.setdefault(name.lower(), name) if is_word else name
+    return spellings
+
+
 def _merged(where: str, parsed: FileGraph, *, directed: bool) -> Sequence[Edge]:
     """Merges repeated edges into one, whose weight is their number or the sum of their weights.
 

@@ -11,8 +11,8 @@ import numpy as np
 
 from .._support.input_files import Given, InputFile, decoded, read_input
 from .._support.roles import Roles, RoleTable, are_timestamps, is_numeric
-from .._support.tables import Cells, read_table
-from .assembly import Edge, FileGraph, from_networkx, plain_name, with_weights
+from .._support.tables import Cells, read_table, without_margins
+from .assembly import Edge, FileGraph, from_networkx, plain_name, usual_spellings, with_weights
 from .matrix_tables import Matrix, matrix_in
 
 _TIME_ROLES = ("time", "end", "duration", "event")
@@ -28,7 +28,7 @@ def read_edge_table(file: InputFile, directed: bool | None, roles: Roles) -> Fil
         parsed = from_networkx(nx.parse_edgelist(decoded(content).splitlines(), create_using=nx.MultiDiGraph))
         parsed.directed = False
         return with_weights(str(file), parsed, roles)
-    cells = _cells(file, content)
+    cells = without_margins(_cells(file, content))
     matrix = None if roles.columns or roles.timed else matrix_in(str(file), cells)
     if matrix is not None and (graph := _of_matrix(matrix, len(cells.frame.columns))) is not None:
         return graph
@@ -97,7 +97,8 @@ def _three_columns(table: RoleTable, values: Sequence[set[str]], roles: Roles) -
 
 def _of_list(table: RoleTable, roles: Roles) -> FileGraph:
     senders, receivers = (table[role].parsed(_player, "the name of a player") for role in ("from", "to"))
-    edges: list[Edge] = [(j, i, {}) for j, i in zip(senders, receivers, strict=True)]
+    spelling = usual_spellings([*senders, *receivers])
+    edges: list[Edge] = [(spelling[j], spelling[i], {}) for j, i in zip(senders, receivers, strict=True)]
     for role in filter(table.places.get, ("weight", "alpha")):
         for edge, value in zip(edges, table[role].numbers(expected=f"a number; or set {roles.key}"), strict=True):
             if not math.isnan(value):

@@ -7,8 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .._support.roles import Column, are_numeric, is_numeric, usual_roles
-from .._support.tables import Cells
-from .assembly import plain_name
+from .._support.tables import Cells, is_total
+from .assembly import plain_name, usual_spellings
 
 
 class Matrix(NamedTuple):
@@ -33,7 +33,10 @@ def matrix_in(where: str, table: Cells) -> Matrix | None:
     """
     cells = np.array(table.texts(), object)
     cells = cells[:, (cells != "").any(axis=0)]
-    top, left = list(cells[0]), list(cells[1:, 0])
+    if len(cells) > 2 and len(cells[0]) > 3 and is_total(cells[0, -1]) and cells[0, -1] not in cells[1:, 0]:
+        cells = cells[:, :-1]
+    spelling = usual_spellings([*cells[1:, 0], *cells[0]])
+    top, left = ([spelling[name] for name in names] for names in (cells[0], cells[1:, 0]))
     if top == [*left, ""]:  # R writes no cell above the names of the rows.
         top = ["", *left]
     shared = len(set(top[1:]).intersection(left))

@@ -102,11 +102,11 @@ def omitted_identifiers(table: Table, dataset: Dataset, *, declared: bool) -> li
     return names
 
 
-def first_of_groups(keys: Any, owners: NDArray[Any] | None) -> NDArray[np.bool_]:
-    """Returns a mask of the first row of each key at each owner. A row with an empty key is a group of its own."""
+def first_of_groups(keys: Any, owners: NDArray[Any] | None, labels: Any = "") -> NDArray[np.bool_]:
+    """Returns a mask of the first row of each key, owner and label. A row with an empty key is a group of its own."""
     import pandas as pd
 
-    rows = pd.DataFrame({"key": keys, "owner": "" if owners is None else owners})
+    rows = pd.DataFrame({"key": keys, "owner": "" if owners is None else owners, "label": labels})
     return np.asarray(~rows.duplicated() | (rows["key"] == ""))
 
 

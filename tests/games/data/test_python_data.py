@@ -7,6 +7,7 @@ import pytest
 
 from nashgossip.games.data.errors import DataSpecError
 from nashgossip.games.data.python_data import arrays_of_parts, is_data, named_parts, needs_table, table_of_parts
+from nashgossip.games.data.values import as_array
 
 X = pd.DataFrame({"u": [0.5, 1.5, 2.5], "v": [3.0, 4.0, 5.0]})
 Y = pd.Series(pd.Categorical([10, 20, 10]))
@@ -87,3 +88,9 @@ def test_names_and_options_are_no_data():
 def test_a_refusal_names_its_cause(data, named):
     with pytest.raises(DataSpecError, match=named):
         table_of_parts(named_parts(data, "y"), "y")
+
+
+@pytest.mark.parametrize("dtype", [int, float])
+def test_masked_entries_are_missing(dtype):
+    values = np.ma.masked_equal(np.array([3, -1, 5], dtype), -1)
+    np.testing.assert_array_equal(as_array(values), [3, np.nan, 5])

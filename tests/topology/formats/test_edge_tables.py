@@ -82,7 +82,7 @@ def test_one_odd_contact_does_not_turn_times_into_players(read):
         ("from;to;weight\na;b;1,234\n", "line 2 .* may separate thousands"),
         ("from;to;weight\na;b;1.234\nb;c;2,5\n", "line 3 .* may separate thousands"),
         ("from,to\n1,a,b\n", "names fewer columns"),
-        ("Exports 2024\nfrom,to\na,b\n", "if it is a title"),
+        ("12\nfrom,to\na,b\n", "if it is a title or a count"),
         ("hospital_a,hospital_b\nUlm,Kiel\nKiel,Jena\n", "'hospital_a' and 'hospital_b', which may be names"),
         (f"4\n{RING}", "put # before it"),
         (f"4 4\n{RING}", "put # before it"),

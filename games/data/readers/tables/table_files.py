@@ -15,6 +15,7 @@ from .....topology._support.tables import (
     JSON_SUFFIXES,
     WORKBOOK_SUFFIXES,
     Cells,
+    is_total,
     kind_of,
     parsing,
     read_table,
@@ -35,7 +36,6 @@ TABLE_SUFFIXES = (*_TEXT_SUFFIXES, *WORKBOOK_SUFFIXES, *_ARROW_SUFFIXES, *JSON_S
 _FORMULA_GUARD = r"^'([=+\-@\t\r])"
 """Matches the apostrophe that stops a spreadsheet from interpreting a text as a formula."""
 
-_TOTALS = ("total", "totals", "grand total", "sum", "gesamt", "summe", "gesamtergebnis")
 _UNIT = re.compile(r"in .+|[(\[].+|[kmcµ]?[gml](?:/\w+)?|mmol/l|°[CF]|[%€$]|EUR|USD", re.IGNORECASE)
 
 
@@ -204,17 +204,15 @@ def _without_units(table: Table, sample: list[list[str]], reading: Reading) -> T
 
 
 def _without_totals(table: Table, reading: Reading) -> Table:
-    """Removes a last row whose first text is a word such as `Total`, unless that is a category."""
-    frame = table.frame
-    if len(frame) <= 2:
-        return table
-    word = next((cell for cell in frame.iloc[-1] if isinstance(cell, str)), "")
-    if key_of(word).rstrip(":") not in _TOTALS or (frame.iloc[:-1] == word).any(axis=None):
-        return table
+    """Removes the first and the last three rows if their first text is a word such as `Total`, but no category."""
     declared = reading.schema.columns.values() if reading.blind and reading.schema else ()
-    if any(key_of(word) in map(key_of, entry.column.words) for entry in declared):
-        return table
-    return _skipping(table, len(frame) - 1, "totals")
+    categories = {key_of(word) for entry in declared for word in entry.column.words}
+    rows = len(table.frame)
+    for row in sorted({0, rows - 3, rows - 2, rows - 1}, reverse=True) if rows > 2 else ():
+        word = next((cell for cell in table.frame.iloc[row] if isinstance(cell, str)), "")
+        if is_total(key_of(word)) and key_of(word) not in categories and (table.frame == word).any(axis=1).sum() == 1:
+            table = _skipping(table, row, "totals")
+    return table
 
 
 def _skipping(table: Table, row: int, content: str) -> Table:

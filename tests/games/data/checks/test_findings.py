@@ -228,3 +228,45 @@ def test_arrays_on_different_scales():
     found = findings(experiment)[0]
     assert found.kind == "differing scales"
     resolved(experiment, *remedies(found))
+
+
+@pytest.mark.parametrize(
+    "mark", ["NA", "#N/A", "nan", "?", "-", "unlabelled", "not labelled", "_unlabeled", "no_label"]
+)
+def test_a_mark_of_missing_labels_is_a_placeholder_or_a_class(mark):
+    experiment = plan(table(classes=("B", "M", mark)))
+    (found,) = findings(experiment)
+    assert classes_in(resolved(experiment, *remedies(found))) == {"", "B", "M"}
+    assert classes_in(resolved(experiment, Remedy("data.classes", ["B", "M", mark]))) == {"B", "M", mark}
+
+
+@pytest.mark.parametrize("classes", [("+", "-"), ("none", "mild"), ("known", "unknown"), ("nano", "nap")])
+def test_ordinary_classes_are_no_placeholders(classes):
+    assert findings(plan(table(classes=classes))) == []
+
+
+@pytest.mark.parametrize("other", [("Y", "N"), (0, 1), ("true", "false")])
+def test_names_show_different_codes_where_features_do_not(other):
+    (found,) = findings(plan(table(classes=("yes", "no"), means=(0, 0)), table(200, 1, other, (0, 0))))
+    assert found.kind == "differing codes"
+
+
+@pytest.mark.parametrize(("code", "count"), [(999999, 20), (-9999, 3), (-999, 60)])
+def test_a_target_of_nines_is_a_placeholder(code, count):
+    experiment = plan(prices(*[code] * count), **REGRESSION)
+    (found,) = findings(experiment)
+    assert np.isnan(target_numbers(resolved(experiment, remedies(found)[0])[0])).sum() == count
+    assert findings(plan(prices(99999, 9999), **REGRESSION)) == []
+
+
+@pytest.mark.parametrize("name", ["", "All wards", "Total"])
+@pytest.mark.parametrize("is_first", [False, True])
+def test_a_row_of_totals_is_skipped_or_found(name, is_first):
+    frame = table().assign(a=np.arange(200) % 37 + 0.5)
+    frame.insert(0, "ward", np.take(["east", "west", "north"], np.arange(200) % 3))
+    totals = pd.DataFrame({"ward": [name], "a": [frame["a"].sum()]})
+    experiment = plan(pd.concat([totals, frame] if is_first else [frame, totals])[frame.columns])
+    if name == "Total":
+        assert len(resolved(experiment)[0]) == 200
+    else:
+        assert [found.kind for found in findings(experiment)] == ["totals"]

@@ -54,8 +54,8 @@ lint: types ## ruff, and mypy --strict on the package
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
 
-types: $(VENV)/.dev ## mypy --strict alone
-	@MYPYPATH=$(VENV)/linked $(BIN)/mypy --strict -p nashgossip
+types: $(VENV)/.dev $(VENV)/.stubs ## mypy --strict alone
+	@PYTHONPATH=$(VENV)/stubs MYPYPATH=$(VENV)/linked $(BIN)/mypy --strict -p nashgossip
 
 format: $(VENV)/.dev ## let ruff mend what it can
 	@$(BIN)/ruff check --fix .
@@ -133,6 +133,11 @@ $(VENV)/.dev: pyproject.toml constraints.txt | $(VENV)/.ray
 	@$(BIN)/python -m pip install --quiet --no-compile --constraint constraints.txt --editable '.[dev]' >&2
 	$(call link,$(VENV))
 	@touch $(VENV)/.package $@
+
+# Only mypy sees this NumPy. With the annotations of NumPy 2.6, it would need a quarter of an hour.
+$(VENV)/.stubs: | $(BIN)/pip
+	@$(BIN)/python -m pip install --quiet --no-compile --no-deps --upgrade --target $(VENV)/stubs numpy==2.5.5 >&2
+	@touch $@
 
 $(VENV)/.encoder: tests/tools/cache_encoder.py | $(VENV)/.dev
 	@echo 'Downloading the sentence encoder and the language model that slow tests need: 0.5 GB' >&2

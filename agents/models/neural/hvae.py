@@ -28,7 +28,6 @@ from .steps import RowLosses, SourceRows, has_secret_gaps, use_threads
 from .subclassing import named_architecture, require_label
 from .tensors import (
     HALF_LOG_TAU,
-    Result,
     Rows,
     TorchStream,
     chunk_sizes,
@@ -207,7 +206,8 @@ class HVAE(TorchModel["Hierarchy"]):
         """
         net = self.network
         rows = [self._corrupted(part.rows, stream) if part.source.own else part.rows for part in minibatch]
-        groups, generated = grouped(rows), Rows()
+        groups = grouped(rows)
+        generated: Rows = {}
         if self._learns == "all":
             public = grouped(r for r, part in zip(rows, minibatch, strict=True) if not part.private)
             with inference(net):
@@ -300,7 +300,7 @@ class HVAE(TorchModel["Hierarchy"]):
         deviation = self._corruption / self._row_encoding.scale_of(self._image)
         return {**rows, self._image: image + deviation * normal(image.shape, stream)}
 
-    def _in_chunks(self, batch: Batch, function: Callable[[Rows], Result]) -> list[Result]:
+    def _in_chunks[Result](self, batch: Batch, function: Callable[[Rows], Result]) -> list[Result]:
         """Applies a function to each chunk of the rows, without gradients, and returns the results."""
         use_threads(self.threads)
         with torch.inference_mode():

@@ -162,7 +162,7 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
     if not any(streams):
         return None
     deviation = np.sqrt(family.variance(anchors).mean(axis=-1) / [np.inf if s is None else s.rows for s in streams])
-    return np.outer(deviation, deviation) * stream_correlations(specs_of(game), family)
+    return np.asarray(np.outer(deviation, deviation) * stream_correlations(specs_of(game), family))
 
 
 def unreached_players(game: Game) -> tuple[Hashable, ...]:

@@ -151,7 +151,9 @@ def exponential_share(n: Any) -> Array:
 
 def _shares(n: Any) -> Array:
     sizes, which = np.unique(n, return_inverse=True)
-    return np.array([_shares_of(max(int(size), 1)) for size in sizes]).reshape(-1, 3)[which.reshape(np.shape(n))]
+    return np.asarray(
+        np.array([_shares_of(max(int(size), 1)) for size in sizes]).reshape(-1, 3)[which.reshape(np.shape(n))]
+    )
 
 
 @lru_cache(maxsize=4096)

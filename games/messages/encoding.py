@@ -156,8 +156,9 @@ def unpack_rows(payload: object, space: Space, max_rows: int) -> Batch:
     bits = np.unpackbits(np.frombuffer(data[start:], np.uint8))
     for variable in variables:
         if variable.kind == "binary":
-            values, bits = bits[: rows * variable.size], bits[rows * variable.size :]
-            arrays[variable.name] = values.reshape(rows, *variable.shape)
+            flags: Any = bits[: rows * variable.size]
+            bits = bits[rows * variable.size :]
+            arrays[variable.name] = flags.reshape(rows, *variable.shape)
     if bits.any():
         raise BatchError("range", "the bits after the last value are not zero")
     return space.batch(arrays)

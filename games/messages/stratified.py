@@ -155,7 +155,7 @@ class Stratified(np.random.Generator):
         # NumPy's own method calls `random` or `integers` of the object that it is called on.
         return np.random.Generator.choice(self if replace else self.independent, a, size, replace, p, axis, shuffle)
 
-    def spawn(self, n_children: int) -> list[np.random.Generator]:
+    def spawn(self, n_children: int) -> list[np.random.Generator]:  # type: ignore[override]
         """Creates `n_children` ordinary NumPy generators, whose numbers are not stratified."""
         return self.independent.spawn(n_children)
 

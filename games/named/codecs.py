@@ -103,7 +103,7 @@ class Numbers(Codec):
     def decode(self, values: NDArray[Any]) -> NDArray[Any]:
         """Returns the user's numbers."""
         if self._is_pixels:
-            return (values * WHITE).round(9)  # Bytes become whole numbers again.
+            return np.asarray((values * WHITE).round(9))  # Bytes become whole numbers again.
         if self._column is None:
             return values
         return self._column.numbers(values).astype(values.dtype)

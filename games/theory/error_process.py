@@ -76,9 +76,9 @@ class ErrorProcess:
         squares = np.einsum("ij,ij->i", first, first)
 
         def step(x: Array) -> Array:
-            x = self.update @ x
-            squares[:] += np.einsum("ij,ij->i", x, x)
-            return x
+            moved: Array = self.update @ x
+            squares[:] += np.einsum("ij,ij->i", moved, moved)
+            return moved
 
         floor = probed_floor(first, step)
         return squares * (floor.rms**2 / (squares.mean() or 1.0)), floor

@@ -252,7 +252,7 @@ def _overlap(players: Sequence[RowScores]) -> float:
             parts.append(sign * (ranks - ranks.mean()) / len(side))
     influences = np.concatenate(parts)
     of_groups = np.bincount(np.unique(keys, return_inverse=True)[1], influences)
-    return max(1.0, float(of_groups @ of_groups / max(influences @ influences, _EDGE)))
+    return max(1.0, float(of_groups @ of_groups / max(float(influences @ influences), _EDGE)))
 
 
 def _large_enough(groups: Sequence[RowScores]) -> list[RowScores]:

@@ -82,7 +82,7 @@ def load_task(suite: Suite, name: str, *, validation: bool = False) -> LoadedTas
     for package in task.packages:
         if find_spec(package) is None:
             raise UnavailableError(missing_extra("it", _EXTRAS[package], package))
-    content = _changed(task.experiment, task.validation if validation else {}) | {"name": name}
+    content: dict[str, Any] = _changed(task.experiment, task.validation if validation else {}) | {"name": name}
     for section, shared in suite.common.items():
         content[section] = shared | content.get(section, {})
     trust(load_half.__module__)

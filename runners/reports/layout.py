@@ -138,7 +138,7 @@ def _influence(weights: csr_array) -> NDArray[np.float64] | None:
     if not len(sources) or np.isinf(csgraph.dijkstra(weights.T, indices=sources, unweighted=True, min_only=True)).any():
         return None
     heard = solve_listening(weights, np.full((count, 1), 1 / count), transpose=True)
-    return heard[:, 0] * own
+    return np.asarray(heard[:, 0] * own)
 
 
 def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:

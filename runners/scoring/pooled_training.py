@@ -138,7 +138,8 @@ def _kind(spec: PlayerSpec) -> Hashable:
         return spec.personal.name, personal_variables(spec)
     if spec.traits is not None:
         return spec.traits.model_class, spec.variables
-    return type(spec.family), spec.variables
+    kind: object = type(spec.family)
+    return kind, spec.variables
 
 
 def _trained(game: Game, outcome: RunResults, name: Hashable, personal: bool) -> GenerativeModel:

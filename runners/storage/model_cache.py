@@ -5,6 +5,7 @@ state. Only this name is stored with a run. It is looked up in the cache alone, 
 supply a pickle.
 
 A file holds three parts: a line of JSON with the `imported_names`, the user's classes and functions, and the model.
+The classes and functions of a script are saved as bytecode, on which another version of Python would crash.
 """
 
 import io
@@ -81,7 +82,7 @@ def cache_model(model: Any, title: str) -> str:
     name = f"{title}@{identify(model).digest[:12]}"
     with private_file(_path(name)) as file:
         file.write(json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n")
-        pickle.dump(definitions, file)
+        pickle.dump(sys.implementation.cache_tag.encode() + b"\n" + definitions, file)
         file.write(body.getvalue())
     _OWN_DEFINITIONS[_path(name)] = pickler.definitions
     return name
@@ -156,7 +157,11 @@ def _is_imported(definition: Any) -> bool:
 def _load(path: Path) -> Any:
     with path.open("rb") as file:
         file.readline()
-        pickled_definitions = pickle.load(file)
+        saved = pickle.load(file)
+        python = sys.implementation.cache_tag.encode() + b"\n"
+        if b"CodeType" in saved and not saved.startswith(python):
+            raise ValueError("another version of Python saved the code of its script or notebook")
+        pickled_definitions = saved[saved.index(pickle.PROTO) :]
         definitions = _OWN_DEFINITIONS.get(path) or _Unpickler(io.BytesIO(pickled_definitions), []).load()
         return _Unpickler(file, definitions).load()
 

@@ -28,6 +28,7 @@ Kind = Literal[
     "placeholder",
     "revealing column",
     "site column",
+    "totals",
     "untrained classes",
     # Notes on the gains of a player
     "commons",

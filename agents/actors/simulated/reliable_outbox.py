@@ -60,7 +60,7 @@ class ReliableOutbox:
                 await self._loop.send(home, partial(self._send, self._batches_sent[home], batch), retry=True)
                 self._batches_sent[home] += 1
         except RayTaskError as error:
-            self._failed(error.cause)
+            self._failed(error.cause if isinstance(error.cause, Exception) else error)
         except Exception as error:
             self._failed(error)
         finally:

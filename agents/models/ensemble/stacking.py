@@ -245,9 +245,9 @@ def network_prior(own: Array, received: Array) -> Array:
     shares = np.where(received > 0, received, own)
     shares /= shares.sum()
     equal = known / known.sum()
-    error = np.sum((own - shares) ** 2) / 3 * max(1 - 2 / max(known.sum() - 1, 1), 0.0)
+    error = np.sum((own - shares) ** 2) / 3 * max(1 - 2 / max(int(known.sum()) - 1, 1), 0.0)
     echo = _ECHO * (own - shares) @ (shares - equal)
-    kept = max(1 - max(error, echo) / max(np.sum((shares - equal) ** 2), 1e-12), 0.0)
+    kept = max(1 - max(float(error), float(echo)) / max(float(np.sum((shares - equal) ** 2)), 1e-12), 0.0)
     prior = equal + kept * (shares - equal)
     return np.asarray((prior + own) / 2 if np.abs(prior - own).sum() / 2 < _REPRESENTATIVE else prior)
 

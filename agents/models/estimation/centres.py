@@ -51,7 +51,7 @@ def find_centre(u: Array, rows: int, guess: float, queries: Queries) -> tuple[Ar
         centre += step
         signal = signal_variance(noisy - noisy.mean(), noise)
         error = d * signal * noise**2 / (signal + noise**2) + noise**2 + 0.01 * step @ step
-        expected = np.sqrt(max(radius**2 - step @ step, error, 0.1 * radius**2))
+        expected = float(np.sqrt(max(radius**2 - step @ step, error, 0.1 * radius**2)))
         radius = typical_norm(np.nan_to_num(u - centre), rows, expected, queries)
         removable = error**2 / (error + d * (noise * radius / bound) ** 2)
         was_far = radius < _FAR * bound and share < most

@@ -134,7 +134,7 @@ def _em_step(fit: _Gaussians, groups: Sequence[_Group], members: Sequence[Array]
         for (group, weights), mass, (mean, scatter) in zip(parts, masses, moments, strict=True):
             scatter = mass * (scatter + np.outer(mean - means[c], mean - means[c]))
             rows = min(effective_rows(weights), mass / group.weights.min())
-            own = rows / (rows + _PRIOR_ROWS * max(group.seen.sum(), 1))
+            own = rows / (rows + _PRIOR_ROWS * max(int(group.seen.sum()), 1))
             pooled += scatter
             covariances[c] += own * scatter
             borrowed[c] += (1 - own) * mass
@@ -202,7 +202,8 @@ def _groups(
     private = sum(len(s.batch) for s in sources if s.own)
     groups = []
     for (own, names), chosen in positions.items():
-        x, y = (np.concatenate([arrays[k] for k in chosen]) for arrays in (matrices, labels))
+        x = np.concatenate([matrices[k] for k in chosen])
+        y = np.concatenate([labels[k] for k in chosen])
         weights = row_weights([sources[k] for k in chosen])
         held = columns.mask(names)
         seen = np.asarray(basis[:, held].any(axis=1))

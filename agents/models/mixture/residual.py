@@ -76,7 +76,7 @@ class ResidualScatter:
         """Adds rows `[n, d]`, each multiplied by the square root of its weight."""
         if self._is_exact:
             # Only the upper triangle is summed, in place, which takes half the time.
-            self._sums = ssyrk(1.0, residuals.T, 1.0, self._sums.T, lower=True, overwrite_c=True).T
+            self._sums = ssyrk(1.0, residuals.T, beta=1.0, c=self._sums.T, lower=True, overwrite_c=True).T
             return
         for row, sign in zip(residuals, rng.choice([-1, 1], len(residuals)).tolist(), strict=True):
             self._sums[self._rows % len(self._sums)] += sign * row

@@ -169,7 +169,7 @@ class _ScaledFlow(nn.Module):
                 )
             getattr(self, name)[:] = torch.as_tensor(values, dtype=torch.float32)
         if not self.is_scaled:
-            raise ValueError(f"the smallest scale is {np.min(scale)}, expected above 0")
+            raise ValueError(f"the smallest scale is {np.asarray(scale).min()}, expected above 0")
 
     def log_density(self, rows: Tensor) -> Tensor:
         """Returns the log-density, `[n]`, of rows `[n, d]`."""

@@ -166,7 +166,7 @@ def stratify_by[Stream: TorchStream](stream: Stream, groups: Tensor) -> Stream:
     if not isinstance(stream, StackedStreams) or not any(isinstance(g, _StratifiedStream) for g in stream.generators):
         return stream
     generators, grouped = stream.generators, list[torch.Generator]()
-    _ForEachPlayer.apply(  # type: ignore[no-untyped-call]
+    _ForEachPlayer.apply(
         stream.player, groups, lambda player, own: grouped.append(stratify_by(generators[player], own))
     )
     return cast("Stream", StackedStreams(grouped, stream.player))
@@ -221,7 +221,7 @@ def _fill_normal(out: Tensor, generator: torch.Generator) -> Tensor:
 def _draw(shape: Sequence[int], stream: TorchStream, fill: Callable[..., Tensor]) -> Tensor:
     if isinstance(stream, torch.Generator):
         return fill(torch.empty(tuple(shape), device=stream.device), generator=stream)
-    drawn: Tensor = _Drawn.apply(stream.player, stream, tuple(shape), fill)  # type: ignore[no-untyped-call]
+    drawn: Tensor = _Drawn.apply(stream.player, stream, tuple(shape), fill)
     return drawn
 
 

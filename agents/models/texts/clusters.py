@@ -34,7 +34,7 @@ def cluster_texts(texts: NDArray[np.int32], rng: np.random.Generator) -> NDArray
         members = np.flatnonzero(clusters == cluster)
         second = _split(counts[members], rng)
         if second is not None:
-            new = clusters.max() + 1
+            new = int(clusters.max()) + 1
             clusters[members[second]] = new
             unsplit += [cluster, new]
     return clusters[place]

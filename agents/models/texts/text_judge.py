@@ -145,7 +145,7 @@ class TextJudge:
             return np.zeros(len(texts))
         rows = self._kinds[0].space.batch({_TEXT: texts})
         logs = np.max([model.log_density(rows) for model in self._kinds], axis=0)
-        return np.asarray(-logs / np.log(2) / np.maximum(1, (texts != 0).sum(axis=1)))
+        return np.asarray(logs / -np.log(2) / np.maximum(1, (texts != 0).sum(axis=1)))
 
 
 def _letter_model(words: Batch, **options: Any) -> NgramModel:

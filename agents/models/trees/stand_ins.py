@@ -67,7 +67,7 @@ def draw_stand_ins(
     shares = np.bincount(classes[labelled], private.weights[labelled]) / private.weights[labelled].sum()
 
     wanted = _counts(shares * len(private), chain)
-    drawn = inference.sample(chain, rules, _CANDIDATES * max(wanted.sum(), len(private)) + 200, rng)
+    drawn = inference.sample(chain, rules, _CANDIDATES * max(int(wanted.sum()), len(private)) + 200, rng)
     cells = drawn.select(_balanced(chain, drawn, _classes(drawn, label).clip(0), wanted, shares))
     cells = joined(cells, inference.complete(chain, rules, _lacking(fields, private.cells, cells, label), rng))
 

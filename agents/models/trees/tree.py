@@ -122,7 +122,7 @@ class Tree:
             at = nodes[active]
             nodes[active] = at = self.children[at, self.rights[at, codes[active, self.columns[at]]].view(np.uint8)]
             active = active[at >= 0]
-        return -1 - nodes
+        return np.asarray(-1 - nodes)
 
 
 def _stump(total: Array) -> Tree:

@@ -188,7 +188,7 @@ def _provided(
         if not early:
             deployment, estimate = _announced(deployment, game, moves, there)
         if not deployment.oversubscribe:
-            resources: dict[str, float] = ray.cluster_resources()  # type: ignore[no-untyped-call]
+            resources: dict[str, float] = ray.cluster_resources()
             require_room(estimate, resources)
         for note in gpu_notes(game, deployment, sum(node.gpus for node in there)):
             deployment.persistence.say(note)

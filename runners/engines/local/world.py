@@ -487,7 +487,8 @@ class World:
         if what in (REQUEST, DELIVER, SERVE):
             if self._instant:
                 event = Transfer(event[0], event[1], event[2] if what == DELIVER else None)
-            return _KINDS[what], *event.state(self._order)
+            numbers, contents = event.state(self._order)
+            return _KINDS[what], numbers, contents
         kind, *data = event if what == CHANGE else (_KINDS[what], *event)
         return kind, [*(self._order[player] for player in data[: _PLAYERS_IN[kind]]), *data[_PLAYERS_IN[kind] :]], []
 

@@ -334,11 +334,15 @@ def _log_uniform(rng: np.random.Generator, low: float, high: float) -> float:
     return float(math.exp(rng.uniform(math.log(low), math.log(high))))
 
 
+def _normal(mean: float = 0.0, sd: float = 1.0) -> Draw:
+    return lambda rng: float(rng.normal(mean, sd))
+
+
 _LAWS: dict[str, Callable[..., Draw]] = {
     "choice": lambda *values: lambda rng: values[rng.integers(len(values))],
     "lograndint": _between(lambda rng, low, high: int(_log_uniform(rng, low, high))),
     "loguniform": _between(_log_uniform),
-    "normal": lambda mean=0.0, sd=1.0: lambda rng: float(rng.normal(mean, sd)),
+    "normal": _normal,
     "quniform": _between(lambda rng, low, high, step: round(rng.uniform(low, high) / step) * step),
     "randint": _between(lambda rng, low, high: int(rng.integers(low, high))),
     "uniform": _between(lambda rng, low, high: float(rng.uniform(low, high))),

@@ -56,7 +56,7 @@ def plot_lines(chart: Chart) -> str | None:
             chart.entries.append((Line2D([], [], **_style(section, series, 0, joined)), chart.series[series][0]))
     for column, name in enumerate(names):
         if len(names) > 1 and complete[column]:
-            style = _style(section, 0, column, joined) | ({"color": "0.3"} if section.by else {})
+            style: dict[str, Any] = _style(section, 0, column, joined) | ({"color": "0.3"} if section.by else {})
             chart.entries.append((Line2D([], [], **style), name))
     _draw_levels(chart, names)
     chart.draw_alone(joined=joined)

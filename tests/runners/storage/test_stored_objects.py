@@ -17,7 +17,7 @@ from nashgossip import read_run, run_experiment, study
 from nashgossip.runners import compare, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.storage.cache_references import with_cache_paths
-from nashgossip.runners.storage.model_cache import cache_model, cached_model
+from nashgossip.runners.storage.model_cache import CachedModelError, cache_model, cached_model
 from nashgossip.topology._support.cache import cache_folder
 
 from ..cli.pictures import no_layout as no_layout
@@ -150,3 +150,14 @@ def test_tensors_of_an_absent_gpu_are_loaded_on_the_cpu(monkeypatch):
     )
     printed = subprocess.run([sys.executable, "-c", code], check=True, capture_output=True, timeout=300).stdout
     assert json.loads(printed) == (network.bias * 2 + 1).tolist()
+
+
+def test_code_of_another_python_is_not_run(monkeypatch):
+    namespace = {"__name__": "__main__"}
+    exec("def double(x): return 2 * x", namespace)
+    with monkeypatch.context() as older:
+        older.setattr(sys.implementation, "cache_tag", "cpython-311")
+        name = cache_model(namespace["double"], "double")
+    with pytest.raises(CachedModelError, match="another version of Python"):
+        cached_model(name)
+    assert cached_model(cache_model(namespace["double"], "double"))(2) == 4

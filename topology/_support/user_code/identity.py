@@ -133,7 +133,7 @@ def _current_identity(code: Any, is_trained: bool) -> CodeIdentity:
             values += [(part, is_lasting) for part in parts]
 
         if is_weights_file(value):
-            weights.append(_checksum(value))
+            weights.append(_checksum(str(value)))
             line += weights[-1]
         if isinstance(value, type | FunctionType | ModuleType):
             module, file = _origin(value)

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
@@ -166,7 +167,7 @@ def _clusters(z: Array, rows: Indices, size: int, most: int, rng: np.random.Gene
 
     Clusters cost noise. Those of about the given size must explain some variance, and smaller ones must be distinct.
     """
-    centred = (z[rows] - z[rows].mean(axis=0)).astype(np.float32, copy=False)
+    centred: Any = (z[rows] - z[rows].mean(axis=0)).astype(np.float32, copy=False)
 
     def refined(clusters: list[Indices], count: int, fewest: float, allowed: float) -> list[Indices]:
         finer = partition(centred, np.ones(len(rows)), min(count, most), fewest, rng)

@@ -135,7 +135,7 @@ def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int
     running = different == len(numbers) == high - low + 1 and len(numbers) > 1
     # A row number remains dense and strictly increasing if some rows were removed from the table.
     rising = len(numbers) > _FEW and high - low < 2 * len(numbers) and bool((np.diff(numbers) > 0).all())
-    running = running or rising
+    running = bool(running or rising)
     if running and _NAMELESS.fullmatch(name):
         return Note("it numbers the rows", keep)
     # People number rows from 1. Programs number them from 0, and put the number in the first column.

@@ -76,7 +76,7 @@ def find_rules(
         _, ranks[present[:, j], j], counts = np.unique(
             cells.values[present[:, j], j], return_inverse=True, return_counts=True
         )
-        distinct[j], agreement[j] = len(counts), ((counts / max(counts.sum(), 1)) ** 2).sum()
+        distinct[j], agreement[j] = len(counts), ((counts / max(int(counts.sum()), 1)) ** 2).sum()
     rules: list[Rule] = []
     varied = (distinct > _MOST_BANDS) & np.array([not field.categories for field in fields], bool)
     for i, field in enumerate(fields):

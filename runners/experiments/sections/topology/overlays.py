@@ -7,6 +7,7 @@ from typing import Any, final
 
 import networkx as nx
 import numpy as np
+from numpy.typing import NDArray
 
 from .....games import Game
 from .....games.families.base import Array
@@ -90,7 +91,7 @@ class _Inputs:
             times = compute + (times[:, None] + delays).max(axis=0)
         return math.inf, floor
 
-    def _delays(self, out_degrees: Array, in_degrees: Array) -> Array:
+    def _delays(self, out_degrees: NDArray[np.intp], in_degrees: NDArray[np.intp]) -> Array:
         """Returns the delivery time of a message between each pair of players: the latency plus the transfer time.
 
         A player's outgoing messages share its uplink, and its incoming messages share its downlink.

@@ -26,7 +26,7 @@ def required_columns(study: Study, texts: TableTexts, results: int) -> list[str]
     graphs and the methods comes last.
     """
     names = [*study.varied, *texts.run_columns]
-    if any((point["trials"] or 0) < study.file.replicates for point in texts.points):
+    if any(int(point["trials"] or 0) < study.file.replicates for point in texts.points):
         names.append("trials")
     names += dict.fromkeys([*leading_columns(study)[:results], *graph_columns(study), *texts.method_columns])
     return names

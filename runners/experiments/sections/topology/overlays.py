@@ -91,7 +91,7 @@ class _Inputs:
             times = compute + (times[:, None] + delays).max(axis=0)
         return math.inf, floor
 
-    def _delays(self, out_degrees: NDArray[np.intp], in_degrees: NDArray[np.intp]) -> Array:
+    def _delays(self, out_degrees: NDArray[Any], in_degrees: NDArray[Any]) -> Array:
         """Returns the delivery time of a message between each pair of players: the latency plus the transfer time.
 
         A player's outgoing messages share its uplink, and its incoming messages share its downlink.

@@ -21,8 +21,6 @@ import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, final
 
-from ....topology._support.signatures import parameters_of
-
 _CONSTANTS = "ray._private.ray_constants"
 _NODE = "ray._private.node:Node"
 _SERIALIZATION = "ray._private.serialization"
@@ -348,7 +346,7 @@ def _unsupported(missing: str) -> UnsupportedRayError:
 
 def _parameters(function: Any) -> list[str]:
     """Returns the names of the parameters of a Python function, or an empty list for anything else."""
-    return list(parameters_of(function)) if inspect.isfunction(function) else []
+    return list(inspect.signature(function).parameters) if inspect.isfunction(function) else []
 
 
 @contextlib.contextmanager

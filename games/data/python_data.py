@@ -6,6 +6,7 @@
 
 import logging
 from collections.abc import Container, Iterable, Iterator, Mapping
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -172,6 +173,7 @@ def table_of_parts(parts: Parts, label: str) -> Any:
     """
     import pandas as pd
 
+    _require_same_order(parts)
     table = pd.DataFrame()
     for name, part in parts.items():
         if len(table.columns) and len(part) != len(table):
@@ -200,6 +202,7 @@ def arrays_of_parts(parts: Parts, orders: ColumnOrders = ()) -> dict[str, NDArra
     Raises:
         DataSpecError: a part holds something other than numbers or strings.
     """
+    _require_same_order(parts)
     arrays = {}
     for name, part in parts.items():
         array = as_array(_in_order(part, orders) if orders and _is_frame(part) else part)
@@ -228,6 +231,19 @@ def _index_levels(data: Any) -> Iterator[tuple[str, Any]]:
     elif _is_frame(data) or is_instance(data, "pandas", "Series"):
         for k, name in enumerate(data.index.names):
             yield str(name or f"level_{k}"), data.index.get_level_values(k).to_series(index=range(len(data)))
+
+
+def _require_same_order(parts: Parts) -> None:
+    """Refuses frames and series that have the same index in different orders, because their rows match in two ways."""
+    indices = [
+        (name, part.index) for name, part in parts.items() if is_instance(getattr(part, "index", 0), "pandas", "Index")
+    ]
+    for (name, index), (other, theirs) in pairwise(indices):
+        if not index.equals(theirs) and set(index) == set(theirs) and len(index) == len(theirs):
+            raise DataSpecError(
+                f"{name!r} and {other!r} have the same index in different orders; match their rows by the index with "
+                "sort_index(), or by position with reset_index(drop=True)"
+            )
 
 
 def _require_one_shape(name: str, rows: Iterable[Any]) -> None:

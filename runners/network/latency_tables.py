@@ -50,7 +50,7 @@ def read_latencies(file: InputFile, roles: Roles, unit: str | None = None) -> La
     matrix = None if roles.columns else matrix_in(str(file), cells)
     if matrix is None:
         return _of_list(str(file), RoleTable(cells, roles, _ROLES), roles.long_form("latency").get("unit", unit))
-    times = parse_durations(matrix.entries, unit)
+    times = parse_durations(matrix.entries._replace(title=f"{cells.title} {cells.texts(1)[0][0]}"), unit)
     for k in np.flatnonzero((times.values < 0) | np.isinf(times.values)).tolist():
         raise matrix.entries.error(k, "a finite time of at least 0; leave the cell empty if none was measured")
     return LatencyTable(matrix.names, times.values.reshape(math.isqrt(len(times.values)), -1), times.kind != "plain")

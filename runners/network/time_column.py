@@ -12,6 +12,7 @@ from ...topology._support.units import Timed, quantity, seconds_in
 
 _EXPECTED = "a time such as 2.5, 20 min, 08:30, 2024-03-01 08:30 or a Unix time"
 _CLOCK = re.compile(r"\d+(:[0-5]\d){1,2}(\.\d+)?")
+_UNIT_AS_NAME = re.compile(r"\W*(ms|seconds?|minutes?|hours?|days)\W*", re.IGNORECASE)  # `day` numbers the days.
 _ZONE = re.compile(r":[\d.]+ ?[Z+-]")
 
 _DAY = 86_400
@@ -80,11 +81,13 @@ def parse_times(column: Column, roles: Roles, plain_until: float = 0.0) -> Times
 def parse_durations(column: Column, unit: str | None = None) -> Times:
     """Parses lengths of time. A missing value is NaN.
 
-    Numbers without a unit are in `unit`, or else in the unit with which the name of the column ends.
+    Numbers without a unit are in `unit`, or else in the unit with which the name of the column ends, or else in that of
+    the title, as in `Latencies in ms` or `Latencies (ms)`.
     """
     words = re.findall(r"[^\W\d_]+", column.name.lower())
-    named = words[-1] if words[1:] or words in (["ms"], ["seconds"]) else ""  # A column `day` numbers the days.
-    tick = seconds_in(f"1 {unit or named}")
+    named = words[-1:] if words[1:] or _UNIT_AS_NAME.fullmatch(column.name) else []
+    named += re.findall(r"(?:\bin |[(\[])(\w+)", column.title.lower())
+    tick = next(filter(None, (seconds_in(f"1 {name}") for name in ([unit] if unit else named))), None)
     if unit and tick is None:
         raise ValueError(f"the unit {unit!r} is unknown, expected ns, us, ms, s, min, h or d")
     amounts = column.numbers(_amount, _EXPECTED)

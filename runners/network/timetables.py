@@ -111,7 +111,7 @@ def _intervals(columns: dict[str, Column], roles: Roles) -> Times:
     starts = columns["time"]
     n, cells = len(starts.cells), [*starts.cells, *columns.get("end", starts).cells]
     bounded = [k for k, cell in enumerate(cells) if cell or "end" not in columns]
-    both = Column(starts.name, [cells[k] for k in bounded], lambda k: starts.place(bounded[k] % n))
+    both = Column(starts.name, [cells[k] for k in bounded], lambda k: starts.place(bounded[k] % n), starts.title)
     times = parse_times(both, roles)
     values = np.repeat([times.values.min(), np.inf], n)
     values[bounded] = times.values

@@ -12,6 +12,7 @@ from ...games.data.coding import common_numbering
 from ...games.data.dataset import has_items
 from ...games.data.errors import abridged
 from ...games.data.free_texts import strings_in
+from ...games.data.preprocessing.columns.columns import key_of
 from ...games.data.python_data import (
     arrays_of_parts,
     frame_of,
@@ -108,7 +109,8 @@ def given_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: 
     tables = {site for site, rows in sites.items() if set(rows.frame) - {name} or not rows.arrays}
     if tables:  # An archive would number the classes False and True, which a table names.
         tables |= {site for site, rows in sites.items() if name in rows.frame and rows.frame[name].dtype == bool}
-    are_alike = len({rows.names for rows in sites.values()}) == 1 and not any(sites[site].arrays for site in tables)
+    names = {frozenset(map(key_of, rows.names)) if site in tables else rows.names for site, rows in sites.items()}
+    are_alike = len(names) == 1 and not any(sites[site].arrays for site in tables)
     tests: dict[str, _Rows] = {}
     if isinstance(test, Mapping) and test and sites.keys() >= set(map(str, test)):
         for site, rows in test.items():

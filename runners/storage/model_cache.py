@@ -24,7 +24,7 @@ from ...topology._support.names import UnknownNameError, UntrustedModuleError, t
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users
-from ...topology._support.user_code.pickling import allow_pickling_torch_code
+from ...topology._support.user_code.pickling import allow_pickling_torch_code, quote_undefined_annotations
 from .atomic import private_file
 
 _NAME = re.compile(r"[^:@]+@[0-9a-f]{12}")
@@ -180,6 +180,7 @@ class _Pickler(pickle.Pickler):
         if not is_definition and (value is None or value is not self.whole):
             return None
         if value not in self.definitions:
+            quote_undefined_annotations(value)
             self.definitions.append(value)
         return self.definitions.index(value)
 

@@ -131,7 +131,8 @@ class Note(str):
         wording: Callable[[Any], str] = str,
     ) -> Self:
         """Joins the `wording` of each part, without a separator."""
-        note = super().__new__(cls, ("" if about is None else f"{about}: ") + "".join(map(wording, parts)))
+        text = "".join(map(wording, parts)).replace("} settings={", ", ")  # A call takes all settings in one argument.
+        note = super().__new__(cls, text if about is None else f"{about}: {text}")
         note.parts = parts
         note.kind = kind
         note.about = about

@@ -21,6 +21,7 @@ DATE = re.compile(r"\d{1,4}([-/.])\w{1,3}\1\d|[A-Z][a-z]+ \d\d?,? \d{4}|\d\d? [A
 
 _UNIX_TIME = re.compile(r"1\d{9}(\d{3})*(\.\d+)?$")
 _NUMERIC = re.compile(r"[-+]?[.,]?\d")
+_WHOLE = re.compile(r"[1-9]\d*")
 _THOUSANDS = re.compile(r"[1-9]\d{0,2},\d{3}\b")
 
 _USUAL_NAMES = {
@@ -83,11 +84,15 @@ class Roles:
 
 
 class Column(NamedTuple):
-    """The cells of a column as text. `place` returns the location of a cell in its file, given its index."""
+    """The cells of a column as text. `place` returns the location of a cell in its file, given its index.
+
+    `title` has the lines above the table, which may name a unit.
+    """
 
     name: str
     cells: Sequence[str]
     place: Callable[[int], str]
+    title: str = ""
 
     def error(self, row: int, expected: str) -> ValueError:
         """Returns the error for one cell."""
@@ -108,6 +113,12 @@ class Column(NamedTuple):
         commas = [cell for cell in self.cells if "," in cell]
         if commas and (all(map(_THOUSANDS.match, commas)) or "." in "".join(self.cells)):
             raise self.error(self.cells.index(commas[0]), "a decimal point, because this comma may separate thousands")
+        points = [cell for cell in self.cells if "." in cell]
+        is_padded = any(cell.endswith("0") for cell in points) and any(map(_WHOLE.fullmatch, self.cells))
+        if is_padded and all(_THOUSANDS.fullmatch(cell.replace(".", ",")) for cell in points):  # 1.200 beside 950
+            raise self.error(
+                self.cells.index(points[0]), "no padded decimals, because this point may separate thousands"
+            )
         return self.parsed(lambda cell: math.nan if is_missing(cell) else convert(cell.replace(",", ".")), expected)
 
     def events(self, known: Sequence[str], roles: Roles) -> list[str]:
@@ -148,7 +159,8 @@ class RoleTable:
             )
         named = _named_columns(roles, known)
         self.header = rows[0] if _is_header(rows, named) else []
-        self.columns = [column[bool(self.header) :] for column in zip(*rows, strict=True)]
+        self._rows = [k for k, row in enumerate(rows) if row != self.header]  # Joined files repeat their header.
+        self.columns = [[rows[k][position] for k in self._rows] for position in range(len(rows[0]))]
         if self.header and not self.header[-1] and any(self.columns[-1]):
             raise ValueError(f"{cells.place(0)} names fewer columns than the lines below have; name each column")
         self.places: dict[str, list[int]] = {}
@@ -183,12 +195,13 @@ class RoleTable:
 
     def place(self, row: int) -> str:
         """Returns the location of a row below the header."""
-        return self._cells.place(row + bool(self.header and not self._cells.header))
+        return self._cells.place(self._rows[row] - bool(self._cells.header))
 
     def __getitem__(self, role: str) -> Column:
         """Returns the cells of a role. Several columns are joined by spaces."""
         parts = zip(*(self.columns[k] for k in self.places[role]), strict=True)
-        return Column(self._name(self.places[role][0]), [" ".join(row).strip() for row in parts], self.place)
+        cells = [" ".join(row).strip() for row in parts]
+        return Column(self._name(self.places[role][0]), cells, self.place, self._cells.title)
 
     @property
     def note(self) -> str:
@@ -226,7 +239,7 @@ class RoleTable:
             raise self._roles.unclear(
                 f"{self._cells.place(0)} has several columns that may hold {role} ({', '.join(names)}); choose one, "
                 "or join them in a list",
-                f"{role}: {names[0]}",
+                f"time: [{', '.join(names)}]" if role == "time" else f"{role}: {names[0]}",
             )
         self.assign([role], found)
 
@@ -284,7 +297,8 @@ def _named_columns(roles: Roles, known: Sequence[str]) -> dict[str, Sequence[Any
 
 def _is_header(rows: Sequence[Sequence[str]], named: Mapping[str, Sequence[Any]]) -> bool:
     """Returns whether the first row has a name that the user gave, two usual names, or a word above numbers."""
-    first, *below = rows[:1000]
+    first = rows[0]
+    below = [row for row in rows[:1000] if row != first]
     given = {name.casefold() for names in named.values() for name in names if isinstance(name, str)}
     if not given.isdisjoint(map(str.casefold, first)):
         return True

@@ -52,6 +52,7 @@ class Cells:
         separator: the character between the cells of a text file.
         guessed_encoding: the encoding of a text file, if it was neither given nor Unicode.
         sheet, sheets: the sheet of a workbook that was read, and all its sheets that have cells.
+        title: the titles that `without_margins` has removed.
     """
 
     name: str
@@ -63,6 +64,7 @@ class Cells:
     guessed_encoding: str | None = None
     sheet: str | None = None
     sheets: tuple[str, ...] = ()
+    title: str = ""
 
     def place(self, row: int) -> str:
         """Returns the location of a row for error messages, such as `line 7 of links.csv`."""
@@ -181,7 +183,8 @@ def without_margins(cells: Cells) -> Cells:
     is_player = counts[name] > 1 + (rows[first][-1] == name) or rest[-1] == "0"  # 0 ends the diagonal of a matrix.
     has_totals = is_total(name) and not is_player and "word" not in map(kind_of, rest)
     kept = slice(first, len(rows) - has_totals)
-    return replace(cells, frame=cells.frame[kept].reset_index(drop=True), lines=cells.lines[kept])
+    titles = " ".join(row[0] for row in rows[:first])
+    return replace(cells, frame=cells.frame[kept].reset_index(drop=True), lines=cells.lines[kept], title=titles)
 
 
 def usual_kinds(rows: Sequence[Sequence[str]], width: int) -> list[str]:

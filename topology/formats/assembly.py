@@ -166,11 +166,13 @@ def plain_name(text: str) -> str:
 def usual_spellings(names: Sequence[str]) -> dict[str, str]:
     """Maps each name to the most common of its spellings in lower case, in capitals and with capital initials.
 
-    Other names may be codes in which capitals matter, so they stay as they are.
+    Other names may be codes in which capitals matter, so they stay as they are. Among integers, 2.0 becomes 2.
 
     >>> usual_spellings(["Oslo", "oslo", "Oslo", "a", "A", "xYz", "xyz"])
     {'Oslo': 'Oslo', 'oslo': 'Oslo', 'a': 'a', 'A': 'A', 'xYz': 'xYz', 'xyz': 'xyz'}
     """
+    if all(re.fullmatch(r"\d+(\.0)?", name) for name in names):
+        return {name: name.removesuffix(".0") for name in names}
     usual: dict[str, str] = {}
     spellings = {}
     for name, _ in Counter(names).most_common():

@@ -7,11 +7,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.notes import Note, Remedy
-from ....topology._support.values.mappings import without
+from ....topology._support.values.mappings import by_key, without
 from ...variables.variable import Variable, holds_integers
 from ..coding import INTENSITIES
 from ..dataset import Dataset
-from ..preprocessing.columns.columns import words_of
+from ..preprocessing.columns.columns import key_of, words_of
 from ..preprocessing.columns.identifiers import why_numbers_identify, why_texts_identify
 from ..preprocessing.equal_rows import features_of
 from ..preprocessing.repairs import Site, site_values, unconfirmed
@@ -36,6 +36,15 @@ def faults_of_features(
             if not variable.shape:
                 holders[variable.name].append(dataset)
                 origins[variable.name] = variable, source, has_several
+
+    for one, *others in by_key((key_of(name), name) for name in holders).values():
+        if others and not any(others[0] in dataset.batch.space for dataset in holders[one]):
+            yield Note(
+                f"some sites call a column {one} and others {others[0]}, which would be two variables; spell them "
+                "alike, or keep both with ",
+                _confirmation(origins[one][0], holders[one][0], origins[one][1]),
+                kind="differing codes",
+            )
 
     for name, (variable, source, has_several) in origins.items():
         first = holders[name][0]

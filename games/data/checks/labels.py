@@ -24,11 +24,13 @@ _FEWEST_VALUES = 10
 _FARTHER = 10
 """An extreme value is more than this many times as far from the median as every ordinary value."""
 
-_NO_LABEL = re.compile(r"[?–—-]+|[\W_]*(n[./]?a|nan|null|missing|(un|no|not)[\W_]*label(l?ed)?)[\W_]*", re.IGNORECASE)
+_NO_LABEL = re.compile(
+    r"[?.–—-]+|[\W_]*(n[./]?a|nan|null|missing|not.recorded|(un|no|not).?label(l?ed)?)[\W_]*", re.IGNORECASE
+)
 
 _ANSWERS = {"yes", "no", "true", "false", "positive", "negative", "ja", "nein", "oui", "non"}
 
-_NINES = re.compile(r"-?9{3,}(\.9+)?")
+_NINES = re.compile(r"(-9+|99+)(\.9+)?")
 
 LIST_CLASSES = "list all classes in data.classes"
 
@@ -38,6 +40,7 @@ def faults_of_classes(
 ) -> Iterator[Note]:
     """Checks classes that were found in the rows. Listing them in `data.classes` confirms them."""
     label = sites[0].dataset.label or spec.label
+    merged = merged_classes(sites)
     if {"-1", "0"} <= classes and all(is_number(name) and int(name) >= -1 for name in classes):
         yield Note(
             f"the label {label!r} has the value -1, which often marks rows without a label; if it does, set ",
@@ -53,14 +56,14 @@ def faults_of_classes(
             f", and if it is a class, {LIST_CLASSES}",
             kind="placeholder",
         )
-    elif (merged := merged_classes(sites)) is not None:
+    elif merged is not None:
         yield Note(
             f"the label {label!r} has classes that differ only in capitals; merge them with ",
             Remedy("data.classes", merged),
             f", or if they do differ, {LIST_CLASSES}",
             kind="differing codes",
         )
-    elif pair := _differently_coded(sites):
+    if merged is None and (pair := _differently_coded(sites)):
         first, second = (f"{site.name} has {abridged(site.classes, 4)}" for site in pair)
         yield Note(
             f"the sites seem to code the label {label!r} differently ({first}, but {second}); write the classes alike "
@@ -119,6 +122,10 @@ def _placeholder_among(classes: set[str], dataset: Dataset) -> str | None:
     """Returns a class whose name usually marks a missing label, unless a schema declares the classes."""
     if "+" in classes or any(column.public for column in dataset.columns if column.name == dataset.label):
         return None
+    if all(map(is_number, classes)):  # A code lies outside classes that are numbered from 0 or 1.
+        codes = sorted(filter(_NINES.fullmatch, classes))
+        are_numbered = all(0 <= int(name) < len(classes) for name in classes.difference(codes))
+        return codes[0] if codes and are_numbered and not 0 <= int(codes[0]) <= len(classes) else None
     return next(filter(_NO_LABEL.fullmatch, sorted(classes)), None)
 
 
@@ -190,14 +197,19 @@ def _far_values(numbers: NDArray[np.float64]) -> list[float]:
 
 
 def _codes_of_nines(numbers: NDArray[np.float64]) -> list[float]:
-    """Returns the ends of the range that consist of nines, and are the only negative value or far beyond the rest."""
-    values = np.unique(numbers)
+    """Returns the ends of the range that are codes such as -1, -99 or 9999, and that a gap separates from the rest."""
+    values, counts = np.unique(numbers, return_counts=True)
     if len(values) < _FEWEST_VALUES:
         return []
+    steps = np.diff(values)
     spread = values[-2] - values[1]
-    is_low = values[0] < 0 <= values[1] or values[1] - values[0] > spread
-    ends = [values[0]] * bool(is_low) + [values[-1]] * bool(values[-1] - values[-2] > 2 * spread)
-    return [value for value in ends if _NINES.fullmatch(f"{value:.7g}")]
+    is_apart = values[1] >= 0 or counts[0] > 3 * counts[1:].max()
+    codes = []
+    if values[0] < 0 and is_apart and steps[0] > _FARTHER * np.median(steps):
+        codes.append(values[0])
+    if steps[-1] > 2 * spread:
+        codes.append(values[-1])
+    return [value for value in codes if value == -1 or _NINES.fullmatch(f"{value:.7g}")]
 
 
 def _unlabelled(value: object, sources: Sequence[Source], spec: DataSpec) -> Note:

@@ -94,3 +94,10 @@ def test_a_refusal_names_its_cause(data, named):
 def test_masked_entries_are_missing(dtype):
     values = np.ma.masked_equal(np.array([3, -1, 5], dtype), -1)
     np.testing.assert_array_equal(as_array(values), [3, np.nan, 5])
+
+
+@pytest.mark.parametrize("convert", [arrays_of_parts, lambda parts: table_of_parts(parts, "y")])
+def test_one_index_in_two_orders_is_refused(convert):
+    with pytest.raises(DataSpecError, match="same index in different orders"):
+        convert({"x": X, "y": Y[::-1]})
+    assert list(convert({"x": X[::-1], "y": Y[::-1]})["y"]) == list(Y[::-1])

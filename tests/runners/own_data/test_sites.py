@@ -234,3 +234,13 @@ def test_a_site_without_the_target_has_its_r2_and_no_failure():
     assert scores.loc[["r2", "rmse"], "alone"].isna().all()
     assert f"R² is {scores.loc['r2', 'score']:.3f}" in str(run)
     assert "failed" not in str(run)
+
+
+def test_a_column_in_other_capitals_is_the_same_or_a_finding():
+    north, south = (table.assign(kind=PENS[label]) for _, table, label in map(rows, (1, 2)))
+    sites = {"north": north, "south": south.rename(columns={"ink": "Ink"})}
+    run = ng.run_data(sites, label="kind", settings=QUICK, progress=False)
+    assert list(ng.generate(run, "south", rows=2).table()) == ["ink", "pen", "kind"]
+    sites["south"] = sites["south"].drop(columns="pen")
+    with pytest.raises(ValueError, match="call a column ink and others Ink"):
+        ng.run_data(sites, label="kind", settings=QUICK, progress=False)

@@ -154,7 +154,7 @@ def test_tensors_of_an_absent_gpu_are_loaded_on_the_cpu(monkeypatch):
 
 def test_code_of_another_python_is_not_run(monkeypatch):
     namespace = {"__name__": "__main__"}
-    exec("def double(x): return 2 * x", namespace)
+    exec("def double(x: OnlyForTypeCheckers): return 2 * x", namespace)
     with monkeypatch.context() as older:
         older.setattr(sys.implementation, "cache_tag", "cpython-311")
         name = cache_model(namespace["double"], "double")

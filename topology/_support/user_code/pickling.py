@@ -2,8 +2,9 @@
 
 import copyreg
 import sys
+from annotationlib import Format, get_annotations
 from importlib import import_module
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
 
@@ -16,6 +17,20 @@ def allow_pickling_torch_code() -> None:
     for name, module in list(sys.modules.items()):
         if name.startswith("torch.") and isinstance(module, ModuleType) and type(module) is not ModuleType:
             copyreg.pickle(type(module), _by_name)
+
+
+def quote_undefined_annotations(definition: Any) -> None:
+    """Turns the annotations of a function or a class's methods into strings, if they name what is not imported.
+
+    cloudpickle evaluates annotations, and would fail on a type that only a type checker imports.
+    """
+    for member in vars(definition).values() if isinstance(definition, type) else [definition]:
+        function = getattr(member, "__func__", getattr(member, "fget", member))
+        if isinstance(function, FunctionType):
+            try:
+                get_annotations(function)
+            except NameError:
+                function.__annotations__ = get_annotations(function, format=Format.STRING)
 
 
 def _by_name(module: ModuleType) -> tuple[Any, ...]:

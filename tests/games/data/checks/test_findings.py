@@ -251,7 +251,7 @@ def test_names_show_different_codes_where_features_do_not(other):
     assert found.kind == "differing codes"
 
 
-@pytest.mark.parametrize(("code", "count"), [(999999, 20), (-9999, 3), (-999, 60)])
+@pytest.mark.parametrize(("code", "count"), [(999999, 20), (-9999, 3), (-999, 60), (-1, 20), (-9, 5)])
 def test_a_target_of_nines_is_a_placeholder(code, count):
     experiment = plan(prices(*[code] * count), **REGRESSION)
     (found,) = findings(experiment)
@@ -270,3 +270,10 @@ def test_a_row_of_totals_is_skipped_or_found(name, is_first):
         assert len(resolved(experiment)[0]) == 200
     else:
         assert [found.kind for found in findings(experiment)] == ["totals"]
+
+
+@pytest.mark.parametrize("code", [-99, -9, 99, 999])
+def test_nines_beside_numbered_classes_are_a_placeholder(code):
+    experiment = plan(table(classes=(0, 1, code)))
+    (found,) = findings(experiment)
+    assert classes_in(resolved(experiment, *remedies(found))) == {"", "0", "1"}

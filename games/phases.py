@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import GraphSequence
-from ..topology.graph import isolated_players
+from ..topology.graph import DiGraph, isolated_players
 from ..topology.schemes import keep_company
 from .game import Game, game_on
 from .gossip import gossip_degrees
@@ -203,7 +203,7 @@ class Phases:
         return shifts[most], self.players[np.flatnonzero(stayed)[most]]
 
 
-def present_game(game: Game, graph: nx.DiGraph[Any], absent: frozenset[Hashable]) -> Game:
+def present_game(game: Game, graph: DiGraph, absent: frozenset[Hashable]) -> Game:
     """Returns the game among the players that are present: the `absent` players and their edges are removed.
 
     The game is played on what remains of `graph`. If a player's fan-out (the number of peers per exchange) exceeds its
@@ -212,7 +212,7 @@ def present_game(game: Game, graph: nx.DiGraph[Any], absent: frozenset[Hashable]
     """
     if not absent:
         return game_on(game, graph)
-    rest: nx.DiGraph[Any] = nx.DiGraph(graph)
+    rest: DiGraph = nx.DiGraph(graph)
     rest.remove_nodes_from(absent)
     if len(rest) > 1:
         keep_company(rest, isolated_players(rest))

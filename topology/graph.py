@@ -21,8 +21,8 @@ from ._support.values.mappings import by_key, by_position
 from ._support.values.scalars import plain_number
 
 Array = NDArray[np.float64]
-type DiGraph = nx.DiGraph[Any]
-type AnyGraph = nx.Graph[Any]
+type DiGraph = "nx.DiGraph[Any]"  # networkx cannot evaluate these.
+type AnyGraph = "nx.Graph[Any]"
 
 TOLERANCE = 1e-6
 """The tolerance within which the incoming α of a player must sum to 1. It admits weights in single precision."""

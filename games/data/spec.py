@@ -89,8 +89,8 @@ class Preprocessing:
         task_is_assumed: whether nothing declares the task, and the values of the label would allow the other one.
         inferred_targets: the undeclared labels that become targets: all `likely` amounts, only the `clear` ones, which
             have fractions or at least 100 values, or `none`.
-        repairs: whether a user's data is `repaired`, and numeric classes are sorted by value. It is false
-            only for a stored run that was played without this.
+        repairs: whether a user's data is `repaired`, numeric classes are sorted by value, and the split `dirichlet`
+            keeps rows without a label. It is false only for a stored run that was played without this.
     """
 
     separate: bool = False

@@ -78,7 +78,7 @@ class TaggedRows:
         batch = RowCodec(conventions.space, conventions.encoding).decode(rows.columns, rows.grids)
         starts = _starts_of_runs(rows.owners)
         collected = []
-        for own in map(slice, starts, [*starts[1:], None], strict=True):
+        for own in map(slice, starts, [*starts[1:], None], strict=False):
             masses = np.zeros(rows.labels[own][-1] + 1)
             masses[rows.labels[own]] = rows.masses[own]
             weights = None if conventions.label is None else ClassWeights(conventions.label, masses / masses.sum())

@@ -2,7 +2,6 @@
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
 
 import networkx as nx
 import numpy as np
@@ -11,7 +10,7 @@ from ...games import Batch, Game, PlayerSpec, Space
 from ...games.families.composite import ClassConditional
 from ...games.specs.rows import exchangeable_rows
 from ...topology._support.values.mappings import by_key
-from ...topology.graph import used_edges
+from ...topology.graph import DiGraph, used_edges
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
 from ..experiments.sections.audit.canaries import canaries_of
@@ -75,9 +74,9 @@ def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Vic
     return victims
 
 
-def message_graph(game: Game) -> nx.DiGraph[Any]:
+def message_graph(game: Game) -> DiGraph:
     """Returns the graph with an edge from each player to every other player that learns from its messages."""
-    graph: nx.DiGraph[Any] = nx.DiGraph()
+    graph: DiGraph = nx.DiGraph()
     graph.add_nodes_from(game.graph)
     graph.add_edges_from(used_edges(game.graph))
     return graph

@@ -2,9 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
 
-import networkx as nx
 import numpy as np
 
 from ...agents.exchange.rows.functions import MessageFunctionWarning
@@ -20,7 +18,7 @@ from ...games.specs.task import numeric_target
 from ...games.theory.equilibrium import root_mean_square
 from ...topology._support.ignored import warn_caller
 from ...topology._support.notes import as_note
-from ...topology.graph import names_of
+from ...topology.graph import DiGraph, names_of
 from ..convergence.consensus_summary import consensus_figures
 from ..convergence.diagnosis.comparison import Array, is_certain
 from ..convergence.diagnosis.findings import Finding, SignatureData
@@ -57,7 +55,7 @@ def conclude(
     monitor: Monitor,
     first: Observation,
     last: Observation,
-    examiner: parts.Examiner | parts.DefaultEvaluator | None = None,
+    examiner: "parts.Examiner | parts.DefaultEvaluator | None" = None,
     *,
     measurements: Measurements | None = None,
     first_searches: Searches | None = None,
@@ -187,7 +185,7 @@ def _kept_image_signatures(last: Observation) -> list[SignatureData]:
     return [SignatureData("private images kept", Finding("private images kept", players=players), players)]
 
 
-def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[nx.DiGraph[Any] | None, Monitor]:
+def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[DiGraph | None, Monitor]:
     """Returns the graph at the end of the run, and the monitor that compares the run with its equilibrium."""
     if isinstance(game, FleetGame):
         return None, monitor

@@ -1,12 +1,13 @@
 """Published measurements of wide-area networks, and generated substitutes that need no download."""
 
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import networkx as nx
 import numpy as np
 
 from ...topology._support.cache import cache_folder, own_folders
+from ...topology.graph import AnyGraph
 
 GENERATED = "generated-"
 """The prefix that turns the name of a public network into the name of its generated substitute."""
@@ -83,7 +84,7 @@ def is_on_disk(name: str) -> bool:
     )
 
 
-def generated_network(name: str) -> nx.Graph[Any]:
+def generated_network(name: str) -> AnyGraph:
     """Returns a deterministic substitute for a public network, with the same number of sites.
 
     The sites are uniformly distributed in a square, and the links are the edges of their Delaunay triangulation.
@@ -92,7 +93,7 @@ def generated_network(name: str) -> nx.Graph[Any]:
 
     network = PUBLIC_NETWORKS[name]
     points = np.random.default_rng(network.sites).uniform(0, network.extent, (network.sites, 2))
-    graph: nx.Graph[Any] = nx.empty_graph(network.sites)
+    graph: AnyGraph = nx.empty_graph(network.sites)
     for a, b, c in Delaunay(points).simplices.tolist():
         for i, j in ((a, b), (b, c), (c, a)):
             graph.add_edge(i, j, distance=float(np.linalg.norm(points[i] - points[j])))

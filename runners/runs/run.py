@@ -9,13 +9,13 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, cast
 
-import networkx as nx
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
 from ...games.data.spec import OWN_FILES
 from ...topology import read_graph
+from ...topology.graph import DiGraph
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..answers.content import Answer
@@ -236,7 +236,7 @@ class Run:
         return Clock.of_runner(play.runner, waits=play.mode != "asynchronous", in_seconds=network.in_seconds)
 
     @cached_property
-    def graph(self) -> nx.DiGraph[Any] | None:
+    def graph(self) -> DiGraph | None:
         """The graph with its weights α, or None if the directory holds no graph of individual players."""
         file = self._directory.require_folder() / "graph.graphml"
         return read_graph(str(file), labels=False) if file.is_file() else None  # type: ignore[return-value]

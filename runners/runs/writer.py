@@ -8,7 +8,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import asdict
 from typing import Any, final
 
-import networkx as nx
 import pyarrow as pa
 import pyarrow.parquet as pq
 
@@ -17,6 +16,7 @@ from ...games import Batch, FleetGame, Game, Prediction
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.preprocessing.stored import as_json
 from ...topology import write_graph
+from ...topology.graph import DiGraph
 from ..answers.columns import MOST_PLAYERS
 from ..engines.clocks import Clock
 from ..evaluation.copied_rows import table_columns
@@ -252,7 +252,7 @@ def parquet_bytes(table: pa.Table | None) -> bytes | None:
     return sink.getvalue().to_pybytes()  # type: ignore[no-any-return]
 
 
-def _without_folder(graph: nx.DiGraph[Any]) -> nx.DiGraph[Any]:
+def _without_folder(graph: DiGraph) -> DiGraph:
     """Returns a view of a graph. The view does not reveal the folder of the graph's source file.
 
     The graph's note on its source has only the file name instead of the absolute path.
@@ -260,6 +260,6 @@ def _without_folder(graph: nx.DiGraph[Any]) -> nx.DiGraph[Any]:
     file, colon, note = str(graph.graph.get("read", "")).partition(": ")
     if not os.path.isabs(file):
         return graph
-    view: nx.DiGraph[Any] = graph.copy(as_view=True)
+    view: DiGraph = graph.copy(as_view=True)
     view.graph = graph.graph | {"read": f"{os.path.basename(file)}{colon}{note}"}
     return view

@@ -218,7 +218,7 @@ def _rules(rows: TableRows) -> tuple[tuple[BrokenRule, ...], _Result]:
     generated = shares(rows.generated)
     held_out = shares(rows.held_out) if rows.held_out.size >= _FEWEST_NEIGHBOURS else [None] * len(generated)
     texts = [_SENTENCES[r.kind].format(rows.columns[r.first].name, rows.columns[r.second].name) for r in rules]
-    listed = sorted(map(BrokenRule, texts, generated, held_out, strict=True), key=lambda rule: -rule.generated)
+    listed = sorted(map(BrokenRule, texts, generated, held_out, strict=False), key=lambda rule: -rule.generated)
     detail = f"{counted(len(rules), 'rule')} found in {rows.training.size:,} training rows"
     if listed[0].generated:
         detail += f", most often broken “{listed[0].rule}”"

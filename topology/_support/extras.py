@@ -4,20 +4,20 @@ import sys
 
 from .notes import Note
 
-_NEURAL = ("torch>=2.9", "torchmetrics>=1.4", "zuko>=1.3")
+_NEURAL = ("torch>=2.16", "torchmetrics>=1.9", "zuko>=1.6")
 
 EXTRAS = {
-    "audio": ("soundfile>=0.13",),
-    "diffusion": (*_NEURAL, "diffusers>=0.35"),
-    "language-models": (*_NEURAL, "datasets>=4", "peft>=0.17", "transformers>=5"),
+    "audio": ("soundfile>=0.14",),
+    "diffusion": (*_NEURAL, "diffusers>=0.44"),
+    "language-models": (*_NEURAL, "datasets>=5.3", "httpx2>=2.18,!=2.19.0", "peft>=0.22", "transformers>=5.27"),
     "languages": ("wordfreq>=3.1",),
-    "mlflow": ("mlflow-skinny>=3.4",),
+    "mlflow": ("mlflow-skinny>=3.19",),
     "neural": _NEURAL,
-    "photographs": ("scikit-image>=0.24",),
+    "photographs": ("scikit-image>=0.26",),
     "privacy": ("dp-accounting>=0.6", "opacus>=1.6"),
-    "sas-spss": ("pyreadstat>=1.2.8",),
-    "tensorboard": ("tensorboardX>=2.6.2",),
-    "wandb": ("wandb>=0.22",),
+    "sas-spss": ("pyreadstat>=1.3",),
+    "tensorboard": ("tensorboardX>=2.6",),
+    "wandb": ("wandb>=0.32",),
 }
 """The requirements of each extra that a feature needs. A test compares them with `pyproject.toml`."""
 

@@ -27,6 +27,7 @@ from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.privacy import PrivacyError, noise_multiplier, queries_of
 from ....games.releases.queries import Queries
 from ....topology._support.values.shares import row_shares
+from ....topology.graph import AnyGraph
 from ..estimation.frame import Frame
 from ..protocol import Array
 from .adaptive.histograms import as_shares, cell_codes, column_frames, declared_bounds, lowered_counts
@@ -335,7 +336,7 @@ def _spanning_tree(scores: dict[tuple[int, int], float], width: int, root: int) 
     """
     import networkx as nx
 
-    graph: nx.Graph[Any] = nx.empty_graph(width)
+    graph: AnyGraph = nx.empty_graph(width)
     graph.add_weighted_edges_from((i, j, score) for (i, j), score in scores.items())
     return [(-1, root), *nx.bfs_edges(nx.maximum_spanning_tree(graph), root)]
 

@@ -23,12 +23,12 @@ def split_dataset(
     kind: str,
     holdout_fraction: float = 0.2,
     holdout_gaps: bool = False,
+    keeps_unlabelled: bool = False,
     **options: Any,
 ) -> list[Shard]:
     """Splits a data set among the players, and each player's part into training rows and held-out rows.
 
-    The quintiles of a numeric target take the place of classes. A split that reads the labels gives rows without a
-    label or a target to no player.
+    The quintiles of a numeric target take the place of classes.
 
     Arguments:
         players: the number of players.
@@ -40,6 +40,8 @@ def split_dataset(
             built-in split function.
         holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
         holdout_gaps: whether rows with missing values can be held out. If False, they are all training rows.
+        keeps_unlabelled: whether a split that reads the labels divides the rows without one equally and at random.
+            If False, they go to no player.
         options: keyword arguments of the split function.
 
     Raises:
@@ -72,8 +74,11 @@ def split_dataset(
     elif strata is None:
         raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
     else:
-        labelled = np.flatnonzero(dataset.labelled)  # rows without a label go to no player
+        labelled = np.flatnonzero(dataset.labelled)
         parts = [labelled[rows] for rows in split(strata[labelled], players, rng, **options)]
+        if keeps_unlabelled and len(labelled) < len(dataset):
+            others = np.array_split(rng.permutation(np.flatnonzero(~dataset.labelled)), players)
+            parts = [np.union1d(own, more) for own, more in zip(parts, others, strict=True)]
     shards = [random_shard(dataset, rows, holdout_fraction, rng, player) for player, rows in enumerate(parts)]
     if holdout_gaps or dataset.gaps is None:
         return shards

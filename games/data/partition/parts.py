@@ -293,6 +293,8 @@ class _Splitter:
         if len(names) == 1 and dataset.predicted is not None and not dataset.labelled.any():
             kind = "iid"  # A split by class would leave the player without rows.
             options = {}
+        if kind == "dirichlet":  # Other splits by class choose the classes of each player.
+            options = {"keeps_unlabelled": self._spec.preprocessing.repairs, **options}
         with naming_options("data.split.options"):
             return split_dataset(
                 dataset, len(names), rng, kind=kind, holdout_fraction=fraction, holdout_gaps=True, **options

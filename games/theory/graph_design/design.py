@@ -9,7 +9,7 @@ import networkx as nx
 import numpy as np
 
 from ....topology import listening_matrix, mixing_matrix
-from ....topology.graph import is_nonnegative, isolated_players, names_of
+from ....topology.graph import DiGraph, is_nonnegative, isolated_players, names_of
 from ....topology.schemes import keep_company
 from ...embedding.before_play import NoFeaturesError, expected_linear_game
 from ...embedding.choice import needs_embedding
@@ -48,7 +48,7 @@ class Design:
         errors_alone: the errors if every player trains alone, `[N]`.
     """
 
-    graph: nx.DiGraph[Any]
+    graph: DiGraph
     errors: Array
     errors_before: Array
     errors_alone: Array
@@ -163,9 +163,9 @@ def require_optimisable(game: Game) -> None:
         )
 
 
-def _graph_of(alpha: Array, given: nx.DiGraph[Any]) -> nx.DiGraph[Any]:
+def _graph_of(alpha: Array, given: DiGraph) -> DiGraph:
     """Returns the graph of a mixing matrix, with the players of `given` and their attributes."""
-    graph: nx.DiGraph[Any] = nx.DiGraph()
+    graph: DiGraph = nx.DiGraph()
     graph.add_nodes_from(given.nodes(data=True))
     players = list(given)
     graph.add_edges_from((players[j], players[i], {"alpha": float(alpha[i, j])}) for i, j in np.argwhere(alpha))

@@ -4,13 +4,13 @@ from dataclasses import dataclass, replace
 from math import gcd
 from typing import Any
 
-import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 from scipy import sparse as sp
 from scipy.sparse.csgraph import connected_components, shortest_path
 
 from ....topology import attach_alpha, listening_matrix, require_name, self_weights
+from ....topology.graph import AnyGraph
 from ....topology.matrices import left_eigenvector
 from ....topology.schemes import SCHEMES
 from ...errors import GameError
@@ -476,7 +476,7 @@ class RealShare:
     error: float
 
 
-def best_real_share(G: nx.Graph[Any], *, shared: bool = False, rows: float = 1.0, scheme: str = "uniform") -> RealShare:
+def best_real_share(G: AnyGraph, *, shared: bool = False, rows: float = 1.0, scheme: str = "uniform") -> RealShare:
     """Finds the weight of real data at which the stationary error is smallest, and returns the weight and the error.
 
     The computation assumes that in every move a player learns from new real rows and from the neighbours' newest

@@ -7,12 +7,12 @@ from itertools import groupby, islice
 from operator import itemgetter
 from typing import Any, final
 
-import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.values.blocks import blocks_of
 from ....topology._support.values.mappings import by_position
+from ....topology.graph import DiGraph
 from ...families.base import Array
 from ...former_edges import message_scale
 from ...game import Game, specs_of
@@ -64,7 +64,7 @@ class MoveInputs:
     """
 
     def __init__(
-        self, game: Game, graphs: Sequence[nx.DiGraph[Any]], log: MoveLog, absent: Sequence[Container[Hashable]] = ()
+        self, game: Game, graphs: Sequence[DiGraph], log: MoveLog, absent: Sequence[Container[Hashable]] = ()
     ) -> None:
         specs = specs_of(game)
         if any(spec.weighting is not None for spec in specs):

@@ -4,12 +4,12 @@ from array import array
 from collections.abc import Collection, Container, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
-from typing import Any, final
+from typing import final
 
-import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology.graph import DiGraph
 from ...former_edges import IncomingWeights, former_peers, previous_weights
 from ...game import Game
 from ...gossip import heard_by
@@ -198,7 +198,7 @@ def senders_by_graph(
     game: Game,
     player: Hashable,
     place: Mapping[Hashable, int],
-    graphs: Sequence[nx.DiGraph[Any]],
+    graphs: Sequence[DiGraph],
     absent: Sequence[Container[Hashable]],
     numbers: Collection[int],
 ) -> dict[int, Senders]:

@@ -19,10 +19,10 @@ count as those of the last recorded move. Exponential families are not replayed 
 from collections.abc import Callable, Container, Hashable, Sequence
 from typing import Any
 
-import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology.graph import DiGraph
 from ...families.base import Array
 from ...game import Game
 from ..equilibrium import ClosedForm, is_of_bits
@@ -38,7 +38,7 @@ def replay(
     log: MoveLog,
     records: NDArray[np.int64],
     *,
-    graphs: Sequence[nx.DiGraph[Any]] = (),
+    graphs: Sequence[DiGraph] = (),
     absent: Sequence[Container[Hashable]] = (),
     equilibrium: Callable[[int], Array] | None = None,
     closed_form: ClosedForm | None = None,
@@ -87,7 +87,7 @@ def expected_means(
     log: MoveLog,
     records: NDArray[np.int64],
     closed_form: ClosedForm,
-    graphs: Sequence[nx.DiGraph[Any]] = (),
+    graphs: Sequence[DiGraph] = (),
     absent: Sequence[Container[Hashable]] = (),
 ) -> Array:
     """Returns each player's expected mean parameters at the T times at which a run recorded metrics, `[T, N, d]`.

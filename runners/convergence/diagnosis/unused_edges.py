@@ -2,15 +2,14 @@
 
 from collections.abc import Container, Hashable, Sequence
 from itertools import pairwise
-from typing import Any
 
-import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game
 from ....games.theory.replays.move_log import MoveLog, Senders, newest_used, senders_by_graph
 from ....topology._support.values.mappings import by_position
+from ....topology.graph import DiGraph
 from ...engines.observation import PlayerArrays
 from ..trace import Record
 from .evidence import messages_per_move
@@ -22,7 +21,7 @@ def unused_edges(
     log: MoveLog,
     first: Record,
     last: Record,
-    graphs: Sequence[nx.DiGraph[Any]],
+    graphs: Sequence[DiGraph],
     absent: Sequence[Container[Hashable]],
     final: Game,
     *,

@@ -2,19 +2,16 @@
 
 from dataclasses import replace
 from itertools import islice
-from typing import Any
-
-import networkx as nx
 
 from ....games import Game, GameError, LearnedWeights, predict
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ....topology.graph import isolated_players
+from ....topology.graph import DiGraph, isolated_players
 from ...engines.observation import PlayerArrays
 from ..monitor import Monitor
 from .base import Reference
 
 
-def final_graph(game: Game, monitor: Monitor) -> nx.DiGraph[Any] | None:
+def final_graph(game: Game, monitor: Monitor) -> DiGraph | None:
     """Returns the graph with the last recorded aggregation weights as its α.
 
     Edges of weight 0 are removed, but a player keeps one edge if it would otherwise become isolated. The result is None
@@ -38,7 +35,7 @@ def final_graph(game: Game, monitor: Monitor) -> nx.DiGraph[Any] | None:
     return graph
 
 
-def with_final_weights(game: Game, monitor: Monitor, graph: nx.DiGraph[Any]) -> Monitor | None:
+def with_final_weights(game: Game, monitor: Monitor, graph: DiGraph) -> Monitor | None:
     """Returns a new monitor with the records of the run, compared with the equilibrium for the weights of `graph`.
 
     No convergence rate is predicted, because the early moves had other weights. The result is None if that game has no

@@ -1,7 +1,5 @@
 """The graph of a game, with the players coloured by a metric."""
 
-from typing import Any
-
 import networkx as nx
 import numpy as np
 from matplotlib.axes import Axes
@@ -12,6 +10,7 @@ from ....games import Game
 from ....games.game import title_of
 from ....topology import influence, require_name
 from ....topology._support.values.mappings import by_position
+from ....topology.graph import DiGraph
 from ...answers.facts import reference_name
 from ...answers.pictures import Picture, bare_picture, plain_texts
 from ...evaluation.outcome import Outcome
@@ -73,7 +72,7 @@ def draw_graph(run: Game | Outcome | Stored, by: str | None = None, *, ax: Axes 
 
 
 def _coloured_graph(
-    graph: nx.DiGraph[Any], values: NDArray[np.float64], norm: Normalize, label: str, ax: Axes | None
+    graph: DiGraph, values: NDArray[np.float64], norm: Normalize, label: str, ax: Axes | None
 ) -> Picture:
     figure, (panel,) = bare_picture((5.4, 4.6), ax=ax)
     lines = [(i, j) for i, j in graph.edges if i != j]

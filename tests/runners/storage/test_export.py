@@ -53,9 +53,7 @@ def test_a_workbook_is_valid_xml_and_keeps_control_characters(tmp_path):
     with zipfile.ZipFile(tmp_path / "t.xlsx") as archive:
         parts = [ElementTree.fromstring(archive.read(name)) for name in archive.namelist()]
     assert not any(part.findall(".//{*}f") for part in parts)
-    read = (
-        CalamineWorkbook.from_path(str(tmp_path / "t.xlsx"), load_merged_cells=False).get_sheet_by_index(0).to_python()
-    )
+    read = CalamineWorkbook.from_path(str(tmp_path / "t.xlsx")).get_sheet_by_index(0).to_python()
     assert [row[0] for row in read] == ["a\x02", *texts]
 
 

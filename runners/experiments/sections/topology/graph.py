@@ -18,7 +18,7 @@ from .....topology._support.values.scalars import plain_number
 from .....topology.data_graphs import MOST_PLAYERS
 from .....topology.formats.assembly import assembled, from_networkx, with_weights
 from .....topology.generators import generator_parameters
-from .....topology.graph import TOLERANCE, is_nonnegative, isolated_players, name_some, names_of
+from .....topology.graph import TOLERANCE, DiGraph, is_nonnegative, isolated_players, name_some, names_of
 from .....topology.schemes import PUBLISHED_SCHEMES
 from ...experiment import Experiment, ExperimentError, is_stored
 from ..data.players import names_in
@@ -154,7 +154,7 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
     return graph
 
 
-def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> nx.DiGraph[Any]:
+def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, int]) -> DiGraph:
     """Returns `graph_with_alpha` for a graph of all players of an experiment.
 
     Raises:
@@ -171,7 +171,7 @@ def weighted_graph(experiment: Experiment, graph: Any, sizes: Mapping[Hashable, 
 
 def graph_with_alpha(
     graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int], names: PlayerNames | None = None
-) -> nx.DiGraph[Any]:
+) -> DiGraph:
     """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
 
     `sizes` holds the number of rows of each player, which the scheme `size` needs. Without `names`, the section can

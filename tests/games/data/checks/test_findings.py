@@ -277,3 +277,11 @@ def test_nines_beside_numbered_classes_are_a_placeholder(code):
     experiment = plan(table(classes=(0, 1, code)))
     (found,) = findings(experiment)
     assert classes_in(resolved(experiment, *remedies(found))) == {"", "0", "1"}
+
+
+@pytest.mark.parametrize("repairs", [True, False])
+def test_simulated_sites_keep_rows_without_a_label_except_in_older_runs(repairs):
+    split = {"kind": "dirichlet", "options": {"concentration": 0.5}}
+    experiment = plan(table(300, classes=("B", "M", None)), split=split, test_share=0, holdout=0)
+    parts = prepared(as_stored(experiment, repairs=repairs)).parts.values()
+    assert [np.sum(~part.dataset.labelled[part.training_rows]) for part in parts] == [50 * repairs] * 2

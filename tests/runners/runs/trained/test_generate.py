@@ -37,7 +37,7 @@ def clinics(folder):
     days = pd.Timestamp("2024-01-01") + pd.to_timedelta(rng.integers(0, 300, n), "D")
     frame = pd.DataFrame(
         {
-            "illness": np.array(["=cold", "flu", "-"])[ill],
+            "illness": np.array(["=cold", "flu", "+"])[ill],
             "weight": [f"{value:.1f} kg" for value in weight],
             "seen": days.strftime("%d.%m.%Y"),
             "clinic": np.array(["Bristol", "Leeds", "York"])[np.arange(n) % 3],
@@ -72,7 +72,7 @@ def test_rows_come_in_the_columns_words_and_units_of_the_table(run, tmp_path):
     table = generate(run, rows=40).table()
     assert list(table) == ["illness", "weight", "seen", "clinic", "change"]
     assert table["clinic"].tolist() == ["Bristol"] * 40 + ["Leeds"] * 40 + ["York"] * 40
-    assert set(table["illness"]) == {"=cold", "flu", "-"}
+    assert set(table["illness"]) == {"=cold", "flu", "+"}
     assert all(re.fullmatch(r"\d+\.\d kg", cell) for cell in table["weight"])
     assert pd.to_datetime(table["seen"], format="%d.%m.%Y").dt.year.between(2022, 2026).all()
     assert (table["change"] < 0).any()
@@ -133,7 +133,7 @@ def test_models_of_all_kinds_and_engines_are_kept(sections, tmp_path):
     (tmp_path / "clinics.csv").unlink()
     table = generate(tmp_path / "run", rows=30).table()
     assert len(table) == 90
-    assert set(table["illness"]) == {"=cold", "flu", "-"}
+    assert set(table["illness"]) == {"=cold", "flu", "+"}
 
 
 @pytest.mark.slow

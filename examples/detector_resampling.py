@@ -44,7 +44,7 @@ def likelihood(rows):
 
 
 both = games.Batch.concatenate([labelled, pretrained.generate(100, np.random.default_rng(0))])
-detector = LogisticRegression(C=100).fit(likelihood(both), np.repeat([0, 1], 100))
+detector = LogisticRegression(alpha=0.01).fit(likelihood(both), np.repeat([0, 1], 100))
 
 # %%
 # The corpus is the pool of the human texts and the last generated ones. Resampling draws 1.5 times as many texts from

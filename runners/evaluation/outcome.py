@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 class _ExaminerField:
     """The field `Outcome.examiner`. Reading it replaces a `DefaultEvaluator` by its `Examiner`, which loads scoring."""
 
-    def __get__(self, outcome: object, owner: type | None = None) -> parts.Examiner | None:
+    def __get__(self, outcome: object, owner: type | None = None) -> "parts.Examiner | None":
         examiner = None if outcome is None else vars(outcome)["examiner"]
         return examiner.examiner if isinstance(examiner, parts.DefaultEvaluator) else examiner
 
-    def __set__(self, outcome: object, examiner: parts.Examiner | parts.DefaultEvaluator | None) -> None:
+    def __set__(self, outcome: object, examiner: "parts.Examiner | parts.DefaultEvaluator | None") -> None:
         vars(outcome)["examiner"] = examiner
 
 
@@ -131,7 +131,7 @@ class Outcome:
         return (last.simulated_time - earlier[-1].simulated_time) / (last.time - earlier[-1].time)
 
     @cached_property
-    def table_quality(self) -> parts.TableQuality | None:
+    def table_quality(self) -> "parts.TableQuality | None":
         """The quality report of the table rows generated at the end of the run, or None if the data is not a table.
 
         The report is computed on first access.
@@ -188,7 +188,7 @@ class Outcome:
         records += [] if records and records[-1].time == self.last.time else [self.last]  # thinning may skip the last
         return Timeline.of({name: [getattr(r, name) for r in records] for name in get_args(Axis)}, self.clock, axis)
 
-    def draw_convergence(self, axis: Axis | None = None, *, ax: parts.Panels | None = None) -> parts.Picture | None:
+    def draw_convergence(self, axis: Axis | None = None, *, ax: "parts.Panels | None" = None) -> "parts.Picture | None":
         """Plots the distance to the equilibrium with its prediction, beside the regret or the pooled distance.
 
         The result is None if no distance was measured. `mmd["note"]` then says why.
@@ -212,7 +212,7 @@ class Outcome:
         picture = self.draw_convergence()
         return parts.presentation_of(self).html(None if picture is None else picture._repr_png_())
 
-    def _answer(self, driver_scores: Iterable[parts.PlayerScore] = ()) -> parts.Answer:
+    def _answer(self, driver_scores: "Iterable[parts.PlayerScore]" = ()) -> "parts.Answer":
         """Returns the answer that the run will have once its results are stored."""
         return parts.presentation_of(self).answer(driver_scores)
 

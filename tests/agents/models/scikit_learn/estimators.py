@@ -134,7 +134,7 @@ CASES = {
         make_pipeline(make_column_transformer(("drop", ["id", "ward"]), remainder="passthrough"), GaussianNB()),
         with_first_column("id", range(320)),
     ),
-    "search": Case(GridSearchCV(pipeline([0], [1]), {"logisticregression__C": [0.001, 1]}, cv=2)),
+    "search": Case(GridSearchCV(pipeline([0], [1]), {"logisticregression__alpha": [1000, 1]}, cv=2)),
     "search-with-labels": Case(GridSearchCV(pipeline(), _WEIGHTS, scoring=make_scorer(f1_score, pos_label="no"), cv=2)),
     "calibrated": Case(CalibratedClassifierCV(pipeline([0], [1], _OVO), cv=2)),
     "soft-voting": Case(VotingClassifier(_MEMBERS, voting="soft")),

@@ -181,7 +181,7 @@ def test_positions_after_a_column_that_is_left_out_are_refused():
 def test_failure_on_few_rows_does_not_lead_to_other_columns():
     table = patients()
     table.loc[0, "ward"] = "north"  # The fold without this row cannot encode it.
-    search = GridSearchCV(pipeline([0], [1]), {"logisticregression__C": [1]}, cv=2, error_score="raise")
+    search = GridSearchCV(pipeline([0], [1]), {"logisticregression__alpha": [1]}, cv=2, error_score="raise")
     with pytest.raises(ValueError, match=r"fails on a frame with the columns .*ward.*unknown categories"):
         wrapped(search, read(table))
 

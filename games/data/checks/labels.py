@@ -161,7 +161,7 @@ def _names_correspond(first: Sequence[str], second: Sequence[str]) -> bool:
 def _have_same_classes(first: Site, second: Site) -> bool:
     """Returns whether each class of one site has the mean features of a class of the other, beyond chance.
 
-    If one site counts from 0 and the other from 1, it is enough that they disagree on the class 1.
+    If one site counts from 0 and the other from 1, they do unless they clearly agree on the class 1.
     """
     shapes = [[(v.name, v.shape) for v in features_of(site.dataset)] for site in (first, second)]
     if shapes[0] != shapes[1] or not shapes[0]:
@@ -178,7 +178,7 @@ def _have_same_classes(first: Site, second: Site) -> bool:
     across = distances[:count, count:]
     within = distances[:count, :count][~np.eye(count, dtype=bool)].min()
     if {first.classes, second.classes} == {tuple(sorted(map(str, range(k, k + count)))) for k in (0, 1)}:
-        return first.classes[across[:, second.classes.index("1")].argmin()] != "1"
+        return bool(within < 3 * error or first.classes[across[:, second.classes.index("1")].argmin()] != "1")
     return bool(within > max(2 * across.min(axis=0).max(), 4 * error))
 
 

@@ -174,7 +174,7 @@ def test_relative_paths_mean_the_same_in_the_processes_that_play_trials(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    Path("edges.csv").write_text("who,whom\na,b\nb,c\nc,a\n")
+    Path("edges.csv").write_text("from,to\na,b\nb,c\nc,a\n")
     changes = {"topology": {"file": "edges.csv"}, "play.moves": 5}
     found = study({"experiment": "ring", "set": changes, "seeds": 2}, out="s", jobs=2)
     assert found.table["error"].to_pylist() == [None, None]

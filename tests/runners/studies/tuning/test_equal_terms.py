@@ -195,7 +195,17 @@ def test_single_measurements_at_different_times_are_one_marker(tmp_path):
     assert line.get_marker() != "none"
 
 
-BROKEN = {"model.options.no_such_option": 1}
+class Failing:
+    def __init__(self, space):
+        self.space = space
+
+    def learn(self, sources, rng):
+        raise RuntimeError("only in play")
+
+    generate = learn
+
+
+BROKEN = {"model.kind": Failing}
 
 
 def tuned(digits, **changes):
@@ -227,7 +237,7 @@ def test_settings_are_chosen_on_validation_rows_and_scored_on_test_rows(digits, 
     found = study(tmp_path / "study", jobs=1, on_trial=interrupt)
     assert [row.get("candidate") for row in played] == [1, 2, 1, 2, None, None, None, None]
     assert [one.chosen for one in found.tuning.candidates] == [False, True, False, True]
-    assert "no_such_option" in found.tuning.candidates[2].failure
+    assert "only in play" in found.tuning.candidates[2].failure
     assert not found.failed
 
     def accuracy(name, seed, **settings):

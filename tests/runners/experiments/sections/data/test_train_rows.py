@@ -110,7 +110,7 @@ def test_flambys_test_patients_stay_the_same_with_fewer_training_rows(require_da
     )
     assert [spec.rows for spec in few] == [25] * 4
     assert [spec.holdout for spec in few] == [spec.holdout for spec in every]
-    with pytest.raises(ExperimentError, match=r"with its published held-out rows; set data\.holdout=0"):
+    with pytest.raises(ExperimentError, match=r"with its published held-out rows, which data\.holdout"):
         build_game(load_experiment("heart-disease", ["data.options.flamby_split=true"]))
 
 

@@ -24,7 +24,6 @@ from ..answers.frames import SCORE_COLUMNS, score_rows, sources_frame
 from ..answers.in_python import as_html, as_text
 from ..answers.wording import outcome_label
 from ..convergence.measurement import Measurement
-from ..convergence.weight_trace import weights_frame
 from ..engines.clocks import Clock
 from ..experiments.experiment import Experiment, bound_to_run
 from ..experiments.files.loading import as_written, load_experiment
@@ -41,9 +40,10 @@ from ..storage.releases import RELEASES
 from ..storage.stored import Stored, directory_of
 from .directory import DRIVER_SCORES, INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
+from .frames import RECORD_FRAMES, record_frame
 from .length import position_of
 from .provenance import FINDINGS, IGNORED
-from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SHARE_SCHEMA, SOURCE_SCHEMA
+from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SCHEMAS, SOURCE_SCHEMA
 from .record_tables.records import WholeRows, read_measurements, read_whole_rows
 from .trained.names import stored_models
 
@@ -459,17 +459,12 @@ class Run:
         """
         import pandas as pd
 
-        if name == "run":
-            frame = self.run.to_pandas()
-            if "mmd" in (self.summary or {}) and self.expected is not None:
+        if name in RECORD_FRAMES:
+            frame = record_frame(name, self._table)
+            if name == "run" and "mmd" in (self.summary or {}) and self.expected is not None:
                 together = self.expected.to_pandas().query("player == ''").set_index("time")["rms"]
                 frame["predicted_error_rms"] = frame["time"].map(together.to_dict())
             return frame
-        if name == "players":
-            return self.player_rows.to_pandas()
-        if name == "weights":
-            shares = read_table(self._directory.require_folder() / "records", "shares", SHARE_SCHEMA)
-            return weights_frame(() if shares is None else zip(*shares.to_pydict().values(), strict=True))
         if name not in ("outcome", "scores", "sources"):
             raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights, scores, sources")
         if self.players is None:
@@ -480,6 +475,14 @@ class Run:
         if name == "scores":
             return pd.DataFrame(score_rows(cast("Answer", self._answer()), self.players), columns=SCORE_COLUMNS)
         return pd.DataFrame(with_population_columns(self.players))
+
+    def _table(self, name: str) -> pa.Table | None:
+        """Returns a record table, or None if it has no rows."""
+        if name == "run":
+            return self.run
+        if name == "players":
+            return self.player_rows
+        return read_table(self._directory.require_folder() / "records", name, SCHEMAS[name])
 
     @cached_property
     def _rows(self) -> WholeRows:

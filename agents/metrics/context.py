@@ -17,7 +17,7 @@ class MetricContext:
     Arguments:
         player: the name of the player.
         move: the number of moves that the player has made.
-        model: the player's model, which has been trained at least once. The metric must not change the model.
+        model: the player's model, which can generate rows. The metric must not change the model.
         data: the player's private training rows, with one batch for each pattern of missing variables.
         holdout: the player's held-out rows, in the same form. The sequence is empty if there are none.
     """

@@ -58,8 +58,8 @@ MEASURES: Final = (HELD_OUT,)
 """The built-in metrics, in the order of their columns."""
 
 
-def figures(player: Player) -> dict[str, float | None]:
-    """Returns the values of the built-in metrics and of the player's custom metrics, by metric name.
+def figures(player: Player, *, built_in: bool = True) -> dict[str, float | None]:
+    """Returns the values of the player's custom metrics by name, and of the `built_in` ones if requested.
 
     All values are None until the player's model has been trained.
 
@@ -67,9 +67,10 @@ def figures(player: Player) -> dict[str, float | None]:
         ModelError: the model failed.
         PluginError: a metric raised an exception or returned an invalid value.
     """
+    measures = MEASURES if built_in else ()
     if not player.ready:
-        return dict.fromkeys([*(one.name for one in MEASURES), *player.metrics])
-    values = {one.name: one.read(_context(player)) for one in MEASURES}
+        return dict.fromkeys([*(one.name for one in measures), *player.metrics])
+    values = {one.name: one.read(_context(player)) for one in measures}
     for name, metric in player.metrics.items():
         with player.spec.codebook.applied():
             value = metric.call(player.name, player.moves, _context(player))

@@ -29,7 +29,7 @@ class PlayerMeasurement:
     Arguments:
         rows: as for `Measurements`.
         regret_steps: the steps of the regret estimate, or 0 for no estimate.
-        figures: whether to compute the player's metrics.
+        figures: whether to compute the built-in player metrics. The user's metrics are always computed.
         first: whether the player has yet to make its first move.
         last: whether the run ends.
         checks: whether to check the Nash condition.
@@ -87,8 +87,8 @@ class PlayerMeasurement:
 
     def _without_scores(self, player: Player) -> dict[str, Any]:
         results: dict[str, Any] = {}
-        if self.figures:
-            results["figures"] = measures.figures(player)
+        if self.figures or player.metrics:
+            results["figures"] = measures.figures(player, built_in=self.figures)
         if self.last:
             results["baselines"] = WITHOUT_ROWS
         return results

@@ -31,6 +31,7 @@ from ..evaluation.player_outcome import PlayerOutcome
 from ..scoring.constant_answer import constant_means
 from ..scoring.gain_summary import ROWS, gains_as_json
 from ..scoring.honest_scores import honest
+from ..scoring.player_scores import population_columns
 from ..scoring.run_results import RunResults
 from .findings import sources_note
 from .scores.coverage import scored_personal
@@ -124,9 +125,11 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     """
     specs = game.specs.values() if isinstance(game, Game) else ()
     names = list(dict.fromkeys(name for spec in specs for name in spec.metrics))
-    taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
-    taken |= {"amplitude", "bits_together"}
-    taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
+    taken = {"trial", "point", "replicate", "shares", "regret_error", "gain_note", "bits_together"}
+    taken |= {"predicted_error_rms", *RECORD_METRICS}
+    taken |= {column.name.replace(".", "_") for column in RUN_COLUMNS if column.single}
+    taken |= {one.name for one in (*PLAYER_COLUMNS, *COUNTERS, *population_columns())}
+    taken |= {one.name for one in (*fields(Scores), *fields(Variety))}
     if names and not any(map(numeric_target, specs)):
         taken -= set(REGRESSION_COLUMNS)
     for name in names:
@@ -378,11 +381,11 @@ def _over_players(column: Column[PlayerOutcome], key: str) -> Column[RunResults]
 
 
 def _metric_means(outcome: RunResults) -> dict[str, Number] | None:
-    """Returns the mean over players of each user-defined metric, or None if there are no such metrics.
+    """Returns the mean over honest players of each user-defined metric, or None if there are no such metrics.
 
     If a player has no value for a metric, the player is left out of that metric's mean.
     """
-    figures = [player.figures for player in examined_players(outcome)]
+    figures = [player.figures for player in honest(examined_players(outcome))]
     known = {name: [value for one in figures if (value := one.get(name)) is not None] for name in own_metrics(figures)}
     return {name: sum(values) / len(values) if values else None for name, values in known.items()} or None
 

@@ -84,9 +84,10 @@ class Measurements:
         return bool(self.regret_steps) and not first
 
     def asks_figures(self, *, first: bool, last: bool) -> bool:
-        """Returns whether a measurement computes each player's metrics (`agents.metrics.measures.figures`).
+        """Returns whether a measurement computes the built-in player metrics, and scores personal models.
 
         The last measurement of a run always does. If the run has more than two measurements, all but the first do.
+        The user's player metrics are computed at every measurement.
         """
         return last or (self.count > 2 and not first)
 

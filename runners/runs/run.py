@@ -300,8 +300,11 @@ class Run:
 
     def _honest_measurements(self) -> list[Measurement]:
         """Returns the measurements without the scores of the attackers that the results of the run name."""
-        attackers = {player["player"] for player in self.players or () if player.get("conduct") is not None}
-        return [without_scores(measurement, attackers) for measurement in self.measurements]
+        return [without_scores(measurement, self._attackers) for measurement in self.measurements]
+
+    @cached_property
+    def _attackers(self) -> set[str]:
+        return {player["player"] for player in self.players or () if player.get("conduct") is not None}
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:
@@ -453,6 +456,8 @@ class Run:
                 If the distance of black-box models was predicted, `run` has the column `predicted_error_rms`.
                 In `outcome`, compare `accuracy_own`, `accuracy_own_alone` and `accuracy_own_gain`, or the same columns
                 with `all`, and likewise for other metrics. `accuracy` and `gain_accuracy` may refer to different rows.
+                Each of your own player metrics is a column of `outcome`, of `players`, and as the mean over the honest
+                players, of `run`. It is missing between measurements.
 
         Raises:
             ValueError: there is no such table, or a table of the end is requested before the run has ended.
@@ -460,7 +465,7 @@ class Run:
         import pandas as pd
 
         if name in RECORD_FRAMES:
-            frame = record_frame(name, self._table)
+            frame = record_frame(name, self._table, self._attackers)
             if name == "run" and "mmd" in (self.summary or {}) and self.expected is not None:
                 together = self.expected.to_pandas().query("player == ''").set_index("time")["rms"]
                 frame["predicted_error_rms"] = frame["time"].map(together.to_dict())
@@ -482,7 +487,13 @@ class Run:
             return self.run
         if name == "players":
             return self.player_rows
+        if name == "measurements":
+            return self._measurement_rows
         return read_table(self._directory.require_folder() / "records", name, SCHEMAS[name])
+
+    @cached_property
+    def _measurement_rows(self) -> pa.Table | None:
+        return read_table(self._directory.require_folder() / "records", "measurements", SCHEMAS["measurements"])
 
     @cached_property
     def _rows(self) -> WholeRows:

@@ -3,7 +3,6 @@
 from collections.abc import Container, Hashable, Iterable
 from dataclasses import replace
 
-from ...agents.metrics.measures import MEASURES
 from ..convergence.measurement import Measurement
 from ..convergence.trace import Record
 from ..evaluation.player_outcome import PlayerOutcome
@@ -29,11 +28,11 @@ def honest_measurement(measurement: Measurement, record: Record) -> Measurement:
 
 
 def without_scores(measurement: Measurement, attackers: Container[Hashable]) -> Measurement:
-    """Returns a measurement in which the given players have no scores on test rows or on held-out rows."""
+    """Returns a measurement in which the given players have no test scores and no player metrics."""
     scores = list(measurement.scores)
     figures = list(measurement.figures)
     for k, player in enumerate(measurement.players):
         if player in attackers:
             scores[k] = None
-            figures[k] = {**figures[k], **{measure.name: None for measure in MEASURES}}
+            figures[k] = dict.fromkeys(figures[k])
     return replace(measurement, scores=tuple(scores), figures=tuple(figures))

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from ...topology._support.json_text import load_json
 from ...topology._support.values.mappings import without
+from ..plain_values import flat
 from .paths import RunPath
 
 LAST_WITH_RULES = "06947ab5"
@@ -99,13 +100,32 @@ def current_study(content: dict[str, Any]) -> dict[str, Any]:
         content = content | {key: _renamed(content[key]) for key in content.keys() & {"set", "vary", "figures"}}
         if {*content["set"], *content["vary"]} & {"play.runner", "runner"}:
             experiment = _from_format_1(experiment)  # It keeps the settings of all engines.
+    ways = ("", "max:", "min:")
+    columns = {way + old: way + new for old, new in metric_columns_of(content).items() for way in ways}
+    content = content | {
+        key: _renamed(content[key], columns) for key in content.keys() & {"objective", "figures", "claim"}
+    }
     settings = str([without(content, "experiment"), experiment["variants"]])
     return content | {"experiment": current_experiment(experiment, study=settings)}
 
 
-def current_trial(result: Mapping[str, Any], varied: Container[str]) -> dict[str, Any]:
-    """Returns the stored result of a trial, with the current names of the `varied` keys in its row."""
+def metric_columns_of(study: Mapping[str, Any]) -> dict[str, str]:
+    """Maps `mean_NAME`, the column of a user's player metric before format 11, to `NAME` for each metric of a study.
+
+    The old name stays if a varied key or a study metric has the new one.
+    """
+    names = set(re.findall(r"\bmetrics\.(\w+)", " ".join(flat(study))))
+    taken = {str(key).rpartition(":")[2] for section in ("vary", "measure") for key in study.get(section) or ()}
+    return {f"mean_{name}": name for name in names - taken}
+
+
+def current_trial(result: Mapping[str, Any], varied: Container[str], metrics: Mapping[str, str]) -> dict[str, Any]:
+    """Returns the stored result of a trial, with the current names of the `varied` keys and the `metrics` in its row.
+
+    `metrics` is a result of `metric_columns_of`.
+    """
     names = {old: new for old, new in _RENAMED.items() if new in varied}
+    names |= {old: new for old, new in metrics.items() if new not in result["row"]}
     return {**result, "row": {names.get(name, name): value for name, value in result["row"].items()}}
 
 
@@ -175,15 +195,15 @@ def _graph_files(file: Path) -> list[Any]:
         return [[0.0, str(file)]]
 
 
-def _renamed(value: Any) -> Any:
-    """Replaces the keys and the model kind of format 1 wherever they occur."""
+def _renamed(value: Any, names: Mapping[str, str] = _RENAMED) -> Any:
+    """Replaces names wherever they occur, by default the keys and the model kind of format 1."""
     if isinstance(value, dict):
-        return {_RENAMED.get(key, key): _renamed(inner) for key, inner in value.items()}
+        return {names.get(key, key): _renamed(inner, names) for key, inner in value.items()}
     if isinstance(value, list):
-        return [_renamed(inner) for inner in value]
-    if value == "conditionals":
+        return [_renamed(inner, names) for inner in value]
+    if value == "conditionals" and names is _RENAMED:
         return "dependency-network"
-    return _RENAMED.get(value, value) if isinstance(value, str) else value
+    return names.get(value, value) if isinstance(value, str) else value
 
 
 def _with_stored_noise(privacy: dict[str, Any], study: str) -> dict[str, Any]:

@@ -12,7 +12,7 @@ import numpy as np
 import yaml
 
 from ...agents.metrics.measures import MEASURES
-from ...topology._support.values.mappings import without
+from ...topology._support.values.mappings import by_position, without
 from ...topology.graph import first_names
 from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.derived.training_time import training_times
@@ -29,9 +29,17 @@ from ..storage.file_names import readable
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .columns.alone import alone_columns
-from .columns.curves import CURVE_COLUMNS, PREDICTED_CURVES, TRAINING_TIME, curve_of, mean_or_none
+from .columns.curves import (
+    CURVE_COLUMNS,
+    PREDICTED_CURVES,
+    TRAINING_TIME,
+    Columns,
+    curve_of,
+    mean_or_none,
+    player_curves_of,
+)
 from .columns.run_columns import RUN_NAME, method_columns, summary_columns
-from .columns.trial_results import Result
+from .columns.trial_results import PLAYER_CURVES, Result
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .directory import open_study, write_tables, write_trial
 from .log import warn
@@ -220,9 +228,21 @@ def _result_of(run: Run, trial: Trial) -> Result:
         logging.getLogger(__name__).warning("the time of %s lacks the training of personal models: %s", run.path, error)
         times = {}
     known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
-    result: Result = finite({"row": row, "curve": curve_of(records, run._honest_measurements(), known)})
+    of_players = partial(_player_values, run, by_position(run.times[run.detailed].tolist()))
+    curve = curve_of(records, run._honest_measurements(), known, of_players)
+    player_curves = player_curves_of(records["time"], run.measurements, of_players)
+    result: Result = finite({"row": row, "curve": curve, PLAYER_CURVES: player_curves})
     result[ROWS] = {"sites": [one.get("owner") or one["player"] for one in run.players or ()]}
     return result | {DEFAULTS: defaults_record(run.experiment, run.about.get(LEFT_OUT, ()))}
+
+
+def _player_values(run: Run, places: Mapping[float, int], time: float) -> Columns:
+    """Implements `PlayerValues` for a run. `places` has the position of each record in `Run.detailed` by its time."""
+    if time not in places or not run.player_rows:
+        return {}
+    count = len(run.names)
+    values: Columns = run.player_rows.slice(places[time] * count, count).to_pydict()
+    return values
 
 
 def _ranking_column(results: Sequence[Result]) -> str | None:

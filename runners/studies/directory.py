@@ -20,10 +20,10 @@ from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import is_vacant, only_writer, write_format
 from ..storage.file_names import readable
-from ..storage.formats import current_trial, may_be_mislabelled
+from ..storage.formats import current_trial, may_be_mislabelled, metric_columns_of
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from ..storage.stored import STUDY_FILES, Stored, directory_of, holds_study
-from .columns.trial_results import FAILED, Result, tabulate
+from .columns.trial_results import FAILED, PLAYER_CURVES, Result, table_of_curves, tabulate
 from .definition.loading import dump_study, load_study, parse_study, refuse_run
 from .definition.overwrites import applying_order
 from .definition.study_file import StudyError, StudyFile
@@ -131,7 +131,9 @@ def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes:
     budgets = budgets_of(file.budget)
     notes = (*_read_warnings(where), *notes, *fairness_notes(file, results))
     unlike = [*row_notes(list(file.vary), results), *default_caveats(file, results)]
-    return Study(where, file, file.planned, *tabulate(results, budgets), notes, read_tuning(where), _row_notes=unlike)
+    tables = tabulate(results, budgets)
+    by_player = table_of_curves(results, PLAYER_CURVES)
+    return Study(where, file, file.planned, *tables, notes, read_tuning(where), _row_notes=unlike, _players=by_player)
 
 
 def write_tuning(where: RunPath, tuning: Tuning) -> None:
@@ -188,11 +190,12 @@ def _read_warnings(where: RunPath) -> tuple[str, ...]:
 def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[str, ...]]:
     """Returns the results of all finished trials, and a note for each file that cannot be read."""
     results, notes = dict[int, Result](), list[str]()
+    renamed = metric_columns_of(vars(study))
     for file in listing(where / "trials"):
         if file.suffix != ".json":
             continue
         try:
-            result = current_trial(load_json(file), study.vary)
+            result = current_trial(load_json(file), study.vary, renamed)
             results[result["row"]["trial"]] = result
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             notes.append(f"{file} is damaged ({error}), and its trial counts as not played")

@@ -15,6 +15,7 @@ from .columns.alone import with_alone_columns
 from .columns.cells import ColumnTexts
 from .columns.clock_columns import RATES, clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
+from .columns.curves import BUILT_IN_CURVES
 from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence, column_notes
@@ -118,8 +119,8 @@ class Study:
             records and all of its measurements. The columns are `trial`, `time` (in the trial's `time_unit`),
             `simulated_time`, `moves` (per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`,
             `consensus_distance`, `pooled_mean`, `pooled_worst`, `mmd_mixed`, `predicted_error_rms` with its limits
-            `predicted_error_low` and `predicted_error_high`, and the means of player metrics such as `accuracy`.
-            Missing values are null.
+            `predicted_error_low` and `predicted_error_high`, and the means of player metrics such as `accuracy`,
+            `staleness`, `staleness_since_sent` and your own. Missing values are null.
         notes: warnings about settings without effect, about trials that cannot be read or trusted, and about trials
             that are not compared on equal terms.
         tuning: the candidates of `tune` with their validation scores and the choices, or None before any choice.
@@ -133,6 +134,7 @@ class Study:
     notes: tuple[str, ...] = ()
     tuning: Tuning | None = None
     _row_notes: Sequence[str] = field(default=(), kw_only=True)
+    _players: pa.Table | None = field(default=None, kw_only=True)
     _compared: dict[str, Comparisons] = field(default_factory=dict, init=False)
 
     def __post_init__(self) -> None:
@@ -261,8 +263,8 @@ class Study:
     def figures(self) -> dict[str, FigureSection]:
         """The definitions of the study's figures, by name.
 
-        These are the figures of the study file. If the file defines none, default figures show the objective and the
-        main results.
+        These are the figures of the study file. If the file defines none, default figures show the objective, the
+        main results, and the curve of each of the user's player metrics under its name.
 
         The x-axis of a default figure is the first numeric varied key, or the first varied key if none is numeric. Each
         value of a second varied key gets its own colour. Further varied keys are fixed at their first value.
@@ -287,37 +289,53 @@ class Study:
             if columns[0] in filled
         }
         is_mmd = distance_units(rows) == {"MMD"}
-        if is_mmd and "error" in figures and self.curves is not None and self.file.mode == "grid":
+        if self.curves is None or self.file.mode != "grid":
+            return figures
+        where = {key: rows[0][key] for key in others}
+        if is_mmd and "error" in figures:
             del figures["error"]  # Most runs of black-box models end long before they reach their noise floor.
             curves = ["error_rms", "predicted_error_rms"] if "mmd_predicted" in filled else ["error_rms"]
-            where = {key: rows[0][key] for key in others}
             figures["convergence"] = FigureSection(kind="curves", y=curves, y_scale="log", by=x, where=where)
             if "pooled_first" in filled:
                 figures["pooled"] = FigureSection(kind="curves", y=[_POOLED.column], by=x, where=where)
+        for name in self._own_metrics:
+            figures[name] = FigureSection(kind="curves", y=[name], by=x, where=where)
         return figures
 
+    @property
+    def _own_metrics(self) -> list[str]:
+        """The names of the user's player metrics that have curves."""
+        if self.curves is None:
+            return []
+        names = [name for name in self._averaged if name in self.curves.column_names and name not in BUILT_IN_CURVES]
+        return [name for name in names if self.curves[name].null_count < len(self.curves)]
+
     def frame(self, name: str = "table") -> Any:
-        """Returns `table`, `points` (the means over seeds), `answer` or `curves` as a pandas frame.
+        """Returns `table`, `points` (the means over seeds), `answer`, `curves` or `players` as a pandas frame.
 
         `answer` has a row for each setting, with the varied keys, the number of successful `trials`, and the means that
         the answer quotes. `NAME_error` is the standard error of a mean. A mean is missing unless all trials have a
-        value. `curves` also has the `point`, the varied keys and the `seed` of each trial. In these two frames, a
-        varied function or class has its name, and None is `"none"` among other texts.
+        value. `players` has the curves by player, with a row for each `trial`, `time` and `player`. Its columns are
+        `moves`, `error`, `regret`, `staleness`, `staleness_since_sent` and your own player metrics. `curves` and
+        `players` also have the `point`, the varied keys and the `seed` of each trial. In these three frames, a varied
+        function or class has its name, and None is `"none"` among other texts.
 
         Raises:
             ValueError: no such table.
         """
         if name == "answer":
             return self._named_frame(self._quoted_means())
-        if name == "curves" and self.curves is not None:
-            settings = self._named_frame(self.table.select(["trial", "point", *self.varied, "seed"]))
-            # A varied key may have the name of a curve, as `moves` does.
-            return self.curves.to_pandas().merge(settings, on="trial", suffixes=("", "_varied"))
-        tables = {"table": self.table, "points": self.points, "answer": self.points, "curves": self.curves}
+        curves = {"curves": self.curves, "players": self._players}
+        tables = {"table": self.table, "points": self.points, "answer": self.points, **curves}
         if tables.get(name) is None:
             names = [key for key, table in tables.items() if table is not None]
             raise ValueError(f"frame is {name!r}, expected one of: {', '.join(names)}")
-        return tables[name].to_pandas()
+        frame = tables[name].to_pandas()
+        if name not in curves:
+            return frame
+        settings = self._named_frame(self.table.select(["trial", "point", *self.varied, "seed"]))
+        # A varied key may have the name of a curve, as `moves` does.
+        return frame.merge(settings, on="trial", suffixes=("", "_varied"))
 
     def _named_frame(self, table: pa.Table) -> Any:
         frame = table.to_pandas()
@@ -576,7 +594,7 @@ def leading_columns(study: Study) -> list[str]:
     names = [] if objective is None else [objective.column]
     budgets = budgets_of(study.file.budget)
     if objective is not None and not budgets:
-        names.append("bytes")
+        names += ["bytes", *study._own_metrics]
     metric = "held_out" if objective is None else curve_behind(objective.column)
     names += [budget.column(name) for budget in budgets for name in (metric, "bytes", "time")]
     names += [budget.column(f"best_{metric}") for budget in budgets[:1]]

@@ -215,7 +215,9 @@ class TestPlayerMetrics:
         assert outcome.summary()["metrics"] == {"calls": pytest.approx(outcome.frame().calls.mean()), "none": None}
         assert "metrics" not in play(ring(), moves=1).summary()
 
-    @pytest.mark.parametrize("name", ["error", "held_out", "diversity", "time"])
+    @pytest.mark.parametrize(
+        "name", ["error", "held_out", "diversity", "time", "accepted", "pooled_mean", "accuracy_own", "seed"]
+    )
     def test_name_of_a_built_in_column_is_refused(self, name):
         with pytest.raises(ValueError, match="has the name of a built-in column"):
             play(ring(metrics={name: len}))
@@ -242,7 +244,7 @@ class TestPlayerMetrics:
         assert "calls: your own metric" in done.output
         names._TRUSTED.clear()  # reading a run needs no code
         stored = read_run(run)
-        assert [m.figure("calls")[0] is None for m in stored.measurements] == [True, False, False]
+        assert [m.figure("calls")[0] is None for m in stored.measurements] == [False, False, False]
         assert stored.players[0]["calls"] == stored.measurements[-1].figure("calls")[0]
         assert cli("report", run).exit_code == 0
         assert ">calls<" in (run / "report.html").read_text("utf-8")

@@ -57,6 +57,10 @@ BREAKS = {
         "test parts with one class",
         "images beside their masks",
     ],
+    "A player metric has one name in all frames.": [
+        "the study column mean_NAME",
+        "player metrics with the name of a column of a frame",
+    ],
     "A placeholder would be learned as a value.": ["codes such as -999", "a declared label with empty cells"],
 }
 """The reason for each deliberate break, and what it breaks."""

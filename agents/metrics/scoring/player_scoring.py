@@ -63,8 +63,8 @@ class PlayerScoring:
         is_scored = not self.personal or keeps_generator_scores(spec) or cannot_predict
         if is_scored and test is not None:
             results["scores"] = score(player, test, self.label)
-        if self.figures:
-            results["figures"] = measures.figures(player)
+        if self.figures or player.metrics:
+            results["figures"] = measures.figures(player, built_in=self.figures)
         if is_scored and self.last:
             results["baselines"] = compare_with_baseline(
                 player, self.baseline, test, self.label, streamed=self.streamed, pool=self.pool

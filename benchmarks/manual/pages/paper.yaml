@@ -34,8 +34,8 @@ tables:
       | real pairs | {100 * accuracy_mean("real"):.1±} | {100 * (accuracy_mean("real") - accuracy_mean("classifier")):.1} ({100 * paired_low(accuracy_mean("real"), accuracy_mean("classifier")):.1} to {100 * paired_high(accuracy_mean("real"), accuracy_mean("classifier")):.1}) |
 figures:
   steps-per-move:
-    - '{bytes("1", "rounds") / 1e6:.0} MB, utility {100 * mean_utility("1", "rounds"):.1±}'
-    - '{bytes("375", "rounds") / 1e6:.0} MB, utility {100 * mean_utility("375", "rounds"):.1±}'
+    - '{bytes("1", "rounds") / 1e6:.0} MB, utility {100 * utility("1", "rounds"):.1±}'
+    - '{bytes("375", "rounds") / 1e6:.0} MB, utility {100 * utility("375", "rounds"):.1±}'
     - 'Fréchet distance {mean_frechet_all("10", "rounds"):.0±} and {mean_frechet_all("10", "latency 200"):.0±}'
     - 'Fréchet distance {mean_frechet_all("375", "rounds"):.0±} and {mean_frechet_all("375", "latency 200"):.0±}'
   figure-2-leak:

@@ -37,9 +37,9 @@ tables:
       | census | CART | {cart_detector("census"):.3} | {cart_tstr("census"):.3} | {100 * cart_impossible("census"):.2} | {cart_closeness("census"):.3} |
 figures:
   hospitals-heart:
-    - '{mean_own_accuracy("all", "game"):.3} against {mean_logistic_accuracy("all", "alone"):.3}'
-    - '{mean_own_auc("all", "game"):.3} against {mean_logistic_auc("all", "alone"):.3}'
-    - '{mean_own_accuracy("few", "game"):.3} against {mean_logistic_accuracy("few", "alone"):.3}'
+    - '{own_accuracy("all", "game"):.3} against {logistic_accuracy("all", "alone"):.3}'
+    - '{own_auc("all", "game"):.3} against {logistic_auc("all", "alone"):.3}'
+    - '{own_accuracy("few", "game"):.3} against {logistic_accuracy("few", "alone"):.3}'
   tables-private:
     - 'TSTR {tstr("adult"):.3} and {tstr("census"):.3}'
     - 'impossible {100 * impossible("census"):.1}, {100 * impossible("districts"):.1} and {100 * impossible("code book"):.1}'

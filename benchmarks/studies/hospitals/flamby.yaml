@@ -16,4 +16,4 @@ vary: {split: [flamby]}
 seeds: [0, 1, 2, 3, 4]
 curves: false
 measure: [players]
-objective: max:mean_own_accuracy
+objective: max:own_accuracy

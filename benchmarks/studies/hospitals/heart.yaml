@@ -21,4 +21,4 @@ vary:
 seeds: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19]
 curves: false
 measure: [players]
-objective: max:mean_own_accuracy
+objective: max:own_accuracy

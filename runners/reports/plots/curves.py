@@ -37,7 +37,7 @@ from .parts import shared_legend
 _FEWEST_MEASUREMENTS = 2
 """The number of measurements that every run has: one at the start and one at the end.
 
-Metrics are plotted over time only for runs with more measurements than this.
+Built-in metrics are plotted over time only for runs with more measurements than this.
 """
 
 _MOST_LINES = 10
@@ -131,21 +131,27 @@ _MEASURED: tuple[_Panel, ...] = (
 
 @plain_texts
 def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture | None:
-    """Draws the players' metrics over time, or returns None if they were measured only at the start and the end.
+    """Draws the players' metrics over time, or returns None if there is none to draw.
 
-    Each metric that has values gets a panel. Estimated regrets are drawn with their 95 % intervals.
+    Each metric that has values gets a panel. If the run was measured only at the start and the end, only the user's
+    metrics are drawn. Estimated regrets are drawn with their 95 % intervals.
     """
     measurements = run.measurements
-    if len(measurements) <= _FEWEST_MEASUREMENTS:
+    own = own_metrics(figures for measurement in measurements for figures in measurement.figures)
+    wanted: list[_Panel] = [(name, name, methodcaller("figure", name)) for name in own]
+    if len(measurements) > _FEWEST_MEASUREMENTS:
+        wanted += _MEASURED
+    if not wanted:
         return None
     if len(measurements[0].players) > _MOST_LINES:  # Only means are drawn.
         measurements = honest_measurements(run) if isinstance(run, Outcome) else run._honest_measurements()
-    own: list[_Panel] = [(name, name, methodcaller("figure", name)) for name in own_metrics(measurements[-1].figures)]
     timeline = timeline_of(run, axis)
     placed = list(zip(timeline.at([m.time for m in measurements]).tolist(), measurements, strict=True))
-    series = [(title, unit, [(x, read(m)) for x, m in placed]) for title, unit, read in (*own, *_MEASURED)]
-    # A metric that is always 0 is not informative.
-    series = [one for one in series if any(value not in (None, 0) for _, values in one[2] for value in values)]
+    series = []
+    for title, unit, read in wanted:
+        empty = (None,) if title in own else (None, 0)  # A built-in metric that is always 0 is not informative.
+        if any(value not in empty for measurement in measurements for value in read(measurement)):
+            series.append((title, unit, [(x, read(measurement)) for x, measurement in placed]))
     if not series:
         return None
     titles = titles_of(run.graph)

@@ -6,6 +6,7 @@ from typing import Any
 
 import pyarrow as pa
 
+from ...answers.columns import REGRESSION_COLUMNS
 from ..definition.mean_columns import mean_column, with_mean_columns
 from ..definition.study_file import FigureSection, StudyError, StudyFile
 from ..ranking.budgets import BEST_OF, WITHIN, budgeted, budgets_of
@@ -13,6 +14,7 @@ from ..ranking.objective import Objective
 from ..rows import ReadOnlyRows
 from .alone import ALONE_METRICS, SCORE_ROWS
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
+from .declarations import DECLARED
 from .measures.catalogue import TRIAL_MEASURES
 from .measures.scores import PLAYER_NUMBERS
 from .measures.section import built_in_measures, declared_columns, user_metrics
@@ -39,8 +41,8 @@ def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> lis
     """
     of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
     of_trial += [SPECTRAL_GAP, DERIVED_SETTINGS]
-    means = [f"mean_{name}" for name in player_metrics]
-    return list(dict.fromkeys([*of_trial, *measure_columns(study.measure), *means, *_within(study, player_metrics)]))
+    of_run = [*measure_columns(study.measure), *player_metrics]
+    return list(dict.fromkeys([*of_trial, *of_run, *_within(study, player_metrics)]))
 
 
 def with_known_means(study: StudyFile, player_metrics: Collection[str] = (), more: Collection[str] = ()) -> StudyFile:
@@ -126,9 +128,12 @@ def figure_problems(study: StudyFile, player_metrics: Collection[str] = ()) -> I
     """Yields each reason for which `require_figures` refuses a study."""
     study = with_known_means(study, player_metrics)
     columns, prefixes = table_columns(study, player_metrics), _player_prefixes(study, player_metrics)
-    for mean in (f"mean_{name}" for name in player_metrics):
-        if other := clashing_column(mean, [column for column in columns if column != mean]):
-            yield f"the column {mean!r} of a player metric clashes with the column {other!r}; rename it"
+    taken = [name for name in DECLARED if name not in REGRESSION_COLUMNS]
+    taken += [*table_columns(study), *map(column_name, user_metrics(study.measure))]
+    for name in player_metrics:
+        if other := clashing_column(name, taken):
+            yield f"the player metric {name!r} clashes with the column {other!r}; rename it, for example to my_{name}"
+        taken.append(name)
 
     def unknown(names: Sequence[str], who: str) -> Iterator[str]:
         if user_metrics(study.measure):  # these may return any column
@@ -179,8 +184,8 @@ def require_numbers(table: pa.Table, names: Sequence[str]) -> None:
 def _unknown_column(columns: Sequence[str], name: str, where: str, who: str) -> str:
     metrics = [column.removesuffix("_mean") for column in columns if column.endswith("_mean")]
     near = difflib.get_close_matches(name, [*columns, *metrics], n=1)
-    if f"mean_{name}" in columns:
-        near = [f"mean_{name}"]
+    if name.removeprefix("mean_") in columns:
+        near = [name.removeprefix("mean_")]
     hint = f"did you mean {mean_column(near[0], columns)!r}?" if near else f"it has {', '.join(columns)}"
     return f"{who} asks for column {name!r}, which is not in {where}; {hint}"
 

@@ -1,4 +1,4 @@
-"""The curve of a trial: its metrics over time."""
+"""The curve of a trial: its metrics over time, for the whole run and by player."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ....agents.metrics.declaration import AT_MOST_ONE, FRACTION, NON_NEGATIVE, Declaration
 from ....agents.metrics.measures import MEASURES, own_metrics
+from ....agents.metrics.recorded import STALENESS
 from ...answers.columns import REGRESSION_COLUMNS
 from ...answers.wording import CLASS_SHARE_NOTE
 from ...convergence.measurement import Measurement
@@ -17,6 +18,18 @@ from ...runs.record_tables.records import evenly_spaced
 
 CURVE_POINTS = 100
 """The largest number of records in the curve of a trial."""
+
+MOST_PLAYER_ROWS = 2000
+"""The limit on records × players in the player curves of a trial. A larger game keeps fewer records."""
+
+type Columns = dict[str, list[Any]]
+"""A table, as a list of values for each column."""
+
+type PlayerValues = Callable[[float], Columns]
+"""Returns the players' values in the record of a `time`. Columns that are not known at that time are left out."""
+
+STALENESS_CURVES = tuple(metric.name for metric in STALENESS)
+"""The curve columns with the mean staleness of the players' messages."""
 
 LARGEST = 1e150
 """The largest magnitude that can be drawn. The squares of larger numbers overflow."""
@@ -91,15 +104,27 @@ SCORE_CURVES = (_ACCURACY.name, _R2.name, _RMSE.name, BITS_PER_BYTE.name, BITS_T
 CURVE_METRICS = (*RECORD_METRICS.values(), *_PREDICTED, *_MEASURED_CURVES, *MEASURES, _TRAINING)
 """The declarations of the metrics that a curve can have."""
 
-CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *PREDICTED_CURVES, *MEASURED_CURVES, TRAINING_TIME, MIXED)
+CURVE_COLUMNS = (
+    "trial",
+    *RECORDED_CURVES,
+    *STALENESS_CURVES,
+    *PREDICTED_CURVES,
+    *MEASURED_CURVES,
+    TRAINING_TIME,
+    MIXED,
+)
 """The built-in columns of `curves.parquet`. The file also has a column for each of the user's player metrics."""
+
+BUILT_IN_CURVES = {*CURVE_COLUMNS, "seconds"}.difference(REGRESSION_COLUMNS)
+"""The curve columns that never hold a player metric of the user."""
 
 
 def curve_of(
     records: Mapping[str, Sequence[Any]],
     measurements: Iterable[Measurement],
-    known: Mapping[float, Mapping[str, Any]] | None = None,
-) -> dict[str, list[Any]]:
+    known: Mapping[float, Mapping[str, Any]],
+    of_players: PlayerValues,
+) -> Columns:
     """Returns the curve of a trial, as a list of values over time for each column. Missing values are None.
 
     The curve has a point for every measurement of the run. It also has points for at most `CURVE_POINTS` of the run's
@@ -109,25 +134,49 @@ def curve_of(
         records: the values of all records by column. Wall-clock `seconds` are kept if they are given.
         measurements: the measurements of the run.
         known: further values of the measurements, by their `time`. They replace interpolated values.
+        of_players: the values of the players, from which the mean staleness is computed.
     """
     times = records["time"]
     kept = evenly_spaced(len(times), CURVE_POINTS)
     rows = {times[k]: {name: values[k] for name, values in records.items()} for k in kept}
+    for time, row in rows.items():
+        players = of_players(time)
+        row |= {name: mean_or_none(players.get(name, ())) for name in STALENESS_CURVES}
     axes = {name: np.array(records[name], float) for name in _AXES if name in records and len(times)}
     own: dict[str, None] = {}
-    reserved = set(CURVE_COLUMNS).difference(REGRESSION_COLUMNS)
     for measurement in measurements:
-        own |= dict.fromkeys(name for name in own_metrics(measurement.figures) if name not in reserved)
+        own |= dict.fromkeys(name for name in own_metrics(measurement.figures) if name not in BUILT_IN_CURVES)
         if measurement.time not in rows:
             places = {name: float(np.interp(measurement.time, times, values)) for name, values in axes.items()}
             axes_there = {name: round(x) if name == "bytes" else x for name, x in places.items() if np.isfinite(x)}
             rows[measurement.time] = {"time": measurement.time, **axes_there}
         row = rows[measurement.time]
-        row |= (known or {}).get(measurement.time, {})
+        row |= known.get(measurement.time, {})
         row |= {metric.name: read(measurement) for metric, read in _MEASURED_CURVES.items()}
         row |= {name: mean_or_none(measurement.figure(name)) for name in (*(one.name for one in MEASURES), *own)}
     names = (*CURVE_COLUMNS[1:], *(["seconds"] if "seconds" in records else []), *own)
     return {name: [rows[time].get(name) for time in sorted(rows)] for name in names}
+
+
+def player_curves_of(
+    times: Sequence[float], measurements: Sequence[Measurement], of_players: PlayerValues
+) -> Columns | None:
+    """Returns the curves of a trial with one row for each time and player, or None if the game is too large.
+
+    The `times` of the records are thinned evenly. If the user has player metrics, all measurements are kept as well.
+    """
+    if not measurements or len(measurements[0].players) > MOST_PLAYER_ROWS // 2:
+        return None
+    names = list(map(str, measurements[0].players))
+    own = own_metrics(figures for measurement in measurements for figures in measurement.figures)
+    measured = {one.time: {name: one.figure(name) for name in own} for one in measurements if own}
+    kept = evenly_spaced(len(times), min(CURVE_POINTS, MOST_PLAYER_ROWS // len(names)))
+    curves: Columns = {name: [] for name in ("time", "player", "moves", "error", "regret", *STALENESS_CURVES, *own)}
+    for time in sorted({*(times[k] for k in kept), *measured}):
+        values = {**of_players(time), **measured.get(time, {}), "time": [time] * len(names), "player": names}
+        for name, column in curves.items():
+            column.extend(values.get(name, [None] * len(names)))
+    return curves
 
 
 class Curve(NamedTuple):

@@ -71,15 +71,15 @@ _MOST_PLAYERS = 300
 def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
     """Converts the metrics of `Outcome.figures()` to the columns of a study's table.
 
-    It adds the column `rate_ratio`, which is the measured convergence rate divided by the predicted one. It also adds a
-    column `mean_NAME` for each of the user's player metrics.
+    It adds the column `rate_ratio`, which is the measured convergence rate divided by the predicted one. It also adds
+    the mean of each of the user's player metrics, under the name of the metric.
     """
     row = {column: metrics[name] for name, column in SUMMARY_COLUMNS.items() if name in metrics}
     for column in _OPTIONAL:
         row.setdefault(column, None)
     rate, predicted = row["measured_rate"], row["predicted_rate"]
     row["rate_ratio"] = rate / predicted if rate is not None and predicted else None
-    return row | {f"mean_{name}": mean for name, mean in (metrics.get("metrics") or {}).items()}
+    return row | (metrics.get("metrics") or {})
 
 
 def summary_columns(summary: Mapping[str, Any]) -> dict[str, Any]:

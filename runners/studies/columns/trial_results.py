@@ -15,6 +15,9 @@ FAILED = "failed"
 UNSCORED = "unscored"
 """The optional key under which a trial's result reports why one of its personal models has no score."""
 
+PLAYER_CURVES = "player_curves"
+"""The optional key under which a trial's result holds the columns of `player_curves_of`, or None."""
+
 Result = dict[str, Any]
 """The stored result of a trial, as a dictionary.
 
@@ -33,13 +36,18 @@ def tabulate(results: Iterable[Result], budgets: Sequence[Budget] = ()) -> tuple
     """
     trials = sorted(results, key=lambda result: result["row"]["trial"])
     table = table_of_rows([trial["row"] | budget_columns(budgets, trial["curve"]) for trial in trials])
-    curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
+    return table, table_of_curves(trials, "curve")
+
+
+def table_of_curves(results: Iterable[Result], key: str) -> pa.Table | None:
+    """Joins the curves that trials hold under a key in the order of the trials, or returns None if there are none."""
+    curves = sorted({result["row"]["trial"]: result[key] for result in results if result.get(key)}.items())
     if not curves:
-        return table, None
+        return None
     columns: dict[str, Any] = {"trial": pa.array([n for n, c in curves for _ in c["time"]], pa.int64())}
     names = dict.fromkeys(name for _, curve in curves for name in curve)  # Some trials may have fewer.
     columns |= {name: array_of([v for _, c in curves for v in c.get(name, [None] * len(c["time"]))]) for name in names}
-    return table, pa.table(columns)
+    return pa.table(columns)
 
 
 def table_of_rows(rows: ReadOnlyRows) -> pa.Table:

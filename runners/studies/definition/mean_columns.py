@@ -4,6 +4,7 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from ..columns.curves import CURVE_COLUMNS
+from ..columns.declarations import DECLARED
 from ..ranking.objective import Objective
 from .study_file import FigureSection, StudyFile
 
@@ -25,7 +26,7 @@ def figure_of_means(figure: FigureSection, columns: Collection[str]) -> FigureSe
     """Returns a figure that names the `columns` of the table, or those of the curves, which are always means."""
     axes = (figure.x, *figure.y)
     if figure.kind == "curves":
-        names = {name: _curve_column(name, columns) for name in axes}
+        names = {name: _curve_column(name) for name in axes}
     else:
         names = {name: mean_column(name, columns) for name in axes}
     changes = {
@@ -46,7 +47,7 @@ def mean_column(name: str, columns: Collection[str]) -> str:
     return next((one for one in (name, f"{name}_mean", f"mean_{name}") if one in columns), name)
 
 
-def _curve_column(name: str, columns: Collection[str]) -> str:
-    if name in CURVE_COLUMNS or f"mean_{name}" in columns:  # The second is the curve of a user's player metric.
+def _curve_column(name: str) -> str:
+    if name not in DECLARED:  # A player metric of the user may be called `mean_time`.
         return name
     return next((curve for curve in CURVE_COLUMNS if name in (f"{curve}_mean", f"mean_{curve}")), name)

@@ -6,7 +6,7 @@ import os
 import time
 import warnings
 from collections import deque
-from collections.abc import Collection, Hashable, Iterator, Mapping
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -21,10 +21,12 @@ from ....games import FleetGame, Game
 from ....topology._support.ignored import IgnoredSettingWarning
 from ....topology._support.notes import has_kind, is_caused_by
 from ....topology._support.phrases import error_text
+from ....topology._support.values.mappings import by_position
 from ...answers.columns import REGRESSION_COLUMNS, examined_players
 from ...convergence.mmd.source_shares import SourceShares
-from ...convergence.trace import aggregates_of
+from ...convergence.trace import Record, aggregates_of
 from ...engines.cluster.errors import PlayerLostError, StartError
+from ...engines.observation import PlayerArrays
 from ...engines.published import PublishedBatches
 from ...experiments.conditions import Review
 from ...experiments.derived.training_time import training_times, untrained_personal
@@ -33,12 +35,21 @@ from ...plain_values import finite
 from ...scoring.honest_scores import honest_measurements
 from ...storage.credentials import without_credentials
 from ..columns.column_checks import CONTEXT_COLUMNS, measure_columns
-from ..columns.curves import MIXED, PREDICTED_CURVES, RECORDED_CURVES, TRAINING_TIME, curve_of
+from ..columns.curves import (
+    MIXED,
+    PREDICTED_CURVES,
+    RECORDED_CURVES,
+    STALENESS_CURVES,
+    TRAINING_TIME,
+    Columns,
+    curve_of,
+    player_curves_of,
+)
 from ..columns.measures.leak import KEPT_MESSAGES
 from ..columns.measures.played import Played
 from ..columns.measures.section import built_in_measures, declared_columns, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
-from ..columns.trial_results import FAILED, UNSCORED, Result
+from ..columns.trial_results import FAILED, PLAYER_CURVES, UNSCORED, Result
 from ..directory import (
     REVIEW,
 )
@@ -149,7 +160,7 @@ def play_trial(
         if least_use is not None:
             optional[LEAST_USE] = least_use._asdict()
         if curves:
-            curve = _curve(played)
+            curve, optional[PLAYER_CURVES] = _curves(played)
         elif row["personal_models"]:
             optional[TRAINING_TIME] = list(_training_times(played).values())
         del played
@@ -244,8 +255,8 @@ def _unscored(played: Played) -> dict[str, str]:
     return {}
 
 
-def _curve(played: Played) -> dict[str, list[Any]]:
-    """Returns the curve of a trial, from evenly spaced records and all measurements."""
+def _curves(played: Played) -> tuple[Columns, Columns | None]:
+    """Returns the curve of a trial and those of its players."""
     outcome = played.outcome
     records, replay = aggregates_of(outcome.trace), outcome.prediction.replay
     columns = {name: [getattr(record, name) for record in records] for name in RECORDED_CURVES}
@@ -257,7 +268,19 @@ def _curve(played: Played) -> dict[str, list[Any]]:
     known = {at: dict(used) for at, used in played.used.items()}
     for at, duration in _training_times(played).items():
         known[at][TRAINING_TIME] = duration
-    return curve_of(columns, honest_measurements(outcome), known)
+    of_players = partial(_player_values, outcome.trace, by_position(columns["time"]))
+    curve = curve_of(columns, honest_measurements(outcome), known, of_players)
+    return curve, player_curves_of(columns["time"], outcome.measurements, of_players)
+
+
+def _player_values(trace: Sequence[Record], places: Mapping[float, int], time: float) -> Columns:
+    """Implements `PlayerValues` for a trace. `places` has the index of each record by its time."""
+    if time not in places or not (record := trace[places[time]]).players:
+        return {}
+    players = PlayerArrays.of(record.players)
+    arrays = {name: getattr(players, name) for name in ("moves", *STALENESS_CURVES)}
+    arrays |= {"error": record.errors, "regret": record.regrets}
+    return {name: values.tolist() for name, values in arrays.items() if values is not None}
 
 
 def _training_times(played: Played) -> dict[float, float]:

@@ -10,7 +10,7 @@ from ....agents.metrics.gains import LOSSES
 from ....topology._support.units import Dimension, quantity, time_text
 from ....topology._support.values.mappings import by_key
 from ...reports.numbers import size_text
-from ..columns.curves import TRAINING_TIME, measured_columns
+from ..columns.curves import MEASURED_CURVES, TRAINING_TIME, measured_columns
 from ..columns.run_columns import DERIVED_SETTINGS
 from ..rows import ReadOnlyRows
 from .objective import Objective, trials_text
@@ -153,7 +153,7 @@ def budgeted(objective: Objective, budgets: Sequence[Budget]) -> Objective:
     if not budgets or WITHIN in objective.column:
         return objective
     column = objective.column
-    metric = column.removeprefix("mean_") if column.startswith("mean_") else column.removesuffix("_mean")
+    metric = next((name for name in MEASURED_CURVES if column in (f"mean_{name}", f"{name}_mean")), column)
     return Objective(budgets[0].column(metric), objective.maximise)
 
 

@@ -77,5 +77,5 @@ def test_the_users_metric_may_be_called_rmse_unless_the_target_is_numeric(
     assert all(one.metric != "rmse" for one in answer_of_run(run).comparisons)
     file = {"name": "own", "experiment": "ring", "set": own, "seeds": 1}
     found = study(file, measure={"r2_mean": seven}, out=tmp_path / "study", jobs=1)
-    assert found.frame()[["mean_rmse", "r2_mean"]].to_numpy().tolist() == [[7.0, 7.0]]
+    assert found.frame()[["rmse", "r2_mean"]].to_numpy().tolist() == [[7.0, 7.0]]
     assert found.frame("curves")["rmse"].max() == 7.0

@@ -108,7 +108,8 @@ def measure_players(played: Played, *, single: bool = False) -> Figures:
     present = [player for player in played.outcome.players if player.present]
     for name, column in (PLAYER_NUMBERS | own).items():
         each = {str(p.player): column.read(p) for p in present}
-        row[f"mean_{name}"] = mean_or_none(map(column.read, aggregated_players(name, present)))
+        if name not in own:  # Every trial has the means of the user's metrics.
+            row[f"mean_{name}"] = mean_or_none(map(column.read, aggregated_players(name, present)))
         if single and any(value is not None for value in each.values()):
             row |= {f"{name}_{player}": value for player, value in each.items()}
     return row

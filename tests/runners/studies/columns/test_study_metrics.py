@@ -152,17 +152,18 @@ def test_a_misspelt_column_of_a_metric_is_refused_after_one_trial(tmp_path):
 def test_player_metrics_reach_the_table_the_curves_and_comparisons(tmp_path):
     settings = {**SET, "play.metrics": {"age": f"{__name__}:move"}, "play.measurements": 3}
     content = {**TINY, "set": settings, "figures": {"f": {"kind": "curves", "y": ["age"]}}}
-    with pytest.raises(StudyError, match="did you mean 'mean_age'"):
-        study(content, objective="max:mean_ag", out=tmp_path / "s")
-    played = study(content, objective="max:mean_age", out=tmp_path / "s", jobs=1)
+    with pytest.raises(StudyError, match="did you mean 'age'"):
+        study(content, objective="max:mean_age", out=tmp_path / "s")
+    played = study(content, objective="max:age", out=tmp_path / "s", jobs=1)
     for seed in (1, 2):
         changes = [f"{key}={value}" for key, value in {**settings, "seed": seed}.items()]
         run_experiment("ring", settings=changes, out=tmp_path / str(seed))
     compared = compare([tmp_path / "1", tmp_path / "2"], out=tmp_path / "both")
     assert "age" in compared.figures
     for found in (played, compared, study(tmp_path / "both")):
-        assert found.table["mean_age"].to_pylist() == [4, 4]
-        assert found.curves["age"].drop_null().to_pylist() == [2, 4, 2, 4]
+        assert found.table["age"].to_pylist() == [4, 4]
+        assert found.curves["age"].drop_null().to_pylist() == [0, 2, 4, 0, 2, 4]
+        assert found.frame("players").query("player == '1'")["age"].dropna().tolist() == [0, 2, 4, 0, 2, 4]
 
 
 @pytest.mark.slow_after(1)

@@ -103,7 +103,7 @@ except ValueError as error:
     print(error)
 table = play(seven)
 print(table["error"].tolist())
-print(table["mean_own"].tolist())
+print(table["own"].tolist())
 """
 
 

@@ -29,7 +29,7 @@ def define(monkeypatch):
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize(
-    ("keys", "column"), [({"measure": "edited:f"}, "f"), ({"set": SET | {"play.metrics": {"f": "edited:f"}}}, "mean_f")]
+    ("keys", "column"), [({"measure": "edited:f"}, "f"), ({"set": SET | {"play.metrics": {"f": "edited:f"}}}, "f")]
 )
 def test_resuming_after_an_edit_plays_all_trials_again(define, keys, column, tmp_path, caplog):
     define("def f(_): return 1.0")

@@ -286,7 +286,7 @@ FAULTS = [
     (latency(lambda a, b, t: 2 - t), "player 0 at move 3: it returned -1.0 at time 3, expected .* to player 1"),
     (latency(lambda a, b, t: None), "returned None"),
     ((ring(), {"network": Network(lambda a, b, t: 0)}), "compute time .* expected a finite time above 0"),
-    ((ring(metrics={"m": raises}), {}), r"player metric \S+:raises failed for player 0 at move 6"),
+    ((ring(metrics={"m": raises}), {}), r"player metric \S+:raises failed for player 0 at move 0"),
     ((ring(metrics={"m": methods.not_a_number}), {}), "returned nan, expected a number other than NaN"),
     ((ring(metrics={"m": lambda c: np.ones(2)}), {}), "expected a number"),
 ]

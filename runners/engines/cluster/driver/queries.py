@@ -30,7 +30,9 @@ class Queries:
         self._measurements = measurements
         self._findings: Mapping[Hashable, Findings] = {}  # of the latest measurement
         reads_parameters = merges_parameters(layout.game.exchange) and layout.deployment.source is None
-        self.measures_at_start = bool(measurements.rows) or measurements.test is not None or reads_parameters
+        has_metrics = any(spec.metrics for spec in layout.game.specs.values())
+        has_rows = bool(measurements.rows) or measurements.test is not None
+        self.measures_at_start = has_rows or reads_parameters or has_metrics
 
         tests = {player: rows for player in layout.game.players if (rows := measurements.test_of(player)) is not None}
         distinct = {id(rows): rows for rows in tests.values()}  # Players may share their test rows.

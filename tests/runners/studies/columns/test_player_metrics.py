@@ -47,7 +47,7 @@ def test_frames_of_a_run_have_the_metric_from_time_0(tmp_path):
 
 @pytest.mark.parametrize("runner", ["rounds", "virtual", pytest.param("ray", marks=pytest.mark.slow)])
 def test_metric_at_time_0_does_not_change_play(runner, tmp_path):
-    settings = RING | {"play.runner": runner, "play.mode": "synchronous"}
+    settings = RING | {"play.runner": runner, "play.mode": "synchronous", "play.measure": 0}
     plain = ng.run_experiment("ring", settings, out=tmp_path / "plain").frame("players")
     settings["play.metrics"] = {"generated": generated, "level": level}
     measured = ng.run_experiment("ring", settings, out=tmp_path / "measured").frame("players")

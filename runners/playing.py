@@ -21,6 +21,7 @@ from .engines.base import BaseEngine, Traits
 from .engines.clocks import Clock
 from .engines.measurements import Measurements
 from .engines.observation import Observation
+from .engines.outages import outages_of
 from .engines.registry import engine_and_game
 from .evaluation import parts
 from .evaluation.conclusion import conclude
@@ -202,6 +203,7 @@ class Playthrough:
         self._time_limit = engine.traits.time_limit
         self._cares_about = cares_about
         self._clock = Clock.of(engine)
+        self._outages = outages_of(engine)
         self._examiner = examiner or (parts.DefaultEvaluator(game) if isinstance(game, Game) else None)
         _require_graphs_until_end(engine.traits, moves)
         self._monitor = monitor_of(engine, game, examiner=self._examiner)
@@ -293,6 +295,7 @@ class Playthrough:
             measurements=self._measurements,
             first_searches=self._first_searches,
             clock=self._clock,
+            outages=self._outages,
             cares_about=self._cares_about,
         )
 

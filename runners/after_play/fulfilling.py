@@ -10,7 +10,7 @@ from ..experiments.without_budget import is_cheap
 from ..runs.directory import RunDirectoryError
 from ..runs.driver_scores import keep_pooled_scores, keep_scores_without_budget
 from ..runs.optional_steps import OptionalSteps
-from ..runs.provenance import Request
+from ..runs.provenance import FORKS, Request
 from ..runs.run import Run, read_run
 from ..runs.session import Session
 from ..runs.writer import RunWriter
@@ -49,7 +49,7 @@ def fulfil(
             from ..reports.figures import draw_run, redraw_convergence  # Each step imports its own slow modules.
 
             with optional.attempt("no figure"):
-                pictures = draw_run(outcome, run.path)
+                pictures = draw_run(outcome, run.path, run if FORKS in run.about else None)
         if Request.POOLED in requests:
             progress.say("training one model on the rows of all players")
             with optional.attempt("no pooled result"):

@@ -1,4 +1,4 @@
-"""The common style of all figures, and the convergence plot of a run."""
+"""The common style of all figures."""
 
 import functools
 import io
@@ -6,7 +6,6 @@ import logging
 import math
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -19,13 +18,9 @@ from matplotlib.text import Text
 from matplotlib.ticker import Formatter, FuncFormatter, LogLocator, MaxNLocator, NullFormatter
 from numpy.typing import NDArray
 
-from ...games import Prediction
-from ...games.phases import Change
 from ...topology._support.characters import NOT_PRINTED, escaped
-from ..convergence.trace import Record, aggregates_of
 from ..engines.clocks import Timeline
 from .colours import COLOURS as COLOURS
-from .facts import reference_name
 
 MARKS = ("o", "s", "^", "D", "v", "P", "X", "*", "<", ">", "p", "d")
 """The markers of successive series."""
@@ -260,145 +255,7 @@ def _tick_label(axis: Axis, value: float, _: int | None) -> str:
     return f"{float(mantissa):g}×10{str(int(exponent)).translate(_SUPERSCRIPTS)}".removeprefix("1×")
 
 
-@dataclass(frozen=True, eq=False)
-class Curves:
-    """The data of a convergence plot, with one value per record and NaN for unknown values.
-
-    Arguments:
-        times: the `time` of each record, `[T]`.
-        errors: the root mean square distance to the equilibrium, `[T]`.
-        largest: the largest regret (the Nash gap), in nats, `[T]`.
-        mean: the mean regret, in nats, `[T]`.
-        band: three arrays, each `[T]`: the error that theory predicts for the run's actual schedule, the limit 2
-            standard deviations below it, and the limit 2 standard deviations above it. It is None if there is no such
-            prediction.
-        floor: the predicted noise floor, which is shown if there is no band.
-        mode: the amplitude of the slowest mode that is present in the initial error, `[T]`.
-        rate: the predicted slope of the logarithm of that amplitude.
-        changes: the times at which players joined or left. `floor` applies only after the last of these times.
-        reference: the name of the point from which the errors are measured.
-        pooled: the mean and the largest distance from the pooled data, `[T]` each, if the distances are an MMD.
-        pooled_model: that distance for one model of all rows, if one was trained.
-    """
-
-    times: NDArray[np.float64]
-    errors: NDArray[np.float64]
-    largest: NDArray[np.float64]
-    mean: NDArray[np.float64] | None = None
-    band: tuple[NDArray[np.float64], NDArray[np.float64], NDArray[np.float64]] | None = None
-    floor: float | None = None
-    mode: NDArray[np.float64] | None = None
-    rate: float | None = None
-    changes: tuple[float, ...] = ()
-    reference: str = "equilibrium"
-    pooled: tuple[NDArray[np.float64], NDArray[np.float64]] | None = None
-    pooled_model: float | None = None
-
-    @staticmethod
-    def of(
-        trace: Sequence[Record], prediction: Prediction, changes: Sequence[Change] = (), *, is_mmd: bool = False
-    ) -> Curves:
-        """Returns the curves of a run from its records in memory."""
-        records = [r for r in aggregates_of(trace) if r.error_rms is not None]
-
-        def column(name: str) -> NDArray[np.float64]:
-            return np.array([getattr(r, name) for r in records], np.float64)
-
-        replay, mode = prediction.replay, prediction.mode
-        return Curves(
-            column("time"),
-            column("error_rms"),
-            column("nash_gap"),
-            column("regret_mean"),
-            replay.band() if replay is not None and len(replay.squares) == len(records) else None,
-            prediction.noise_floor_rms,
-            None if mode is None else column("amplitude"),
-            mode.rate if mode is not None and prediction.rate is None else prediction.rate,
-            tuple(change.time for change in changes),
-            reference_name(prediction.long_run),
-            (column("pooled_mean"), column("pooled_worst")) if is_mmd else None,
-        )
-
-
-@plain_texts
-def draw_curves(curves: Curves, timeline: Timeline, *, ax: Panels | None = None) -> Picture | None:
-    """Plots the distance to the equilibrium with its prediction, beside the regret or the pooled distance."""
-    times, errors, changes = timeline.at(curves.times), curves.errors, timeline.at(curves.changes).tolist()
-    if not len(times):
-        return None
-    is_mmd = curves.pooled is not None
-    beside = curves.largest if curves.pooled is None else curves.pooled[0]
-    count = min(len(panels_in(ax)), 2) or (1 if np.isnan(beside).all() else 2)
-    figure, panels = new_picture(4.5, 3.6, count, ax=ax)
-    left, right = panels[0], panels[-1]
-    marker = "." if is_mmd else None  # An estimate of 0 leaves a gap in the line.
-    left.plot(times, np.where(errors > 0, errors, np.nan), marker=marker, label="measured")
-    if (errors > 0).any():
-        left.set_yscale("log")
-        round_ticks(left.yaxis)
-    for change in changes:
-        for panel in panels:
-            panel.axvline(change, color="0.5", linewidth=0.8, linestyle=":")
-    if curves.band is not None:
-        expected, low, high = curves.band
-        limits = left.dataLim.frozen()
-        left.fill_between(times, low, high, color="black", alpha=0.15, linewidth=0)
-        left.dataLim.set(limits)  # A band that nearly reaches 0 would stretch the logarithmic axis.
-        label = "fully expressive models ± 2 s.d." if is_mmd else "predicted ± 2 standard deviations"
-        left.plot(times, expected, color="black", linestyle="--", linewidth=1, label=label)
-    elif curves.floor:
-        since = max(changes, default=times[0])
-        left.plot([since, times[-1]], [curves.floor] * 2, color="black", linestyle="--", label="predicted floor")
-    if curves.mode is not None and curves.rate is not None and (positive := curves.mode > 0).any():
-        # The amplitude is a norm over all players, not an RMS. Only its slope can be compared with the error.
-        mode_times, sizes = times[positive], curves.mode[positive]
-        sizes = sizes * ((errors[positive][0] / sizes[0]) or 1.0)
-        left.plot(mode_times, sizes, color=COLOURS[2], linewidth=1, linestyle="-.", label="slowest mode (rescaled)")
-        line = sizes[0] * np.exp(curves.rate * (curves.times[positive] - curves.times[positive][0]))
-        shown = line > 0.3 * np.min([*sizes, *errors[errors > 0]])
-        label = (
-            f"predicted slope {curves.rate:.3g}" if np.allclose(times, curves.times) else "predicted decay of the mode"
-        )
-        left.plot(mode_times[shown], line[shown], color=COLOURS[2], linestyle=":", label=label)
-    unit = "MMD" if is_mmd else "RMS"
-    label_time(left, timeline)
-    left.set(ylabel=f"distance to the {curves.reference} ({unit})", title="convergence")
-    left.legend(fontsize=8)
-    if right is left:
-        return figure
-    if is_mmd:
-        draw_pooled(right, curves, timeline)
-        return figure
-    regrets = (("largest regret (Nash gap)", curves.largest, "-"), ("mean regret", curves.mean, "--"))
-    for label, values, style in regrets:
-        if values is not None and (values > 0).any():
-            right.plot(times, np.where(values > 0, values, np.nan), linestyle=style, label=label)
-            right.set_yscale("log")
-            round_ticks(right.yaxis)
-    label_time(right, timeline)
-    right.set(ylabel="regret (nats)", title="regret")
-    if right.lines:
-        right.legend(fontsize=8)
-    return figure
-
-
 def label_time(panel: Axes, timeline: Timeline) -> None:
     """Labels the horizontal axis. Its ticks are whole numbers if it spans two of them, since rounds have no halves."""
     panel.set_xlabel(timeline.label)
     panel.xaxis.set_major_locator(MaxNLocator("auto", steps=[1, 2, 5, 10], integer=True))
-
-
-def draw_pooled(panel: Axes, curves: Curves, timeline: Timeline) -> None:
-    """Plots the distance to the pooled data, beside that of training alone and that of one model of all rows."""
-    assert curves.pooled is not None
-    times = timeline.at(curves.times)
-    mean, worst = curves.pooled
-    panel.plot(times, mean, marker=".", label="mean over players")
-    panel.plot(times, worst, linestyle="--", label="farthest player")
-    panel.axhline(mean[0], color="0.4", linestyle=":", linewidth=1, label="alone (first messages)")
-    if curves.pooled_model is not None:
-        panel.axhline(curves.pooled_model, color="black", linestyle="-.", linewidth=1, label="one model of all rows")
-    label_time(panel, timeline)
-    panel.set(ylabel="distance to the pooled data (MMD)", title="pooled data")
-    panel.set_ylim(0, 1.05 * panel.get_ylim()[1])
-    panel.legend(fontsize=8)

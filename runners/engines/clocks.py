@@ -1,6 +1,6 @@
 """The axes along which the progress of a run is measured, and their labels."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, final, get_args
 
@@ -9,6 +9,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ...topology import require_name
 from .base import BaseEngine
+from .outages import Outage
 
 ROUNDS, MOVES, COMPUTE_TIMES = "rounds", "moves per player", "mean compute times"
 """The units of `Observation.time`."""
@@ -18,6 +19,9 @@ SECONDS, ARBITRARY = "s", "arbitrary units"
 
 Axis = Literal["time", "simulated_time", "moves", "bytes", "seconds"]
 """The columns of the records against which a curve can be drawn."""
+
+type Mark = tuple[str, float, float]
+"""The kind of an `Outage`, or `fork`, with its first and last position on an axis."""
 
 HOW_TO_TIME_ROUNDS = "to give rounds a simulated clock, play them on the runner virtual with play.mode=synchronous"
 
@@ -107,18 +111,29 @@ class Timeline:
     """The positions of a run's records on the horizontal axis of a plot.
 
     `times` holds the `time` of each of the T records, and `positions` holds the position of each record on the axis.
-    Both arrays have the shape `[T]`. `label` is the label of the axis.
+    Both arrays have the shape `[T]`. `label` is the label of the axis. `marks` places the partitions, the events of
+    players and the forks on it. `last_change` is the `time` of the last fork or change of membership, or 0.
     """
 
     times: NDArray[np.float64]
     positions: NDArray[np.float64]
     label: str
+    marks: Sequence[Mark] = ()
+    last_change: float = 0.0
 
     @staticmethod
-    def of(records: Mapping[str, Sequence[Any]], clock: Clock, axis: str | None = None) -> Timeline:
+    def of(
+        records: Mapping[str, Sequence[Any]],
+        clock: Clock,
+        axis: str | None = None,
+        outages: Iterable[Outage] = (),
+        changes: Sequence[Mapping[str, Any]] = (),
+        forks: Iterable[float] = (),
+    ) -> Timeline:
         """Builds the timeline of a run from its records, which are given as columns.
 
-        See `shared_axis` for the default axis.
+        See `shared_axis` for the default axis. `changes` holds `Change.figures` for each change of membership, and
+        `forks` holds the `time` of each fork.
 
         Raises:
             UnknownNameError: there is no such axis.
@@ -127,12 +142,40 @@ class Timeline:
         axis = require_name("axis", shared_axis([clock], axis), get_args(Axis))
         if None in records[axis]:
             raise AxisError(f"the axis is {axis}, which this run did not record; use simulated_time, moves or bytes")
-        return Timeline(np.array(records["time"], float), np.array(records[axis], float), clock.label(axis))
+        times, positions = np.array(records["time"], float), np.array(records[axis], float)
+        if not len(times):
+            return Timeline(times, positions, clock.label(axis))
+
+        moments = [("fork", time) for time in forks]
+        moments += [("down", change["time"]) for change in changes if change["left"]]
+        moments += [("up", change["time"]) for change in changes if change["joined"]]
+        marks = [(kind, *np.interp([time, time], times, positions).tolist()) for kind, time in moments]
+        simulated = np.array(records["simulated_time"], float)
+        for one in outages:
+            if one["start"] < simulated[-1]:
+                marks.append((one["kind"], *np.interp([one["start"], one["end"]], simulated, positions).tolist()))
+        last_change = max((time for _, time in moments), default=0.0)
+        return Timeline(times, positions, clock.label(axis), merged_marks(marks), last_change)
 
     def at(self, times: ArrayLike) -> NDArray[np.float64]:
         """Converts values of `time` to positions on the axis, by interpolating between records."""
         wanted = np.asarray(times, float)
         return np.asarray(np.interp(wanted, self.times, self.positions)) if len(self.times) else wanted
+
+
+def merged_marks(marks: Iterable[Mark]) -> list[Mark]:
+    """Sorts marks, and joins those of one kind that touch or overlap.
+
+    >>> merged_marks([("partition", 2, 5), ("down", 1, 1), ("partition", 0, 2), ("down", 1, 1)])
+    [('down', 1, 1), ('partition', 0, 5)]
+    """
+    merged: list[Mark] = []
+    for kind, start, end in sorted(marks):
+        if merged and merged[-1][0] == kind and start <= merged[-1][2]:
+            merged[-1] = kind, merged[-1][1], max(end, merged[-1][2])
+        else:
+            merged.append((kind, start, end))
+    return merged
 
 
 def shared_axis(clocks: Collection[Clock], axis: str | None = None) -> str:

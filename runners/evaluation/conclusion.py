@@ -39,6 +39,7 @@ from ..convergence.trace import Record, with_list
 from ..engines.clocks import Clock
 from ..engines.measurements import Measurements
 from ..engines.observation import LazySequence, Observation
+from ..engines.outages import Outage
 from . import parts
 from .copied_rows import Copying, Searches
 from .outcome import Outcome
@@ -60,6 +61,7 @@ def conclude(
     measurements: Measurements | None = None,
     first_searches: Searches | None = None,
     clock: Clock | None = None,
+    outages: Sequence[Outage] = (),
     cares_about: CaresAbout | None = None,
 ) -> Outcome:
     """Computes the `Outcome` of a finished run.
@@ -148,6 +150,7 @@ def conclude(
         mmd=mmd_figures(monitor, approach),
         pooled=monitor.pooled_distances(),
         _sources=sources,
+        _outages=outages,
     )
 
 

@@ -17,6 +17,7 @@ from ..convergence.trace import Record as Record
 from ..convergence.trace import aggregates_of
 from ..convergence.weight_trace import Share, weights_frame
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
+from ..engines.outages import Outage
 from ..plain_values import finite
 from . import parts
 from .copied_rows import Copying
@@ -108,6 +109,7 @@ class Outcome:
     mmd: Mapping[str, Any] | None = None
     pooled: Mapping[str, float] | None = None
     _sources: SourceShares | Finding = field(default=Finding("no embedding"), repr=False)
+    _outages: Sequence[Outage] = field(default=(), repr=False)
 
     def __repr__(self) -> str:
         ending = parts.presentation_of(self).ending()
@@ -186,12 +188,14 @@ class Outcome:
         """Returns the position of each record on the horizontal axis of a plot. For `axis` see `draw_convergence`."""
         records = list(aggregates_of(self.trace))
         records += [] if records and records[-1].time == self.last.time else [self.last]  # thinning may skip the last
-        return Timeline.of({name: [getattr(r, name) for r in records] for name in get_args(Axis)}, self.clock, axis)
+        columns = {name: [getattr(r, name) for r in records] for name in get_args(Axis)}
+        return Timeline.of(columns, self.clock, axis, self._outages, [change.figures() for change in self.changes])
 
     def draw_convergence(self, axis: Axis | None = None, *, ax: "parts.Panels | None" = None) -> "parts.Picture | None":
         """Plots the distance to the equilibrium with its prediction, beside the regret or the pooled distance.
 
-        The result is None if no distance was measured. `mmd["note"]` then says why.
+        Partitions are shaded, and planned failures, returns, joins and leaves are marked along the top. The result is
+        None if no distance was measured. `mmd["note"]` then says why.
 
         Arguments:
             axis: the quantity on the horizontal axis: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or

@@ -128,7 +128,6 @@ def presentation_of(run: "RunResults") -> "Presentation":
 
 def convergence_plot(run: "RunResults", timeline: Timeline, ax: "Panels | None") -> "Picture | None":
     """Draws the plot of `Outcome.draw_convergence`."""
-    from ..answers.pictures import Curves, draw_curves
+    from ..answers.convergence_plot import Curves, draw_curves
 
-    curves = Curves.of(run.trace, run.prediction, run.changes, is_mmd=run.mmd is not None)
-    return draw_curves(curves, timeline, ax=ax)
+    return draw_curves([Curves.of(run, timeline)], ax=ax)

@@ -1,11 +1,14 @@
-"""The convergence plot of a run, a study or a forecast."""
+"""The convergence plot of a run, of several runs, of a study or of a forecast."""
+
+from collections.abc import Mapping
+from typing import Any
 
 from ..answers.pictures import Panels, Picture
 from ..engines.clocks import Axis
 from ..evaluation.outcome import Outcome
 from ..forecasts.plot import draw_forecast
 from ..forecasts.result import Forecast
-from ..reports.plots import curves
+from ..reports.plots import convergence
 from ..storage.stored import Stored
 from ..studies.figures import draw_figure
 from ..studies.results import Study
@@ -13,20 +16,31 @@ from .source import run_or_study
 
 
 def draw_convergence(
-    run: Outcome | Stored | Forecast, axis: Axis | None = None, *, ax: Panels | None = None
+    run: Outcome | Stored | Forecast | Mapping[Any, Outcome | Stored],
+    axis: Axis | None = None,
+    *,
+    ax: Panels | None = None,
 ) -> Picture | None:
     """Draws the measured and the predicted distance to the equilibrium, and returns the matplotlib figure.
 
     `run` is an `Outcome`, a `Run`, a `Study`, a directory or the result of `forecast`. A study shows its figure
     `convergence`. For `axis` and `ax` see `Outcome.draw_convergence`. The result is None if no distance was measured,
     or if there is no record yet.
+
+    A dictionary `{name: run}` of outcomes, runs or their directories is drawn in one figure, with a colour for each
+    run and its prediction. If the runs have no clock in common, the default axis is `moves`.
+
+    Raises:
+        ValueError: a run does not have the axis, or the distances of the runs have different units.
     """
+    if isinstance(run, Mapping):
+        return convergence.draw_together(run, axis, ax=ax)
     if isinstance(run, Forecast):
         return draw_forecast(run, axis, ax=ax)
     if not isinstance(run, Outcome):
         run = run_or_study(run, most=2)  # The plot needs no rows of single players.
     if not isinstance(run, Study):
-        return curves.draw_convergence(run, axis, ax=ax)
+        return convergence.draw_convergence(run, axis, ax=ax)
     if "convergence" in run.figures:
         return draw_figure(run, "convergence", ax=ax, x=axis or run.figures["convergence"].x)
     return draw_figure(run, ax=ax, kind="curves", x=axis or "", y=["error_rms", "predicted_error_rms"], y_scale="log")

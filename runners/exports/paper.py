@@ -9,7 +9,8 @@ from ..answers.pictures import Picture
 from ..engines.clocks import Axis
 from ..experiments.files.overwriting import replacing_own
 from ..reports.figures import save_figure
-from ..reports.plots.curves import draw_consensus, draw_convergence, draw_measurements
+from ..reports.plots.convergence import draw_convergence
+from ..reports.plots.curves import draw_consensus, draw_measurements
 from ..reports.plots.gains import draw_gains
 from ..reports.plots.matrices import draw_influence, draw_resemblance
 from ..reports.plots.mixtures import draw_mixtures

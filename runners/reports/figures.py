@@ -4,14 +4,18 @@ from collections.abc import Sequence
 
 from ..answers.pictures import Picture
 from ..evaluation.outcome import Outcome
+from ..runs.run import Run
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath
-from .plots.curves import draw_consensus, draw_convergence, draw_measurements
+from .plots.convergence import draw_convergence
+from .plots.curves import draw_consensus, draw_measurements
 from .plots.samples import draw_samples
 
 
-def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
+def draw_run(outcome: Outcome, directory: RunPath, branch: Run | None = None) -> list[RunPath]:
     """Writes every figure for which the run has data, as PNG files.
+
+    `branch` is the stored run if it has forks, which the outcome does not know.
 
     Returns:
         The files that were written: `convergence.png` if the equilibrium is known, `consensus.png` if the players
@@ -19,9 +23,9 @@ def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
         generate images or features.
     """
     return [
-        *save_figure(draw_convergence(outcome), directory, "convergence", ["png"]),
-        *save_figure(draw_consensus(outcome), directory, "consensus", ["png"]),
-        *save_figure(draw_measurements(outcome), directory, "measurements", ["png"]),
+        *save_figure(draw_convergence(branch or outcome), directory, "convergence", ["png"]),
+        *save_figure(draw_consensus(branch or outcome), directory, "consensus", ["png"]),
+        *save_figure(draw_measurements(branch or outcome), directory, "measurements", ["png"]),
         *save_figure(draw_samples(outcome), directory, "samples", ["png"]),
     ]
 

@@ -38,7 +38,7 @@ from ..experiments.sections.changes.building import shown_graph
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
-from ..runs.provenance import ROWS_HASH
+from ..runs.provenance import FORKS, OUTAGES, ROWS_HASH
 from ..runs.record_tables.record_schemas import BAND
 from ..runs.record_tables.records import evenly_spaced
 from ..runs.run import Run
@@ -53,7 +53,8 @@ from .answer.chart import score_charts
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
-from .plots.curves import draw_consensus, draw_measurements, draw_pooled_distance, draw_training_losses
+from .plots.convergence import draw_pooled_distance
+from .plots.curves import draw_consensus, draw_measurements, draw_training_losses
 from .plots.gains import draw_gains
 from .plots.matrices import draw_influence, draw_resemblance, draw_sources
 from .plots.mixtures import draw_mixtures
@@ -123,7 +124,7 @@ def page_of(
         name=_title(view),
         outcome=outcome_label(view.outcome or "not ended"),
         ended=view.ended,
-        about=view.about and without(view.about, "consent", ROWS_HASH),
+        about=view.about and without(view.about, "consent", ROWS_HASH, OUTAGES, FORKS),
         notes=view.notes,
         answer=answer,
         main_scores=score_columns(answer.comparisons),
@@ -439,10 +440,11 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
 
     Returns:
         A dictionary. `times` holds the times of the records, and `unit` holds their unit. `axis` holds the `label` of
-        the horizontal axis and the `positions` of the times on that axis. `curves` holds the values of each curve by
-        name. `predicted` holds the predicted noise floor and convergence rate. `reference` holds the name of the point
-        from which errors are measured: `equilibrium` or `long-run mean`. `names` and `classes` hold the names
-        of the players and of the classes. `graph` holds the players' positions in [0, 1], and the edges with their
+        the horizontal axis and the `positions` of the times on that axis, with the `Timeline.marks`. `curves` holds
+        the values of each curve by name. `predicted` holds the predicted noise floor, the time `since` which it holds,
+        and the convergence rate. `reference` holds the name of the point from which errors are measured: `equilibrium`
+        or `long-run mean`. `names` and `classes` hold the names of the players and of the classes.
+        `graph` holds the players' positions in [0, 1], and the edges with their
         weights α. `sheets` holds images of generated samples, and `story` the frames of the animation.
         `rings` holds the legend of its ring charts.
 
@@ -471,9 +473,13 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         "times": _json_numbers(view.times[at]),
         "unit": view.clock.time_unit,
         "oneUnit": view.clock.count(1),
-        "axis": {"label": timeline.label, "positions": _json_numbers(timeline.positions[at])},
+        "axis": {"label": timeline.label, "positions": _json_numbers(timeline.positions[at]), "marks": timeline.marks},
         "curves": {name: values for name, values in curves.items() if any(v is not None for v in values)},
-        "predicted": {"floor": predicted.get("noise_floor_rms"), "rate": predicted.get("rate")},
+        "predicted": {
+            "floor": predicted.get("noise_floor_rms"),
+            "rate": predicted.get("rate"),
+            "since": timeline.last_change,
+        },
         "reference": view._reference,
         "bands": _bands(view, view.times[at], columns),
         "names": [escaped(titles.get(name, name)) for name in (drawing or view).names],
@@ -502,7 +508,8 @@ def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) ->
     """Returns the lower and upper limits that theory predicts for the error at the given times.
 
     The entries `low` and `high` are the limits for all players together, and `players` holds the limits for each drawn
-    player. `mean` is the prediction itself. The result is None if the run has no such prediction.
+    player. `mean` is the prediction itself. The result is None if the run has no such prediction. In a branch,
+    the values before the fork are unknown.
     """
     if view.expected is None or len(view.expected) % (len(view.names) + 1):
         return None
@@ -510,9 +517,9 @@ def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) ->
     table = {name: view.expected[name].to_numpy().reshape(-1, len(view.names) + 1) for name in ("time", *BAND)}
     together, players = {}, {}
     for name in ("low", "high"):
-        limits = np.stack([np.interp(times, table["time"][:, 0], column) for column in table[name].T], axis=1)
+        limits = np.stack([np.interp(times, table["time"][:, 0], column, np.nan) for column in table[name].T], axis=1)
         together[name], players[name] = _json_numbers(limits[:, 0]), _packed(_drawn(limits[:, 1:], columns))
-    mean = _json_numbers(np.interp(times, table["time"][:, 0], table["rms"][:, 0]))
+    mean = _json_numbers(np.interp(times, table["time"][:, 0], table["rms"][:, 0], np.nan))
     return {**together, "mean": mean, "players": players}
 
 

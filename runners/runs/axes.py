@@ -4,12 +4,14 @@ import numpy as np
 import pyarrow as pa
 
 from ..engines.clocks import AxisError, Timeline
+from ..engines.outages import clipped
 from ..evaluation.outcome import Outcome
+from .provenance import FORKS, OUTAGES
 from .run import Run
 
 
 def timeline_of(run: Run | Outcome, axis: str | None = None) -> Timeline:
-    """Returns the positions of a run's records on the horizontal axis of a plot.
+    """Returns the positions of a run's records on the horizontal axis of a plot, with its outages and forks.
 
     The default axis is simulated time if the run has a simulated clock, and otherwise `time`; see `shared_axis`.
 
@@ -18,8 +20,15 @@ def timeline_of(run: Run | Outcome, axis: str | None = None) -> Timeline:
     """
     if isinstance(run, Outcome):
         return run.timeline(axis)
+    records = records_with_axes(run).to_pydict()
+    forks = run.about.get(FORKS, ())
+    outages = run.about.get(OUTAGES, ())
+    if forks and outages and records["time"]:  # The settings of a branch hold only since its last fork.
+        outages = clipped(outages, np.interp(forks[-1]["time"], records["time"], records["simulated_time"]))
+    earlier = [outage for fork in forks for outage in fork["outages"]]
+    changes = (run.summary or {}).get("changes") or ()
     try:
-        return Timeline.of(records_with_axes(run).to_pydict(), run.clock, axis)
+        return Timeline.of(records, run.clock, axis, [*earlier, *outages], changes, [fork["time"] for fork in forks])
     except AxisError as error:
         raise AxisError(f"{run.path}: {error}") from None
 

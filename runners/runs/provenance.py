@@ -19,11 +19,17 @@ from ..storage.directory import FORMAT
 FINDINGS = "data_warnings"
 """An optional key of `about.json`. It holds the findings of the checks of the data."""
 
+FORKS = "forks"
+"""A key in the `about.json` of a branch. It lists the `time`, the `changes` and the earlier `outages` of each fork."""
+
 IGNORED = "ignored_settings"
 """An optional key of `about.json`. It holds the warnings about settings that have no effect."""
 
 LEFT_OUT = "left_out"
 """An optional key of `about.json`. It lists the keys of the model and its messages that the user did not give."""
+
+OUTAGES = "outages"
+"""An optional key of `about.json`. It lists each `Outage` that the network of the run's experiment plans."""
 
 REQUESTS = "requests"
 """An optional key of `about.json`. It lists each `Request`, so that a resumed run fulfils it too."""

@@ -301,6 +301,7 @@ class Session:
         """Makes the directory ready for play, and introduces the experiment to the user."""
         self._files.mark_incomplete()
         self._files.reopen(anew=self._resume is None)
+        self._files.write_outages(self.ready.engine)
         if self.ready.schema_draft is not None:
             self._files.write_schema_draft(self.ready.schema_draft.text)
         introduce(

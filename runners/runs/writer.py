@@ -18,7 +18,9 @@ from ...games.data.preprocessing.stored import as_json
 from ...topology import write_graph
 from ...topology.graph import DiGraph
 from ..answers.columns import MOST_PLAYERS
+from ..engines.base import BaseEngine
 from ..engines.clocks import Clock
+from ..engines.outages import outages_of
 from ..evaluation.copied_rows import table_columns
 from ..evaluation.outcome import Outcome
 from ..plain_values import finite
@@ -39,7 +41,7 @@ from .directory import (
     UNFULFILLED,
     WRITTEN,
 )
-from .provenance import IGNORED, LEFT_OUT, REQUESTS, ROWS_HASH, Request, about, requests_in, rows_hash
+from .provenance import IGNORED, LEFT_OUT, OUTAGES, REQUESTS, ROWS_HASH, Request, about, requests_in, rows_hash
 from .results import RESULTS
 from .run import Run
 from .samples import word_sheet, written
@@ -127,6 +129,13 @@ class RunWriter:
         """Stores a further request, which is then fulfilled again if the run is extended."""
         write_note(self._run.folder, REQUESTS, sorted(requests_in(self._run.about) | {request}))
         self.write(UNFULFILLED, "")
+
+    def write_outages(self, engine: BaseEngine) -> None:
+        """Stores the partitions and planned events of the engine's network, which the figures mark."""
+        outages = outages_of(engine)
+        if outages != self._run.about.get(OUTAGES, []):
+            write_note(self._run.folder, OUTAGES, outages)
+            self._run._clear_cache()
 
     def write_prediction(self, prediction: Prediction, players: Sequence[Hashable]) -> None:
         """Writes the prediction made before play, with the noise floors of the first 10,000 players."""

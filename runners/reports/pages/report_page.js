@@ -143,9 +143,19 @@ function roundStep(least) {
   const power = 10 ** Math.floor(Math.log10(least));
   return least > 0 ? power * [1, 2, 5, 10].find((k) => k * power >= least * 0.999) : 0;
 }
+const MARKS = { partition: "partition", down: "failure or leave", up: "return or join", fork: "fork" };
+/* Draws a partition or a fork between the heights `top` and `bottom`, or an event of a player at the top. */
+function mark(svg, kind, left, right, top, bottom) {
+  const base = kind === "down" ? top : top + 7, tip = kind === "down" ? top + 7 : top;
+  const shape = kind === "partition" ? { d: `M${left} ${top}H${right}V${bottom}H${left}Z`, fill: "#e69f00", "fill-opacity": 0.2 }
+    : kind === "fork" ? { d: `M${left} ${top}V${bottom}`, stroke: "var(--quiet)" }
+    : { d: `M${left - 4} ${base}h8L${left} ${tip}Z`, fill: "var(--quiet)" };
+  add(svg, "path", { ...shape, class: kind });
+}
 function chart(svg, lines, unit) {
   svg.replaceChildren();
-  const w = svg.clientWidth || 320, h = svg.clientHeight || 320, L = 68, R = 12, B = 42, P = 14 + 17 * lines.length;
+  const kinds = Object.keys(MARKS).filter((kind) => data.axis.marks.some((m) => m[0] === kind));
+  const w = svg.clientWidth || 320, h = svg.clientHeight || 320, L = 68, R = 12, B = 42, P = 14 + 17 * (lines.length + Math.ceil(kinds.length / 2));
   svg.setAttribute("viewBox", `0 0 ${w} ${h}`);
   const values = lines.filter((l) => !l.guide).flatMap((l) => l.points.map((p) => p[1])).filter((v) => v > 0);
   if (!values.length || T < 1) { add(svg, "text", { x: 20, y: 30 }, "no data"); return null; }
@@ -161,6 +171,12 @@ function chart(svg, lines, unit) {
   for (let t = Math.ceil(t0 / step) * step; t <= t1 && step; t += step) add(svg, "text", { x: pixel(t), y: h - B + 16, "text-anchor": "middle" }, t1 < 1e5 ? tellTime(t) : tell(t));
   add(svg, "text", { x: (L + w) / 2, y: h - 6, "text-anchor": "middle" }, label);
   add(svg, "text", { x: 13, y: (P + h - B) / 2, transform: `rotate(-90 13 ${(P + h - B) / 2})`, "text-anchor": "middle" }, unit);
+  for (const [kind, start, end] of data.axis.marks) mark(svg, kind, pixel(start), pixel(end), P, h - B);
+  kinds.forEach((kind, k) => {
+    const x = L + 130 * (k % 2), y = 8 + 17 * (lines.length + Math.floor(k / 2));
+    mark(svg, kind, kind === "partition" ? x : x + 11, x + 22, y, y + 10);
+    add(svg, "text", { x: x + 28, y: y + 8 }, MARKS[kind]);
+  });
   lines.forEach((l, k) => {
     const within = (l.band || []).map(([t, a, b]) => [X(t), ...[a, b].map((v) => Math.min(h - B, Y(Math.max(v, 10 ** low))))]);
     if (within.length) add(svg, "path", { d: `M${[...within.map(([x, a]) => `${x.toFixed(1)} ${a.toFixed(1)}`), ...within.reverse().map(([x, , b]) => `${x.toFixed(1)} ${b.toFixed(1)}`)].join("L")}Z`, fill: `var(${l.colour})`, "fill-opacity": 0.16 });
@@ -189,13 +205,13 @@ function drawConvergence(lines) {
   if (!box.hidden) chart(box.querySelector("svg"), lines, "distance");
 }
 function drawCurves() {
-  const { floor, rate } = data.predicted, mode = series("amplitude").filter((p) => p[1] > 0), lines = [];
-  const band = (lows, highs) => data.times.map((t, k) => [t, lows[k] || 0, highs[k] || 0]);
+  const { floor, rate, since } = data.predicted, mode = series("amplitude").filter((p) => p[1] > 0), lines = [];
+  const band = (lows, highs) => data.times.map((t, k) => [t, lows[k] || 0, highs[k] || 0]).filter((_, k) => data.bands.mean[k] !== null);
   const errors = measures.error;
   $("errors").parentElement.querySelector("figcaption").textContent = `Distance to the ${data.reference}${bands ? "; shaded: predicted mean ± 2 standard deviations" : ""}`;
   lines.push({ name: "distance, all players", points: series("error_rms"), colour: "--blue" });
   if (bands) lines.push({ name: "predicted", points: data.times.map((t, k) => [t, data.bands.mean[k]]), colour: "--ink", dash: "6 4", band: band(data.bands.low, data.bands.high) });
-  if (floor) lines.push({ name: `predicted floor ${tell(floor)}`, points: data.times.map((t) => [t, floor]), colour: "--ink", dash: "1 3" });
+  if (floor) lines.push({ name: `predicted floor ${tell(floor)}`, points: data.times.filter((t) => t >= since).map((t) => [t, floor]), colour: "--ink", dash: "1 3" });
   drawConvergence(lines);
   if (picked >= 0 && errors) lines.push({ name: `distance, player ${data.names[picked]}`, points: data.times.map((t, k) => [t, valueOf(errors, k, picked)]), colour: "--red", band: bands && band(bands.low.rows.map((r) => r[picked]), bands.high.rows.map((r) => r[picked])) });
   if (mode.length) lines.push({ name: "slowest measurable mode", points: mode, colour: "--green" });

@@ -1,7 +1,6 @@
-"""The plots of a run over time: its distances, its regret, and the metrics and losses of its players."""
+"""The plots of a run over time: the metrics, the losses and the consensus of its players."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from operator import methodcaller
 from typing import Any
 
@@ -12,26 +11,16 @@ from numpy.typing import NDArray
 from ....agents.metrics.measures import MEASURES, own_metrics
 from ....agents.metrics.results import RegretEstimate
 from ....games.game import titles_of
-from ...answers.pictures import (
-    Curves,
-    Panels,
-    Picture,
-    curve_style,
-    draw_curves,
-    draw_pooled,
-    new_picture,
-    plain_texts,
-    round_ticks,
-)
+from ...answers.convergence_plot import draw_marks
+from ...answers.pictures import Picture, curve_style, new_picture, plain_texts, round_ticks
 from ...convergence.measurement import Measurement
 from ...convergence.trace import aggregates_of
 from ...engines.clocks import Axis
 from ...evaluation.outcome import Outcome
 from ...evaluation.player_outcome import titles_in
 from ...runs.axes import timeline_of
-from ...runs.run import Run, as_run
+from ...runs.run import Run
 from ...scoring.honest_scores import honest_measurements
-from ...storage.stored import Stored
 from .parts import shared_legend
 
 _FEWEST_MEASUREMENTS = 2
@@ -50,47 +39,6 @@ _MOST_LOSS_LINES = 12
 
 _MOST_MARKED = 30
 """The largest number of points that get markers."""
-
-
-def draw_convergence(run: Outcome | Stored, axis: Axis | None = None, *, ax: Panels | None = None) -> Picture | None:
-    """Draws the distance to the equilibrium with its prediction, beside the regret or the distance to the pooled data.
-
-    `run` is an `Outcome`, a `Run` or its directory. For `axis` and `ax` see `Outcome.draw_convergence`. The result is
-    None if no distance was measured, or if the run has no record yet.
-    """
-    if isinstance(run, Outcome):
-        return run.draw_convergence(axis, ax=ax)
-    run = as_run(run)
-    return draw_curves(_curves_of(run), timeline_of(run, axis), ax=ax)
-
-
-@plain_texts
-def draw_pooled_distance(run: Run, axis: Axis | None = None) -> Picture | None:
-    """Draws the distance of black-box models to the pooled data, or returns None if it was not measured."""
-    curves = _curves_of(run)
-    if curves.pooled is None or np.isnan(curves.pooled).all():
-        return None
-    figure, (panel,) = new_picture(4.6, 3.6)
-    draw_pooled(panel, curves, timeline_of(run, axis))
-    return figure
-
-
-def _curves_of(run: Run) -> Curves:
-    finite = np.isfinite(run.column("error_rms")) & ~np.isinf(run.column("nash_gap"))
-    times, errors, largest = (run.column(name)[finite] for name in ("time", "error_rms", "nash_gap"))
-    band = None
-    # Rows with an empty player name hold the aggregate over all players.
-    if run.expected is not None and (rows := [row for row in run.expected.to_pylist() if row["player"] == ""]):
-        at = [row["time"] for row in rows]
-        rms, low, high = (np.interp(times, at, [row[k] for row in rows], right=np.nan) for k in ("rms", "low", "high"))
-        band = rms, low, high
-    curves = Curves(times, errors, largest, band=band, floor=run.floor, reference=run._reference)
-    # An unfinished run has no summary yet, but black-box models never have a regret.
-    is_mmd = np.isnan(largest).all() if run.summary is None else "mmd" in run.summary
-    if not is_mmd:
-        return curves
-    pooled = run.column("pooled_mean")[finite], run.column("pooled_worst")[finite]
-    return replace(curves, pooled=pooled, pooled_model=(run.summary or {}).get("pooled", {}).get("model"))
 
 
 _Panel = tuple[str, str, Callable[[Measurement], Sequence[Any]]]
@@ -229,6 +177,8 @@ def draw_consensus(run: Outcome | Run, axis: Axis | None = None) -> Picture | No
         kind = "bound on the expectation" if figures["is_bound"] else "predicted slope"
         label = f"{kind}:\nfactor {factor:.4f}² per {run.clock.step}"
         panel.plot(timeline.at(times[within]), line[within], color="black", linestyle="--", linewidth=1, label=label)
+    draw_marks(panel, [timeline])
+    if factor or timeline.marks:
         panel.legend(fontsize=8)
     panel.set(xlabel=timeline.label, ylabel="mean squared distance to the mean model", yscale="log")
     panel.set_title("consensus distance")

@@ -6,6 +6,7 @@ from numpy.typing import NDArray
 from ....games import Game
 from ....games.game import title_of
 from ....topology import UnanchoredError, influence
+from ...answers.convergence_plot import draw_marks
 from ...answers.pictures import Picture, bare_picture, label_time, new_picture, plain_texts, round_ticks
 from ...engines.clocks import Axis
 from ...evaluation.outcome import Outcome
@@ -107,6 +108,7 @@ def draw_sources(run: Run, axis: Axis | None = None) -> Picture | None:
         panels[-1].plot(times, errors.mean(axis=1), marker=".", label="mean over players")
         panels[-1].plot(times, errors.max(axis=1), linestyle="--", label="largest")
         label_time(panels[-1], timeline)
+        draw_marks(panels[-1], [timeline])
         panels[-1].set(title="difference", ylabel="total variation distance", ylim=(0, None))
         panels[-1].legend(fontsize=8)
     return figure

@@ -13,7 +13,7 @@ from nashgossip.runners.reports.figures import draw_run
 def no_pictures() -> Iterator[None]:
     """In a module that imports this fixture, commands write no PNG files at the end of a run."""
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(figures, "draw_run", lambda outcome, directory: [])
+        patched.setattr(figures, "draw_run", lambda *_: [])
         yield
 
 

@@ -12,7 +12,7 @@ from nashgossip.games.fleet.prediction import FleetSchedule
 from nashgossip.runners import Cluster, Fleet, Rounds, Virtual, compare, read_run, run_experiment, study
 from nashgossip.runners.engines.clocks import ARBITRARY, COMPUTE_TIMES, MOVES, ROUNDS, Clock
 from nashgossip.runners.exports.report import write_report
-from nashgossip.runners.reports.plots.curves import draw_convergence
+from nashgossip.runners.reports.plots.convergence import draw_convergence
 from nashgossip.runners.runs.axes import records_with_axes
 from nashgossip.runners.runs.record_tables.records import read_trace
 from nashgossip.runners.studies.columns.curves import trial_curves

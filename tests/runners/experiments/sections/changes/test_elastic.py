@@ -105,7 +105,9 @@ def test_pictures_show_the_changes() -> None:
     assert figure is not None
     lines = {str(line.get_label()): np.asarray(line.get_xdata(), float) for line in figure.axes[0].get_lines()}
     assert lines["predicted ± 2 standard deviations"].tolist() == [r.time for r in outcome.trace]
-    assert [x.tolist() for x in lines.values()].count([10.0, 10.0]) == 1
+    assert lines["return or join"].tolist() == [change.time for change in outcome.changes if change.joined]
+    assert lines["failure or leave"].tolist() == [change.time for change in outcome.changes if change.left]
+    assert 10.0 in [*lines["return or join"], *lines["failure or leave"]]
 
 
 @pytest.mark.slow

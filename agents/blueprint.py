@@ -12,6 +12,7 @@ from ..games.game import ROWS_OF
 from ..games.gossip import heard_by
 from ..games.specs.lean import with_release, without_rows
 from ..topology._support.machine_limits import usable_cpus
+from ..topology._support.reprs import short_repr
 from ..topology._support.values.mappings import by_position, only
 from .edges import Neighbour
 from .exchange.embedder import Embedder
@@ -58,6 +59,8 @@ class Blueprint:
     features: FeatureMap | None = None
     _sites: Mapping[Hashable, str] = field(default_factory=dict, repr=False)
     """The sites whose names differ from those of their players, if a function on messages may ask for them."""
+
+    __repr__ = short_repr
 
     def build(self, graph: int = 0) -> Player:
         """Builds the player with a new model.

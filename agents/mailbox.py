@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from ..games import Batch, Memory, Space
 from ..games.messages.balanced import ClassWeights
+from ..topology._support.reprs import short_repr
 from ..topology._support.values.mappings import only
 from .saved_rows import ByteRows, saved_rows
 from .streams import keyed_stream
@@ -47,6 +48,9 @@ class Received(NamedTuple):
     in_transit: int = 0
     weights: ClassWeights | None = None
     packed: ByteRows | None = None
+
+    def __repr__(self) -> str:
+        return short_repr(self)
 
     def parts(self) -> list[tuple[Batch, float]]:
         """Returns the rows in groups of equally weighted rows, each with its share of the message's weight."""

@@ -15,6 +15,7 @@ from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.encoding import Encoding, has_byte_values, pack_rows, packed_bytes, unpack_rows
 from ..games.variables.variable import is_immutable
+from ..topology._support.reprs import short_repr
 from .saved_rows import ByteRows
 
 _MADE = object()
@@ -53,6 +54,8 @@ class Message:
     _token: object = None
     _compact: _Compact | None = field(default=None, repr=False)
     weights: ClassWeights | None = field(default=None, repr=False)
+
+    __repr__ = short_repr
 
     def __post_init__(self) -> None:
         if self._token is not _MADE:

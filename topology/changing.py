@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ._support.names import UnknownNameError, require_name
+from ._support.reprs import short_repr
 from ._support.values.mappings import by_position
 from .graph import (
     RULES,
@@ -116,6 +117,8 @@ class GraphSequence:
     absent: tuple[frozenset[Hashable], ...] = ()
     rule: str | None = None
     recurrence: Recurrence | None = field(default=None, kw_only=True)
+
+    __repr__ = short_repr
 
     def __post_init__(self) -> None:
         times = tuple(_nonnegative(time, "a time of the sequence") for time in self.times)

@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from ...games.model_traits import Tabulated
 from ...games.privacy import PrivacySpent
+from ...topology._support.reprs import short_repr
 from ..models.exponential_family import PartialFamily
 from ..models.protocol import (
     ModelError,
@@ -58,6 +59,8 @@ class PlayerView:
     sent: int = 0
     staleness_since_sent: float | None = None
     embedding: NDArray[np.float32] | None = None
+
+    __repr__ = short_repr
 
 
 def mean_parameters(player: Player) -> NDArray[np.float64] | None:

@@ -7,6 +7,8 @@ from typing import Any, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.reprs import short_repr
+
 type Vector = NDArray[np.floating[Any]]
 """All parameters of a model in one array, `[d]`."""
 
@@ -48,6 +50,8 @@ class ExchangeContext:
     rng: np.random.Generator
     arrays: Mapping[Hashable, Arrays] = field(default_factory=dict)
     buffers: NDArray[np.bool_] = field(default_factory=lambda: np.zeros((), bool))
+
+    __repr__ = short_repr
 
 
 class ExchangeMethod(Protocol):

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from ...topology._support.extras import is_instance
 from ...topology._support.names import require_name
+from ...topology._support.phrases import first_names
 from ..metadata.columns import Column
 from ..metadata.grid import EMPTY, PRESENT
 from ..space import CODEBOOK, Batch, Space, groups_of, with_groups
@@ -45,7 +46,7 @@ class Rows:
         return len(self._batch)
 
     def __repr__(self) -> str:
-        return f"<{len(self):,} rows of {', '.join(self.columns)}>"
+        return f"<{len(self):,} rows of {first_names(list(self.columns), 12)}>"
 
     def __getitem__(self, name: str) -> NDArray[Any]:
         codec = self._codec(name)

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import blend, influence
+from ...topology._support.reprs import short_repr
 from ..adversaries import Attack, Defence, Flooder, FreeRider, Liar, Mute, Near, Poisoner, clipped
 from ..families.base import Array, ExponentialFamily
 from ..game import Game, specs_of
@@ -33,6 +34,8 @@ class Poisoned:
     equilibrium: Array
     shift: Array
     honest: NDArray[np.bool_]
+
+    __repr__ = short_repr
 
     @property
     def errors(self) -> Array:

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from ...topology import UnanchoredError, self_weights, solve_listening, validate
+from ...topology._support.reprs import short_repr
 from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
@@ -106,6 +107,8 @@ class ClosedForm:
     verifiers: tuple[Verifier | None, ...] = ()
     drawn: Array | None = None
     limit: Array | None = None
+
+    __repr__ = short_repr
 
     @staticmethod
     def of(game: Game) -> ClosedForm:

@@ -13,6 +13,7 @@ from typing import Any, Literal
 import numpy as np
 
 from ...topology import named, spectral_radius
+from ...topology._support.reprs import short_repr
 from ..families.base import Array
 from ..families.discrete import TableSizeError
 from ..game import Game, specs_of, step_sizes
@@ -116,6 +117,8 @@ class Prediction:
     samples_factor: float | None = None
     long_run: Literal["formula", "simulation", "unknown"] | None = None
     floor_error: float = 0.0
+
+    __repr__ = short_repr
 
 
 def predict(

@@ -11,6 +11,7 @@ from ...agents.models.describing.description import describe_player
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
 from ...topology._support.notes import Note
+from ...topology._support.reprs import short_repr
 from ...topology._support.values.mappings import by_key
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import written_content
@@ -137,6 +138,8 @@ class Audit:
     reasons: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     budgets: tuple[Budget, ...] = ()
     untested: Mapping[Hashable, str] = field(default_factory=dict)
+
+    __repr__ = short_repr
 
     @property
     def leak(self) -> bool | None:

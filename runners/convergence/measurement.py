@@ -12,6 +12,7 @@ from ...agents.metrics.results import RegretEstimate, Scores, bits_together
 from ...games import Game
 from ...games.phases import Phases
 from ...games.theory.mixtures import total_variation
+from ...topology._support.reprs import short_repr
 from ...topology._support.values.mappings import by_position
 from ..engines.observation import Observation
 from .class_shares import ClassShares
@@ -72,6 +73,8 @@ class Measurement:
     distance_to_expected: tuple[float | None, ...] = ()
     varieties: tuple[Variety | None, ...] = ()
     gains: Mapping[str, Gains] = field(default_factory=dict)
+
+    __repr__ = short_repr
 
     def figure(self, name: str) -> tuple[float | None, ...]:
         """Returns each player's value of the metric `name`, or None for a player without it.

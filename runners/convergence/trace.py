@@ -15,6 +15,7 @@ from ...agents.metrics.recorded import STALENESS
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
 from ...games.theory.equilibrium import rms, root_mean_square
+from ...topology._support.reprs import short_repr
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
 
 
@@ -66,6 +67,9 @@ class Record:
     _estimates: NDArray[np.float64] | None = field(default=None, repr=False)  # See `mmd.meter.Estimates`.
     pooled_mean: float | None = None
     pooled_worst: float | None = None
+
+    def __repr__(self) -> str:
+        return short_repr(self, "error_rms", "nash_gap")
 
     @staticmethod
     def of(

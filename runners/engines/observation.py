@@ -15,6 +15,7 @@ from ...agents.metrics.results import BaselineResult, RegretEstimate, Scores
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
+from ...topology._support.reprs import short_repr
 
 
 @dataclass(frozen=True, eq=False)
@@ -69,6 +70,8 @@ class Observation:
     personal_states: Mapping[Hashable, State] = field(default_factory=dict)
     parameters: Mapping[Hashable, NDArray[Any]] = field(default_factory=dict, repr=False)
     _findings: Mapping[Hashable, Findings] = field(default_factory=dict, repr=False)
+
+    __repr__ = short_repr
 
     if not TYPE_CHECKING:  # A type checker would otherwise accept any attribute.
 

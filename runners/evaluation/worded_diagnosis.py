@@ -4,6 +4,7 @@ from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, fields
 from typing import Any, ClassVar, Literal
 
+from ...topology._support.reprs import short_repr
 from ..convergence.diagnosis.comparison import SenderScores
 from ..convergence.diagnosis.outcomes import DiagnosisData
 
@@ -102,6 +103,8 @@ class Diagnosis:
     # Only `worded_on_demand` sets these two.
     _data: ClassVar[DiagnosisData]
     _word: ClassVar[Any] = None
+
+    __repr__ = short_repr
 
     def __getstate__(self) -> dict[str, Any]:
         # A pickle holds the sentences, so that loading it needs neither the findings nor the code that words them.

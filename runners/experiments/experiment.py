@@ -89,6 +89,9 @@ class Experiment(Section):
     _sites: Mapping[str, str | None] | None = PrivateAttr(default=None)
     _left_out: LeftOut = PrivateAttr(default_factory=LeftOut)
 
+    def __repr__(self) -> str:
+        return f"<Experiment {self.name} on {self.play.runner}, seed {self.seed}>"
+
     @model_validator(mode="before")
     @classmethod
     def _numbers_for_quantities(cls, value: Any) -> Any:

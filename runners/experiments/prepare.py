@@ -11,6 +11,7 @@ from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.sources.parsed import forget_parsed, parsing_once
 from ...games.game import with_exchange
 from ...topology._support.ignored import collecting_ignored, warn_ignored
+from ...topology._support.reprs import short_repr
 from ...topology._support.signatures import parameters_of
 from ..answers.columns import metric_names
 from ..engines.base import BaseEngine
@@ -76,6 +77,8 @@ class Prepared:
     schema_draft: SchemaDraft | None = field(default=None, repr=False)
     _rows: dict[str, Any] = field(default_factory=dict, kw_only=True, repr=False)
     """The result of `rows_in_use`. It counts no test rows without an `examiner`."""
+
+    __repr__ = short_repr
 
     @property
     def options(self) -> dict[str, Any]:

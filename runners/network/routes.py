@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.reprs import short_repr
 from ...topology._support.roles import Columns, Roles
 from ...topology.graph import name_some
 from .assignment import Assignment, assign_sites
@@ -39,6 +40,8 @@ class Routes:
     bandwidth: NDArray[np.float64] | None = None
     in_seconds: bool = False
     notes: tuple[str, ...] = field(default=(), repr=False)
+
+    __repr__ = short_repr
 
     def __post_init__(self) -> None:
         latency = np.asarray(self.latency, np.float64)

@@ -11,6 +11,7 @@ from ...games import Batch, Game
 from ...games.metadata.columns import Column
 from ...games.metadata.grid import PRESENT, UNKNOWN
 from ...games.theory.mixtures import total_variation
+from ...topology._support.reprs import short_repr
 from .table_rows import table_rows
 
 _BINS = 10
@@ -36,6 +37,8 @@ class Resemblance:
 
     names: tuple[str, ...]
     scores: NDArray[np.float64]
+
+    __repr__ = short_repr
 
     @property
     def columns(self) -> float:

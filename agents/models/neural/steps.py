@@ -17,6 +17,7 @@ from torch.func import grad, vmap
 from ....games import Batch
 from ....games.privacy import PrivacyError, noise_generator
 from ....games.releases.secret_noise import SecretGenerator
+from ....topology._support.reprs import short_repr
 from ....topology._support.values.mappings import only
 from ..accounting import PrivacyPlan
 from ..protocol import Source, State, took_step
@@ -62,6 +63,8 @@ class SourceRows:
     rows: Rows
     count: float
     private: bool
+
+    __repr__ = short_repr
 
 
 @dataclass(frozen=True)

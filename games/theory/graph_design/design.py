@@ -9,6 +9,7 @@ import networkx as nx
 import numpy as np
 
 from ....topology import listening_matrix, mixing_matrix
+from ....topology._support.reprs import short_repr
 from ....topology.graph import DiGraph, is_nonnegative, isolated_players, names_of
 from ....topology.schemes import keep_company
 from ...embedding.before_play import NoFeaturesError, expected_linear_game
@@ -52,6 +53,8 @@ class Design:
     errors: Array
     errors_before: Array
     errors_alone: Array
+
+    __repr__ = short_repr
 
 
 def optimise_graph(

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.reprs import short_repr
 from ...families.base import Array
 
 
@@ -47,6 +48,8 @@ class Replay:
     drawn: float = np.inf
     sampling: Array | None = None
     initial_weight: Array | None = None
+
+    __repr__ = short_repr
 
     @property
     def together(self) -> Array:

@@ -25,6 +25,7 @@ from .experiments.processes import Machine, with_chosen_engine
 from .experiments.sections.data.task import target_notice
 from .experiments.without_budget import has_comparable_scores
 from .runs.driver_scores import require_pooling
+from .runs.introduction import input_notes, write_assumptions
 from .runs.progress import ProgressDisplay, optional_display
 from .runs.provenance import Request, requests_in
 from .runs.run import Run
@@ -43,7 +44,7 @@ def run_experiment(
     """Plays an experiment and stores it in a run directory, as `nashgossip run` does.
 
     It returns the finished `Run`, in the form that `read_run` returns. If settings that the experiment leaves out are
-    derived, they are shown with the progress, or else logged as a warning, once per process. `Run.experiment` has them.
+    derived, they are shown with the progress, or in a script once per process. `Run.experiment` has them.
     The steps in the experiment's `after_play`, such as the report, follow the play.
 
     Arguments:
@@ -55,7 +56,8 @@ def run_experiment(
             docs/reference/methods.md#python-objects.
         settings: overrides, as a dictionary or as strings `key=value`; see `load_experiment`.
         out: the run directory. The default is a new directory in `runs`.
-        progress: whether to show progress in a terminal or a notebook.
+        progress: whether to show progress in a terminal or a notebook. With False, only warnings are printed; see
+            `run_data`.
 
     Raises:
         ValueError: the experiment cannot be played. The message gives a remedy.
@@ -66,7 +68,7 @@ def run_experiment(
         with parsing_once():  # The default model may depend on the columns of a table.
             ready, run, _, without_budget = start_run(stack, load_experiment(source, settings), out)
         with optional_display(wanted=progress) as display:
-            if not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
+            if progress and not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
                 tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
             play_experiment(Session(ready, run, display), without_budget)
     return finished(run)
@@ -115,6 +117,7 @@ def start_run(
     without_budget = WithoutBudget(experiment) if requests and has_comparable_scores(ready) else None
     run = stack.enter_context(new_run(ready, out, requests))
     record_code(run.folder, code)
+    write_assumptions(run.folder, [*(draft.notes if draft else ()), *input_notes(ready, "nashgossip data RUN")])
     return Started(ready, run, draft, without_budget)
 
 

@@ -29,9 +29,9 @@ def drafted_study(
         if measures:
             listed = metric_entries(draft.content.get("measure", ()))
             draft.content["measure"] = stored_entries(listed | metric_entries(list(measures)))
-        notes = checked_data_notes(draft, f"nashgossip data {shlex.quote(path)}")
+        on_data, caveats = checked_data_notes(draft, f"nashgossip data {shlex.quote(path)}")
     source = _saved(draft, term)
-    for note in notes:
+    for note in (*on_data, *caveats):
         term.say(note)
     return source
 

@@ -173,11 +173,13 @@ class Forecast:
         varied: the varied keys.
         settings: the forecast of each combination of their values.
         row_notes: warnings that the settings have different rows, and thus different pooled data.
+        notes: the lines on what was assumed about the data.
     """
 
     varied: Sequence[str]
     settings: Sequence[SettingForecast]
     row_notes: Sequence[str] = ()
+    notes: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return self.answer

@@ -1,6 +1,5 @@
 """Converts the arguments of `run_data` and `study_data` to the rows of each site, and the settings of an experiment."""
 
-import logging
 import os
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -12,6 +11,7 @@ from ...games.data.python_data import is_pair, is_table, person_levels, with_lis
 from ...games.data.sources.cells import TABLE_SUFFIXES
 from ...topology._support.notes import in_python
 from ...topology._support.values.mappings import without
+from ..experiments.derived.notice import log_note
 from ..experiments.drafting.contents import kind_of_object
 from ..experiments.drafting.file_kinds import Kind
 from ..experiments.drafting.layout import Layout
@@ -20,7 +20,7 @@ from ..experiments.experiment import UNNAMED, ExperimentError
 from ..experiments.files.data_objects import Training, given_rows, with_data_objects
 from ..experiments.files.overrides import Override, with_settings
 from ..experiments.files.python_values import Settings, overrides_of
-from ..runs.progress import for_caller
+from ..runs.progress import notes_for_caller
 from ..studies.definition.graph_choices import graph_settings
 from .sites import given_sites, is_by_site
 
@@ -69,10 +69,10 @@ def data_and_settings(
     return source, [*of_graph.items(), *keys.items()], overrides_of(settings)
 
 
-def tell_assumptions(notes: Iterable[str]) -> None:
+def tell_assumptions(notes: Iterable[str], *, shown: bool = True) -> None:
     """Logs what a draft has assumed or passed over, because the caller sees no experiment file."""
-    for text in filter(None, map(for_caller, notes)):
-        logging.getLogger(__name__).warning("%s", text)
+    for text in notes_for_caller(notes):
+        log_note(text, shown=shown)
 
 
 @contextmanager

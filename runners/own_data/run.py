@@ -49,8 +49,9 @@ def run_data(
         settings: any keys of an experiment, such as `{"play.moves": 20, "seed": 1}`. They replace what is assumed.
             `{"data.test": frame}` gives test rows, in place of a random fifth of the data.
         out: the run directory, which must be new. The default is a new directory in `runs`.
-        progress: whether to show progress in a terminal or a notebook. Otherwise the logger `nashgossip` reports
-            what is assumed.
+        progress: whether to show what is assumed, and in a terminal or a notebook the progress. With False, only
+            warnings are printed. The logger `nashgossip` then gets the notes at the level INFO, and the report has
+            those on the data.
 
     Returns:
         The finished run. `print(run)` shows its answer, `run.frame("scores")` has the scores of each player, and
@@ -67,7 +68,7 @@ def run_data(
             source, given, changes = data_and_settings(data, label, player, graph, settings)
             draft = draft_experiment(source, with_options([*recipe_settings(epsilon), *given], changes))
             require_outside_data(draft, out)
-            tell_assumptions(draft.notes)
+            tell_assumptions(draft.notes, shown=progress)
             ready, run, _, without_budget = start_run(stack, draft, out)
         with optional_display(wanted=progress, logs_notes=True) as display:
             play_experiment(Session(ready, run, display), without_budget)

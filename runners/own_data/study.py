@@ -1,6 +1,7 @@
 """Compares graphs and other settings on a user's data, by playing them or by a forecast."""
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -10,12 +11,15 @@ from ...games.data.sources.parsed import parsing_once
 from ...topology._support.signatures import parameters_of
 from ...topology._support.values.mappings import only
 from ..experiments.data_view import data_lines
+from ..experiments.derived.notice import showing_notes
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.python_values import Settings, overrides_of
 from ..experiments.prepare import prepare, prepare_for_forecast
 from ..forecasts.forecasting import forecast_study
 from ..forecasts.result import Forecast
+from ..runs.introduction import write_assumptions
+from ..runs.progress import notes_for_caller
 from ..storage.paths import RunPath
 from ..studies.checks.problems import reporting_all_problems
 from ..studies.definition.drafting import StudyDraft, draft_study
@@ -40,6 +44,7 @@ def study_data(
     settings: Settings = (),
     vary: Mapping[str, Any] | None = None,
     out: RunPath | str | None = None,
+    progress: bool = True,
     **options: Any,
 ) -> Study:
     """Compares settings on your data, with three paired seeds each, as `nashgossip study PATH` does.
@@ -52,6 +57,7 @@ def study_data(
         settings: any keys of an experiment or a study, such as `{"play.moves": 20, "seeds": 5}`.
         vary: the values of further keys, such as `{"alpha.self_weight": [0.1, 0.5]}`. All combinations are played.
         out: the directory of the study. Its unchanged trials are reused. The default is a new directory in `runs`.
+        progress: as for `run_data`.
         options: further arguments of `study`, such as `measure`, `jobs` and `address`.
 
     Returns:
@@ -65,9 +71,13 @@ def study_data(
     with explaining_options(), parsing_once():
         draft = _drafted(data, label, player, graph, epsilon, settings, vary)
         require_outside_data(draft.experiment, out)
-        tell_assumptions(draft.notes)
-        tell_assumptions(checked_data_notes(draft, _data_command(data)))
-    return study(draft.content, out=out, **options)
+        tell_assumptions(draft.notes, shown=progress)
+        on_data, caveats = checked_data_notes(draft, _data_command(data))
+        tell_assumptions(on_data, shown=progress)
+        tell_assumptions(caveats)
+    found = study(draft.content, out=out, progress=progress, **options)
+    write_assumptions(found.path, [*draft.notes, *on_data])
+    return found
 
 
 def forecast(
@@ -80,6 +90,7 @@ def forecast(
     settings: Settings = (),
     vary: Mapping[str, Any] | None = None,
     target_error: float | None = None,
+    progress: bool = True,
     **options: Any,
 ) -> Forecast:
     """Forecasts the study of `study_data` without training a model, as `nashgossip study PATH --forecast` does.
@@ -93,6 +104,7 @@ def forecast(
         data, label, player, graph, epsilon, settings, vary: as for `study_data`.
         target_error: the distance to the equilibrium for which the time, the moves and the bytes are given. The default
             is a quarter of each setting's first distance.
+        progress: whether to show what is assumed about the data. The result has these lines as `notes`.
         options: further arguments of `study_data`, so that both functions accept the same call. `seed` chooses the
             seeds of the trials, and `address` the cluster for `data.where: players`. The others concern only play.
 
@@ -104,11 +116,12 @@ def forecast(
         ValueError: the data is ambiguous, a setting is invalid, or no setting can be forecast.
     """
     _require_study_arguments("forecast", options)
-    with explaining_options(), parsing_once():
+    with explaining_options(), parsing_once(), showing_notes(progress):
         draft = _drafted(data, label, player, graph, epsilon, settings, vary)
-        tell_assumptions(draft.notes)
-        tell_assumptions(forecast_data_notes(draft, _data_command(data)))
-        return forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))
+        notes = notes_for_caller([*draft.notes, *forecast_data_notes(draft, _data_command(data))])
+        tell_assumptions(notes, shown=progress)
+        found = forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))
+    return replace(found, notes=notes)
 
 
 def _require_study_arguments(function: str, options: Mapping[str, Any]) -> None:
@@ -143,16 +156,16 @@ def _drafted(
     return draft_study(source, with_options(given, changes), graph_choices(compared))
 
 
-def checked_data_notes(draft: StudyDraft, more: str) -> list[str]:
-    """Checks a study, and returns the notes on the data of its first trial. The command `more` shows all of them.
+def checked_data_notes(draft: StudyDraft, more: str) -> tuple[list[str], Sequence[str]]:
+    """Checks a study, and returns the notes on the data of its first trial, and its privacy caveats.
 
-    A fault in the data thus stops a study before play, as it stops a run.
+    A fault in the data thus stops a study before play, as it stops a run. The command `more` shows all notes.
     """
     file = parse_study(draft.content)
     with reporting_all_problems(draft.content, file):
         ready = prepare(_first_experiment(file), examined=False)
     caveats = privacy_caveats(ready.game) if isinstance(ready.game, Game) else ()
-    return [*data_lines(ready.game, ready.notes, more), *caveats]
+    return data_lines(ready.game, ready.notes, more), caveats
 
 
 def forecast_data_notes(draft: StudyDraft, more: str) -> list[str]:

@@ -1,7 +1,7 @@
 """The lines that are printed before a run starts."""
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from ...games import Game
 from ...games.checks.privacy_caveats import privacy_caveats
@@ -16,10 +16,13 @@ from ..experiments.sections.model.devices import device_notes
 from ..experiments.sections.privacy.notes import class_notes, recipe_notes, schema_note
 from ..experiments.sections.topology.graph import graph_notes, published_weights_notes, topology_graph
 from ..storage.cache_references import is_saved_object
+from ..storage.credentials import short_paths, without_credentials
+from ..storage.directory import write_note
 from ..storage.paths import RunPath
 from .directory import SCHEMA_DRAFT
 from .leaks import leak_notes
-from .progress import Progress
+from .progress import Progress, notes_for_caller
+from .provenance import ASSUMPTIONS
 from .trained.names import message_content, planned_models
 
 _MOST_NAMED = 6
@@ -36,16 +39,14 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_le
     title = f"{experiment.name}: {description}"
     files = _file_notes(experiment)
     progress.say(Detail(title) if files else title)
-    for note in (*files, *_graph_notes(ready), *ready.timing_notes):
+    for note in (*files, *input_notes(ready, f"nashgossip data {path}")):
         progress.say(note)
     for warning in device_notes(experiment, in_process=ready.engine.traits.in_process):
         progress.say(warning, warning=True)
-    for line in data_lines(ready.game, ready.notes, f"nashgossip data {path}"):
-        progress.say(line)
     if isinstance(ready.game, Game) and not prints_answer and (caveats := privacy_caveats(ready.game)):
-        progress.say(" ".join(caveats))
+        progress.say(" ".join(caveats), warning=True)
     for note in _sharing_notes(ready):
-        progress.say(note)
+        progress.say(note, warning=True)
     method = {**planned_models(experiment, ready.game), "messages": message_content(experiment)}
     progress.say("; ".join(f"{title}: {name}" for title, name in method.items()))
     for note in ready.derived.notes():
@@ -56,9 +57,20 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_le
         progress.say(schema_note(str(ready.schema_draft.copy or path / SCHEMA_DRAFT)))
     if isinstance(ready.game, Game) and not measures_leak:
         for note in leak_notes(experiment, ready.game):
-            progress.say(note)
+            progress.say(note, warning=True)
     for warning in _label_warnings(ready):
         progress.say(warning, warning=True)
+
+
+def input_notes(ready: Prepared, more: str) -> list[str]:
+    """Returns the notes on how the graph, the network and the data were read. The command `more` shows all the data."""
+    return [*_graph_notes(ready), *ready.timing_notes, *data_lines(ready.game, ready.notes, more)]
+
+
+def write_assumptions(folder: RunPath, notes: Iterable[str]) -> None:
+    """Stores the essential notes on the inputs of a run or a study. Its report lists them, without absolute paths."""
+    if texts := notes_for_caller(notes):
+        write_note(folder, ASSUMPTIONS, [short_paths(without_credentials(text)) for text in texts])
 
 
 def _sharing_notes(ready: Prepared) -> Iterator[str]:

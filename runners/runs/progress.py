@@ -1,9 +1,8 @@
 """Displays the progress of long commands in a terminal, a notebook or a log."""
 
 import contextlib
-import logging
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import timedelta
 from importlib.util import find_spec
 from typing import Any, Protocol, Self, final
@@ -15,6 +14,7 @@ from rich.text import Text
 
 from ...topology._support.notes import in_python
 from ...topology._support.phrases import briefly
+from ..experiments.derived.notice import log_note
 from ..storage.credentials import without_credentials
 
 _SECONDS = 10.0
@@ -163,12 +163,18 @@ class ProgressDisplay:
 def optional_display(*, wanted: bool, logs_notes: bool = False) -> contextlib.AbstractContextManager[Progress]:
     """Returns a `ProgressDisplay` if `wanted` is set and the output is a terminal or a notebook.
 
-    Otherwise it returns a `Progress` that only logs warnings, and with `logs_notes` the other essential messages.
+    Otherwise it returns a `Progress` that logs the essential messages. Warnings are always shown, and other messages
+    only with both `wanted` and `logs_notes`; see `log_note`.
     """
     console = SafeConsole(stderr=True)
     if wanted and (console.is_terminal or console.is_jupyter):
         return ProgressDisplay(console, brief=for_caller)
-    return contextlib.nullcontext(_Silent(logs_notes))
+    return contextlib.nullcontext(_Silent(wanted and logs_notes))
+
+
+def notes_for_caller(messages: Iterable[str]) -> list[str]:
+    """Returns the essential messages; see `for_caller`."""
+    return list(filter(None, map(for_caller, messages)))
 
 
 def for_caller(message: str) -> str:
@@ -184,8 +190,8 @@ def in_notebook() -> bool:
 class _Silent:
     """A `Progress` that only logs messages."""
 
-    def __init__(self, logs_notes: bool = False) -> None:
-        self._logs_notes = logs_notes
+    def __init__(self, shows_notes: bool = False) -> None:
+        self._shows_notes = shows_notes
 
     def __call__(self, done: float, total: float, words: str) -> None:
         pass
@@ -197,5 +203,5 @@ class _Silent:
         return contextlib.nullcontext()
 
     def say(self, sentence: str, *, warning: bool = False) -> None:
-        if (warning or self._logs_notes) and (text := for_caller(sentence)):
-            logging.getLogger(__name__).warning("%s", text)
+        if text := for_caller(sentence):
+            log_note(text, shown=warning or self._shows_notes)

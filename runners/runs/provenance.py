@@ -16,6 +16,9 @@ from ...games import Batch, FleetGame, Game, PlayerSpec
 from ..storage.credentials import without_credentials, without_folders
 from ..storage.directory import FORMAT
 
+ASSUMPTIONS = "assumptions"
+"""An optional key of `about.json`. It holds the notes on how the data, the graph and the network were read."""
+
 FINDINGS = "data_warnings"
 """An optional key of `about.json`. It holds the findings of the checks of the data."""
 

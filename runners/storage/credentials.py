@@ -57,4 +57,9 @@ def without_folders(command: Sequence[str]) -> list[str]:
     ['nashgossip', 'run', 'a/b.yaml', '--set', 'data.file=…/rows.csv']
     """
     programs = [os.path.basename(path.removesuffix(f"{os.sep}__main__.py")) for path in command[:1]]
-    return [*programs, *(_FOLDERS.sub("…/", argument) for argument in command[1:])]
+    return [*programs, *map(short_paths, command[1:])]
+
+
+def short_paths(text: str) -> str:
+    """Returns a text in which an ellipsis replaces the folders of absolute paths."""
+    return _FOLDERS.sub("…/", text)

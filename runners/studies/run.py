@@ -7,7 +7,7 @@ from functools import partial
 from typing import Any
 
 from ...topology._support.plugins import Reference
-from ..experiments.derived.notice import tell_caller
+from ..experiments.derived.notice import showing_notes, tell_caller
 from ..experiments.files.overwriting import check_directory
 from ..experiments.files.python_values import Settings
 from ..storage.paths import RunPath
@@ -43,14 +43,15 @@ def study(
     address: str | None = None,
     on_start: Callable[[RunPath, int, int], None] | None = None,
     on_trial: Callable[[dict[str, Any]], None] | None = None,
+    progress: bool = True,
 ) -> Study:
     """Plays the unfinished trials of a study in parallel, and returns the results.
 
     Failed trials are played again when a study is resumed. A setting that no trial would use is refused. One that
     another setting overwrites causes an `IgnoredSettingWarning`, which is also kept in `Study.notes`.
 
-    The settings that the trials derive respect the study's budgets. They are logged as a warning, once per process, and
-    listed in the column `derived_settings`.
+    The settings that the trials derive respect the study's budgets. They are shown once per process, and are listed
+    in the column `derived_settings`.
 
     An invalid study raises one error that lists its problems, before anything is played. Up to twelve settings are
     prepared for this. A trial that fails later raises no exception. It is logged and counted in `Study.failed`, and its
@@ -80,6 +81,7 @@ def study(
             trials. With `tune`, it is first called for the trials on validation rows, unless all choices are made.
         on_trial: called with the row of each trial when it ends. A trial on validation rows has the column `candidate`.
             Without this callback, a notebook shows the progress.
+        progress: with False, only warnings are printed, and the logger `nashgossip` gets the notes at the level INFO.
 
     Raises:
         UnknownNameError: there is no such built-in study or metric.
@@ -95,7 +97,10 @@ def study(
     if jobs is not None and jobs < 1:
         raise StudyError(f"jobs is {jobs}, expected at least 1")
     request = read_request(source, out=out, settings=settings, measure=measure, objective=objective, seed=seed)
-    return play_request(request, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial)
+    with showing_notes(progress):
+        return play_request(
+            request, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial, progress=progress
+        )
 
 
 def play_request(
@@ -105,6 +110,7 @@ def play_request(
     address: str | None = None,
     on_start: Callable[[RunPath, int, int], None] | None,
     on_trial: Callable[[dict[str, Any]], None] | None,
+    progress: bool = True,
 ) -> Study:
     """Plays a study that has been read; see `study`."""
     with reporting_all_problems(request.source, request.file):
@@ -121,7 +127,15 @@ def play_request(
         check_directory(where, plan.inputs)
         stored = reconcile(where, plan)
         write_warnings(where, checks.setting_warnings)
-        session = Session(stored, request.measures, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial)
+        session = Session(
+            stored,
+            request.measures,
+            jobs=jobs,
+            address=address,
+            on_start=on_start,
+            on_trial=on_trial,
+            progress=progress,
+        )
         try:
             with _resumable(session):
                 tuning = session.tune(plan.candidates)

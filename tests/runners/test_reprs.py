@@ -5,7 +5,7 @@ import pytest
 
 from nashgossip.agents import Message
 from nashgossip.agents.mailbox import Received
-from nashgossip.games import Batch, Space, Variable
+from nashgossip.games import Space, Variable
 from nashgossip.runners import load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 
@@ -27,7 +27,7 @@ def test_the_parts_of_a_game_print_in_a_few_lines(runner):
 
 def test_a_message_prints_no_values():
     values = {"x": np.array([1234.5, 1234.5])}
-    batch = Batch(Space((Variable("x", "real"),)), values)
+    batch = Space((Variable("x", "real"),)).batch(values)
     assert (
         repr(Message.of(batch, sender="Oslo", sequence=3)) == f"<Message: sender='Oslo', sequence=3, content={batch}>"
     )

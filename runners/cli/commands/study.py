@@ -97,7 +97,7 @@ def study(
     To resume a study, give its directory. Finished trials (one setting with one seed) are not repeated. After
     changing a study, give the same --out to reuse its unchanged trials.
     """
-    from ...experiments.derived.notice import without_notice
+    from ...experiments.derived.notice import showing_notes
     from ...runs.progress import ProgressDisplay
     from ...studies.columns.metrics import StudyMetricError
     from ...studies.definition.drafting import names_study_data
@@ -124,7 +124,7 @@ def study(
                     changes, mappings = [], []  # The definition has them.
                 reference = _reference(versus, definition, changes) if versus else {}
                 try:
-                    with ProgressDisplay(term.console) as display, without_notice():
+                    with ProgressDisplay(term.console) as display, showing_notes(False):
                         progress = StudyProgress(display)
                         result = play_study(
                             definition,

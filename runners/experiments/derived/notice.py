@@ -1,4 +1,4 @@
-"""Tells a Python caller which settings were derived."""
+"""Tells a Python caller what was assumed, and which settings were derived."""
 
 import logging
 from collections.abc import Iterable, Iterator
@@ -6,29 +6,31 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
 
-_wanted = ContextVar("wanted", default=True)
+_shown = ContextVar("shown", default=True)
 
 
-def tell_caller(notes: Iterable[str]) -> None:
-    """Logs each note on derived settings, once per process.
+def log_note(note: str, *, shown: bool) -> None:
+    """Logs a note as a warning if it is `shown`, and otherwise at the level INFO, which is not printed by default.
 
     It is a log record instead of a Python warning, because programs may treat warnings as errors.
     """
-    if _wanted.get():
-        for note in notes:
-            _log_once(note)
+    logging.getLogger(__name__).log(logging.WARNING if shown else logging.INFO, "%s", note)
+
+
+def tell_caller(notes: Iterable[str]) -> None:
+    """Logs each note on derived settings, once per process; see `showing_notes`."""
+    for note in notes:
+        _log_once(note, shown=_shown.get())
 
 
 @contextmanager
-def without_notice() -> Iterator[None]:
-    """Silences `tell_caller`, for a command that reports derived settings in its own output."""
-    token = _wanted.set(False)
+def showing_notes(shown: bool) -> Iterator[None]:
+    """Hides the notes of `tell_caller` in a block, unless `shown`. A command does so, because its output has them."""
+    token = _shown.set(shown and _shown.get())
     try:
         yield
     finally:
-        _wanted.reset(token)
+        _shown.reset(token)
 
 
-@cache
-def _log_once(note: str) -> None:
-    logging.getLogger(__name__).warning("%s", note)
+_log_once = cache(log_note)

@@ -208,7 +208,7 @@ function drawCurves() {
   const { floor, rate, since } = data.predicted, mode = series("amplitude").filter((p) => p[1] > 0), lines = [];
   const band = (lows, highs) => data.times.map((t, k) => [t, lows[k] || 0, highs[k] || 0]).filter((_, k) => data.bands.mean[k] !== null);
   const errors = measures.error;
-  $("errors").parentElement.querySelector("figcaption").textContent = `Distance to the ${data.reference}${bands ? "; shaded: predicted mean ± 2 standard deviations" : ""}`;
+  $("errors").parentElement.querySelector("figcaption").textContent = `Distance to the ${data.reference}${bands ? "; grey band: predicted mean ± 2 standard deviations" : ""}`;
   lines.push({ name: "distance, all players", points: series("error_rms"), colour: "--blue" });
   if (bands) lines.push({ name: "predicted", points: data.times.map((t, k) => [t, data.bands.mean[k]]), colour: "--ink", dash: "6 4", band: band(data.bands.low, data.bands.high) });
   if (floor) lines.push({ name: `predicted floor ${tell(floor)}`, points: data.times.filter((t) => t >= since).map((t) => [t, floor]), colour: "--ink", dash: "1 3" });

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, final
 
 from ...experiments.conditions import ignored_in
+from ...experiments.derived.notice import log_note
 from ...experiments.files.input_record import record_inputs
 from ...runs.progress import in_notebook, optional_display
 from ...storage.paths import RunPath
@@ -55,6 +56,7 @@ class Session:
         address: str | None,
         on_start: Callable[[RunPath, int, int], None] | None,
         on_trial: Callable[[dict[str, Any]], None] | None,
+        progress: bool,
     ) -> None:
         self.finished = list(stored.finished)
         self._stored = stored
@@ -63,6 +65,7 @@ class Session:
         self._address = address
         self._on_start = on_start
         self._on_trial = on_trial
+        self._progress = progress
 
     def tune(self, candidates: Plans) -> Tuning | None:
         """Chooses among the candidates by trials on validation rows. The result is None for a study without `tune`."""
@@ -112,7 +115,7 @@ class Session:
         if self._on_start is not None:
             self._on_start(stage.folder, len(stage.finished), len(stage.pending()))
         total = len(stage.plans.trials)
-        display = optional_display(wanted=self._on_trial is None and in_notebook())
+        display = optional_display(wanted=self._progress and self._on_trial is None and in_notebook())
         with display as progress, closing(self._play_pending(stage)) as results:
             for result in results:
                 if STOP in result:
@@ -128,9 +131,8 @@ class Session:
     def _reuse(self, stage: _Stage) -> None:
         reused = self._stored.earlier.reusable(stage.plans, stage.pending())
         if reused:
-            warn(
-                f"{len(reused)} of the {len(stage.plans.trials)} trials in {stage.folder} are unchanged and are reused"
-            )
+            count = f"{len(reused)} of the {len(stage.plans.trials)} trials"
+            log_note(f"{count} in {stage.folder} are unchanged and are reused", shown=self._progress)
         for result in reused:
             self._keep(stage, result)
 

@@ -89,7 +89,7 @@ class PeerChoice:
         """Restores a result of `state()`. The number of moves is read from a further entry `moves`, if there is one."""
         self._turns = {side: index(state["turns"][side]) for side in self._turns}
         self._move = state.get("moves", 0)
-        if self._sampler is not None:
+        if self._sampler is not None and "sampler" not in state.get("new_parts", ()):
             self._sampler.load(state.get("sampler", {}), self._name, self._move)
 
     def _choose(self, side: str, peers: tuple[Hashable, ...]) -> tuple[Hashable, ...]:

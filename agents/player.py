@@ -332,7 +332,11 @@ class Player:
         }
 
     def load(self, state: State) -> None:
-        """Restores a result of `state()`. The player then continues exactly as the saved player would have."""
+        """Restores a result of `state()`. The player then continues exactly as the saved player would have.
+
+        A fork may list parts under `new_parts`, by their keys in the state. These keep their initial state.
+        """
+        new_parts = state.get("new_parts", ())
         restore(self.model, state["model"], self.data)
         self.mailbox.load(state["mailbox"], [n.space for n in self.senders.values()])
         self.streams.load(state["streams"])
@@ -341,9 +345,11 @@ class Player:
         self.awaited = tuple(map(str, state.get("awaited", ())))
         self.rejected = Counter({str(reason): operator.index(count) for reason, count in state["rejected"].items()})
         for key, part in self._saved_parts().items():
-            part.load(state[key])
+            if key not in new_parts:
+                part.load(state[key])
         for key, metric in self.metrics.items():
-            metric.load(state["metrics"][key], self.name, self.moves)
+            if f"metrics.{key}" not in new_parts:
+                metric.load(state["metrics"][key], self.name, self.moves)
         if self.embedder is not None:
             self.embedder.load(state.get("embedding", {}))
         self.previous_weights = None

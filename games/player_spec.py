@@ -149,6 +149,7 @@ class PlayerSpec:
     release: Release | None = field(default=None, kw_only=True)
     groups: RowGroups | None = field(default=None, kw_only=True)
     pixels: tuple[str, ...] = field(default=(), kw_only=True)
+    _initial: NDArray[np.float64] | None = field(default=None, kw_only=True)  # The start of a branch, for theory.
 
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.
@@ -449,9 +450,9 @@ class PlayerSpec:
 
     def initial_mean(self) -> NDArray[np.float64] | None:
         """Returns the mean parameters μ before the first move, `[size]`, or None if they depend on the private rows."""
-        if self.family is not None and (self.start == "reference" or not self.rows):
+        if self._initial is None and self.family is not None and (self.start == "reference" or not self.rows):
             return self.family.reference
-        return None
+        return self._initial
 
 
 def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:

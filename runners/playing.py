@@ -3,8 +3,7 @@
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import partial
-from typing import Any, final, get_args
+from typing import Any, cast, final, get_args
 
 from ..agents.metrics.finishing import CopySearch
 from ..agents.metrics.gains import CaresAbout
@@ -15,6 +14,7 @@ from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
 from .convergence.diagnosis.small_players import require_learner
 from .convergence.measurement import Measurement
+from .convergence.origin import Origin
 from .convergence.reference.prediction import monitor_of
 from .convergence.trace import Record, with_list
 from .engines.base import BaseEngine, Traits
@@ -22,6 +22,7 @@ from .engines.clocks import Clock
 from .engines.measurements import Measurements
 from .engines.observation import Observation
 from .engines.outages import outages_of
+from .engines.pause import Pause, Resume, Wanted
 from .engines.registry import engine_and_game
 from .evaluation import parts
 from .evaluation.conclusion import conclude
@@ -123,6 +124,9 @@ class Step:
     measurement: Measurement | None = None
     changes: tuple[Change, ...] = ()
 
+    def __repr__(self) -> str:
+        return f"<Step{'' if self.measurement is None else ' with a measurement'}: {self.record!r}>"
+
 
 @final
 class Playthrough:
@@ -191,6 +195,7 @@ class Playthrough:
         history: Iterable[Record] = (),
         earlier_measurements: Iterable[Measurement] = (),
         cares_about: CaresAbout | None,
+        origin: Origin | None = None,
     ) -> None:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
@@ -206,7 +211,7 @@ class Playthrough:
         self._outages = outages_of(engine)
         self._examiner = examiner or (parts.DefaultEvaluator(game) if isinstance(game, Game) else None)
         _require_graphs_until_end(engine.traits, moves)
-        self._monitor = monitor_of(engine, game, examiner=self._examiner)
+        self._monitor = monitor_of(engine, game, self._examiner, origin)
         if isinstance(game, Game):
             warn_of_rounding(game.specs.values())
             warn_of_privacy(game.specs)
@@ -219,14 +224,8 @@ class Playthrough:
         if isinstance(game, Game) and self._measurements.rows:
             finishing = replace(self._measurements._finishing, columns=searched_columns(game))
             self._measurements = replace(self._measurements, _finishing=finishing)
-        self._observe = partial(
-            engine._observe,
-            game,
-            seed=seed,
-            moves=moves,
-            measurements=self._measurements,
-            keep_states=keep_states,
-        )
+        self._engine = engine if origin is None else origin.engine(engine)
+        self._keep_states = keep_states
         self._before: Mapping[Hashable, Batch | None] = {}  # the rows generated before the first move
         self._first_searches: Searches = {}
         self._last: Observation | None = None
@@ -234,7 +233,7 @@ class Playthrough:
     @property
     def ended(self) -> bool:
         """Whether the run has reached its end, either in this iteration or in the records from before a resume."""
-        last = self._monitor.last
+        last = self._monitor.newest
         if last is None:
             return False
         at_limit = self._time_limit is not None and (last.simulated_time or 0.0) >= self._time_limit
@@ -246,26 +245,44 @@ class Playthrough:
 
     def _steps(self) -> Iterator[Step]:
         """Yields the steps with the players as the engine gives them, which creates no object for each player."""
-        monitor = self._monitor
-        phases = monitor.reference.phases
+        return cast("Iterator[Step]", self._stops(self._engine))
+
+    def _with_pauses(self, wanted: Wanted, resume: Resume | None) -> Iterator[Step | Pause]:
+        """Yields the steps and the wanted pauses, from the start or from the `Pause.state` after the last record."""
+        return self._stops(self._engine._pausing(wanted, resume))
+
+    def _stops(self, engine: BaseEngine) -> Iterator[Step | Pause]:
         if self.ended:
             return
         # Only this loop holds the generator, so leaving the loop stops the engine.
-        for observed in self._observe():
-            require_learner(self._game, observed._views)
-            if self._last is None and observed.time == 0:
-                self._before = observed.samples
-                self._first_searches = parts.own_searches(self._game, observed, first=True)
-            self._last = observed
-            phase = monitor.phase
-            record = monitor.read(observed)
-            changes = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
-            measurement = monitor.measurements[-1] if observed.has_measurement and monitor.measurements else None
-            yield Step(observed, record, measurement, changes)
+        for stop in cast("Iterator[Observation | Pause]", self._observe(engine)):
+            yield stop if isinstance(stop, Pause) else self._step(stop)
+
+    def _observe(self, engine: BaseEngine) -> Iterator[Observation]:
+        return engine._observe(
+            self._game,
+            seed=self._seed,
+            moves=self._moves,
+            measurements=self._measurements,
+            keep_states=self._keep_states,
+        )
+
+    def _step(self, observed: Observation) -> Step:
+        monitor = self._monitor
+        require_learner(self._game, observed._views)
+        if self._last is None and observed.time == 0 and observed.has_measurement:
+            self._before = observed.samples
+            self._first_searches = parts.own_searches(self._game, observed, first=True)
+        self._last = observed
+        phase = monitor.phase
+        record = monitor.read(observed)
+        changes = tuple(monitor.change(number) for number in range(phase + 1, monitor.phase + 1))
+        measurement = monitor.measurements[-1] if observed.has_measurement and monitor.measurements else None
+        return Step(observed, record, measurement, changes)
 
     def _observe_end(self) -> Observation:
         """Returns the last observation of an engine that resumes at the end of the run. It adds no record."""
-        self._last = deque(self._observe(), maxlen=1).pop()
+        self._last = deque(self._observe(self._engine), maxlen=1).pop()
         return self._last
 
     @property
@@ -277,7 +294,7 @@ class Playthrough:
         """Returns the `Outcome` of the run. Call this method after the run has reached its end."""
         last = self._last
         if last is None:
-            record = self._monitor.last
+            record = self._monitor.newest
             if not self.ended or record is None:
                 raise RuntimeError(f"the engine {self._runner!r} made no observation; iterate over the steps first")
             last = Observation(
@@ -311,7 +328,8 @@ class Playthrough:
 
     def _load(self, state: Mapping[str, Any]) -> None:
         """Restores the `_state` that the run had at the last record of `history`."""
-        self._monitor.late_means._load(state["late_means"])
+        if "late_means" in state:  # A branch with changed settings has none yet.
+            self._monitor.late_means._load(state["late_means"])
         if "trace" in state:
             self._monitor.trace._load(state["trace"])
         if copies := state.get("copies"):

@@ -1,16 +1,18 @@
 """The one way from an experiment to a finished run, for the commands and for Python.
 
-A caller loads or drafts the experiment, and passes it to `start_run`. `play_experiment` then plays the run, and takes
-the steps that the run has stored as its requests. Callers differ only in how they show notes, errors and results.
+A caller loads or drafts the experiment, and passes it to `plan_run` and `open_run`. `play_experiment` then plays the
+run, and takes the steps that it has stored as its requests. Callers differ in how they show notes and results.
 """
 
 import contextlib
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..agents.personal.trial_fit import require_fit
+from ..games import Game
 from ..games.data.sources.parsed import parsing_once
-from ..topology._support.user_code.identity import accepting_side_effects
+from ..topology._support.user_code.identity import CodeIdentity, accepting_side_effects
 from .after_play.fulfilling import Fulfilled, fulfil
 from .after_play.price_of_privacy import WithoutBudget
 from .experiments.conditions import require_effect, require_effect_in_run, require_game, require_play, review_settings
@@ -24,12 +26,13 @@ from .experiments.prepare import Prepared, prepare, reading
 from .experiments.processes import Machine, with_chosen_engine
 from .experiments.sections.data.task import target_notice
 from .experiments.without_budget import has_comparable_scores
+from .runs.creation import new_run
 from .runs.driver_scores import require_pooling
 from .runs.introduction import input_notes, write_assumptions
 from .runs.progress import ProgressDisplay, optional_display
 from .runs.provenance import Request, requests_in
 from .runs.run import Run
-from .runs.session import Session, new_run
+from .runs.session import Session
 from .runs.trackers import require_observers
 from .storage.paths import RunPath, run_path
 
@@ -64,42 +67,47 @@ def run_experiment(
         ModelError: a model failed.
         OSError: a part of the run cannot be written, for example on a full disk. The run can be resumed later.
     """
-    with contextlib.ExitStack() as stack:
+    with accepting_side_effects(), contextlib.ExitStack() as stack:
         with parsing_once():  # The default model may depend on the columns of a table.
-            ready, run, _, without_budget = start_run(stack, load_experiment(source, settings), out)
+            planned = plan_run(stack, load_experiment(source, settings), out)
+        ready, run = planned.ready, open_run(stack, planned, out)
         with optional_display(wanted=progress) as display:
             if progress and not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
                 tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
-            play_experiment(Session(ready, run, display), without_budget)
+            play_experiment(Session(ready, run, display), planned.without_budget)
     return finished(run)
 
 
-class Started(NamedTuple):
-    """A run that has its directory, and has not been played yet.
+class Planned(NamedTuple):
+    """A run that has been prepared, and has no directory yet.
 
     Arguments:
+        requests: the steps that follow its play.
+        code: the identities of the user's code, from before it was called.
+        assumptions: the notes on its inputs, for its report.
         draft: the draft with the keys of the chosen engine, or None if the run has no draft.
         without_budget: the game with which a run under `privacy.recipe` is compared, if any step follows its play.
     """
 
     ready: Prepared
-    run: Run
-    draft: Draft | None
-    without_budget: WithoutBudget | None
+    requests: Collection[Request]
+    code: Mapping[str, CodeIdentity]
+    assumptions: Sequence[str]
+    draft: Draft | None = None
+    without_budget: WithoutBudget | None = None
 
 
-def start_run(
+def plan_run(
     stack: contextlib.ExitStack, source: Experiment | Draft, out: RunPath | str | None, added: Collection[Request] = ()
-) -> Started:
-    """Prepares an experiment, and creates its run directory, which stays locked until `stack` is closed.
+) -> Planned:
+    """Prepares an experiment for the directory `out`, and writes nothing. Call it within `accepting_side_effects`.
 
-    The run stores the steps of the experiment's `after_play` as its requests, with those that a command has `added`.
+    Its requests are the steps of the experiment's `after_play`, with those that a command has `added`.
     """
     if isinstance(source, Draft):
         draft, experiment = source, source.experiment()
     else:
         draft, experiment = None, source
-    stack.enter_context(accepting_side_effects())
     code = code_identities(experiment)
     require_game(experiment)
     require_play(experiment)
@@ -115,10 +123,19 @@ def start_run(
     if Request.POOLED in requests:
         require_pooling(ready)
     without_budget = WithoutBudget(experiment) if requests and has_comparable_scores(ready) else None
-    run = stack.enter_context(new_run(ready, out, requests))
-    record_code(run.folder, code)
-    write_assumptions(run.folder, [*(draft.notes if draft else ()), *input_notes(ready, "nashgossip data RUN")])
-    return Started(ready, run, draft, without_budget)
+    if isinstance(ready.game, Game):
+        require_fit(ready.game)
+        ready.engine._draw_releases(ready.game)  # A model that cannot make one fails before there is a directory.
+    assumptions = [*(draft.notes if draft else ()), *input_notes(ready, "nashgossip data RUN")]
+    return Planned(ready, requests, code, assumptions, draft, without_budget)
+
+
+def open_run(stack: contextlib.ExitStack, planned: Planned, out: RunPath | str | None) -> Run:
+    """Creates the directory of a planned run, which stays locked until `stack` is closed."""
+    run = stack.enter_context(new_run(planned.ready, out, planned.requests))
+    record_code(run.folder, planned.code)
+    write_assumptions(run.folder, planned.assumptions)
+    return run
 
 
 def prepare_run(stack: contextlib.ExitStack, experiment: Experiment, out: RunPath | str | None = None) -> Prepared:

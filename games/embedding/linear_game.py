@@ -16,7 +16,7 @@ _LEAST_VARIANCE = 1e-12
 """The variance that stands for rows that are all equal, since a Gaussian needs a positive one."""
 
 
-def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
+def linear_game(game: Game, anchors: Array, variances: Array, start: Array | None = None) -> Game:
     """Returns a game of honest Gaussian players whose means move like the mean features of a game's models.
 
     The best response of a fully expressive model is its training mixture. Its mean features are thus the same weighted
@@ -26,6 +26,7 @@ def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
     Arguments:
         anchors: the mean features of each player's private data, `[N, FEATURES]`.
         variances: the sampling variance of the mean features of each player's message, `[N]`, or 0 if it is unknown.
+        start: the mean features from which the players start, `[N, FEATURES]`, if these are not the anchors.
     """
     specs = specs_of(game)
     samples = np.array([spec.samples for spec in specs], np.float64)
@@ -36,7 +37,7 @@ def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
         samples = np.ceil(np.divide(of_one_row, variances, out=samples, where=variances > 0))
     family = Gaussian((FEATURES,), variance=of_one_row)
     linear = {}
-    for player, spec, anchor, rows in zip(game.players, specs, anchors, samples, strict=True):
+    for k, (player, spec, anchor, rows) in enumerate(zip(game.players, specs, anchors, samples, strict=True)):
         linear[player] = PlayerSpec(
             family,
             summary=DataSummary(spec.rows, anchor, None, None, (family.space,)) if spec.rows else None,
@@ -46,5 +47,6 @@ def linear_game(game: Game, anchors: Array, variances: Array) -> Game:
                 spec.gossip, sampling="independent", encoding="plain", balanced=False, send=None, receive=None
             ),
             stream=spec.stream,
+            _initial=None if start is None else start[k],
         )
     return Game(clipped_graph(game), linear, anchored=game.anchored)

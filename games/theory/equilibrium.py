@@ -260,8 +260,11 @@ def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) ->
     All players must fit the exponential family `family`.
     """
     anchors = np.stack([spec.private_mean() for spec in specs])
-    from_data = np.array([spec.initial_mean() is None for spec in specs])
-    return anchors, np.where(from_data[:, None], anchors, family.reference)
+    start = anchors.copy()
+    for k, spec in enumerate(specs):
+        if (initial := spec.initial_mean()) is not None:
+            start[k] = initial
+    return anchors, start
 
 
 def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:

@@ -89,7 +89,13 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
 
 
 def expected_mixtures(
-    game: Game, log: MoveLog, records: NDArray[np.int64], private: Array, graphs: GraphSequence | None = None
+    game: Game,
+    log: MoveLog,
+    records: NDArray[np.int64],
+    private: Array,
+    graphs: GraphSequence | None = None,
+    *,
+    start: Array | None = None,
 ) -> Array:
     """Returns each player's expected class proportions at the T times at which a run recorded metrics, `[T, N, k]`.
 
@@ -104,12 +110,14 @@ def expected_mixtures(
         private: the class proportions of the private rows, as `private_mixtures` returns them. They must not contain
             NaN.
         graphs: the graphs of the run, if they change.
+        start: the proportions before the first logged move. By default they are those of the private rows.
 
     Raises:
         ReplayError: moves are missing, or the weights of messages depended on their content.
     """
     family = Categorical(private.shape[1])
-    closed_form = ClosedForm(family, listening_matrix(game.graph), self_weights(game.graph), private, private)
+    start = private if start is None else start
+    closed_form = ClosedForm(family, listening_matrix(game.graph), self_weights(game.graph), private, start)
     if graphs is None:
         return expected_means(game, log, records, closed_form)
     return expected_means(game, log, records, closed_form, graphs.graphs, graphs.absent)

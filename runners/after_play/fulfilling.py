@@ -39,7 +39,7 @@ def fulfil(
 ) -> Fulfilled:
     """Takes the requested steps in the run directory of a session. A step that fails causes a warning."""
     ready, run, progress = session.ready, session.run, session.progress
-    optional = OptionalSteps(progress, refused=not run.ended)
+    optional = OptionalSteps(progress.say, refused=not run.ended)
     pictures: Sequence[Any] = ()
     report = None
     leak = None

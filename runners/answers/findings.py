@@ -195,6 +195,7 @@ TEMPLATES = {
         "simulated pilot run"
     ),
     "long-run mean unknown": "the graph keeps changing, and the long-run mean of this game is not known",
+    "fork": "the settings changed at time {time:g}, so the prediction and the times of this diagnosis begin there",
     # Comparisons with theory
     "comparison": (
         "{metric}: measured {measured:.4g} ± {error:.2g}, predicted {predicted:.4g}: they {result} (limit {limit:.1f} "

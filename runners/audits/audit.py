@@ -27,6 +27,7 @@ from ..experiments.files.loading import load_stored, written_content
 from ..experiments.sections.model.devices import on_present_devices
 from ..runs.continuing import require_same_rows, require_same_rules
 from ..runs.leaks import measures_leak
+from ..runs.provenance import requests_in
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
 from ..storage.stored import Stored
@@ -131,7 +132,7 @@ def audit_run(
     directory = Run.existing(run)
     experiment = directory.experiment
     only_first = experiment.audit.batches == 0
-    if only_first and not measures_leak(directory, experiment):
+    if only_first and not measures_leak(requests_in(directory.about), experiment):
         raise NoBatchesError(
             f"{directory.path} has kept no published batches (audit.batches is 0); play it again with audit.batches=20"
         )

@@ -163,7 +163,7 @@ def _closing_lines(ready: Prepared, directory: Run, pictures: Sequence[Any], *, 
     """Returns the lines that name the files of a run, and the next commands."""
 
     written = f"written to {directory.path}"
-    command = "audit" if measures_leak(directory, ready.experiment) else "report"
+    command = "audit" if measures_leak(requests_in(directory.about), ready.experiment) else "report"
     files = Detail(
         f"{written}: records, summary.json, players.json", f"{written}; more: --details, nashgossip {command}"
     )

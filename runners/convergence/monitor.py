@@ -13,6 +13,7 @@ from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
+from ...games.phases import Change, Phases
 from ...games.theory.costs import honest_players
 from ...games.theory.equilibrium import row_rms
 from ...games.theory.replays.move_log import MoveLog
@@ -21,6 +22,7 @@ from .consensus_distance import ConsensusMeter
 from .diagnosis.comparison import RunningMean
 from .measurement import Evaluator, Measurement, examine_present
 from .mmd.meter import DistanceMeter
+from .origin import Origin
 from .reference.base import Reference
 from .trace import Record, Trace
 from .weight_trace import SharesTrace
@@ -58,13 +60,22 @@ class Monitor:
         examiner: the `Examiner` that evaluates measurements. If it is None, no measurements are kept.
         mean_outage: the mean duration of a player's outage; see `Traits`. It is used to distinguish slow players from
             players that have stopped.
+        origin: the state at the fork, if the run is a branch with changed settings. The times of `reference`, `trace`
+            and `last` then count from the fork. Measurements and the records that are passed or returned do not.
 
     Attributes:
         meter: it supplies the errors instead of the reference if the players share no exponential family, or is None.
         move_rate: as in `Traits`.
     """
 
-    def __init__(self, reference: Reference, *, examiner: Evaluator | None = None, mean_outage: float = np.inf) -> None:
+    def __init__(
+        self,
+        reference: Reference,
+        *,
+        examiner: Evaluator | None = None,
+        mean_outage: float = np.inf,
+        origin: Origin | None = None,
+    ) -> None:
         game = reference.game
         self.reference, self.examiner, self.mean_outage = reference, examiner, mean_outage
         self.players: Sequence[Hashable] = game.players
@@ -81,24 +92,41 @@ class Monitor:
         self.late_means = RunningMean()
         self.meter: DistanceMeter | None = None
         self.move_rate: float | None = None
+        self.origin = origin
+        self.began = 0.0 if origin is None else origin.time
+        self.newest: Record | None = None  # Like `last`, but counted from the start of the run.
+        self._first: Record | None = None  # The record at the fork.
+        self._rounded: dict[float, float] = {}  # The times that subtracting and adding `began` would change.
+        if origin is not None:
+            self.log.skipped[:] = origin.moves
+            self.log.earlier = origin.messages
 
     def read(self, observed: Observation) -> Record:
         """Converts an observation into a record, adds it to the trace, and returns it."""
-        record, means = self.reference.compare(observed)
+        since = replace(observed, time=observed.time - self.began, players=observed._views) if self.began else observed
+        record, means = self.reference.compare(since)
         if means is not None and self.reference.phases is None and not self._arrays:
-            self.late_means.add(observed.time, means)
+            self.late_means.add(since.time, means)
         if self._consensus is not None:
-            distance = self._consensus.distance(observed, self._present_at(observed.time))
+            distance = self._consensus.distance(observed, self._present_at(since.time))
             record = replace(record, consensus_distance=distance)
-        record = self._keep(record, means)
+        record = self._keep(record, observed.time, means)
         if observed.has_measurement and self.examiner is not None:
-            self.measurements.append(examine_present(self.examiner, observed, self.reference.phases))
+            measurement = examine_present(self.examiner, since, self.reference.phases)
+            self.measurements.append(replace(measurement, time=observed.time))
         return record
 
     def remember(self, record: Record) -> None:
         """Adds a stored record of this run to the trace, after the record has been read back from disk."""
-        self.late_means.add(record.time, None)
-        self._keep(record)
+        if record.time >= self.began:
+            self.late_means.add(record.time - self.began, None)
+            self._keep(replace(record, time=record.time - self.began), record.time)
+        elif record.time == 0 and self.meter is not None:  # Its first messages define the equilibrium of a branch too.
+            self.meter.read(record, self.log.offsets)
+
+    def whole_time(self, time: float) -> float:
+        """Converts the time of a record in the trace to the time since the start of the run."""
+        return self._rounded.get(time, self.began + time)
 
     @property
     def missed_clocks(self) -> bool:
@@ -116,6 +144,11 @@ class Monitor:
     def phase(self) -> int:
         """The index of the current phase, counted from 0. A new phase begins when a player joins or leaves."""
         return 0 if self.reference.phases is None else self.period
+
+    def change(self, phase: int, error_rms: float | None = None) -> Change:
+        """Returns the joins and leaves with which a phase begins, at their time since the start of the run."""
+        change = cast("Phases", self.reference.phases).change(phase, error_rms)
+        return replace(change, time=self.began + change.time)
 
     @property
     def times(self) -> NDArray[np.float64]:
@@ -168,30 +201,41 @@ class Monitor:
         phases = self.reference.phases
         return None if phases is None else phases.present[self.reference.period_at(time)]
 
-    def _keep(self, record: Record, means: NDArray[np.float64] | None = None) -> Record:
-        """Completes a record, given any `means` of the present players, and adds it to the trace and the move log."""
+    def _keep(self, record: Record, time: float, means: NDArray[np.float64] | None = None) -> Record:
+        """Completes a record, given any `means` of the present players, and adds it to the trace and the move log.
+
+        The time of the record counts from any fork. The result has the given `time` instead.
+        """
         reference = self.reference
-        if not self._arrays:
+        is_at_fork = self.origin is not None and self._first is None
+        if not self._arrays and not is_at_fork:
             log_moves(self.log, record.players)
         if reference.phases is not None:
             record = replace(record, present=self._present_at(record.time))
         if self.honest is not None:
             record = replace(record, honest=self.honest)
         if self.meter is not None:
-            record = self.meter.read(record, self.log.offsets)
+            record = self.meter.read(record, self.log.offsets - self.log.skipped)
         elif means is not None and reference.pooled is not None:
             distances = row_rms(means - reference.pooled)
             if reference.phases is not None:
                 distances = reference.phases.spread(distances, reference.period_at(record.time))
             record = record._with_pooled(distances)
-        self.last, views = record, record.players
+        self.newest, views = record, record.players
+        if self.origin is not None:
+            self._first = self._first or record
+            self.newest = replace(record, time=time)
+            if self.began + record.time != time:
+                self._rounded[record.time] = time
+            record = record._since(self._first)
+        self.last = record
         if self._arrays:  # A million views would not fit into the trace.
             self.trace.append(replace(record, players=()))
-            return record
+            return self.newest
         self.shares.add(record.time, views)
         without_errors = reference.reason is not None or reference.closed_form_at(record.time) is None
         self.trace.append(record, means=without_errors or isinstance(views, PlayerArrays))
-        return record
+        return self.newest
 
 
 def log_moves(log: MoveLog, views: Sequence[PlayerView]) -> None:

@@ -130,6 +130,33 @@ class Record:
             return self
         return replace(self, pooled_mean=float(counted.mean()), pooled_worst=float(counted.max()))
 
+    def _since(self, first: Record, here: NDArray[np.bool_] | None = None) -> Record:
+        """Returns the record with its time, moves and messages counted from an earlier one.
+
+        The result has only the players of the mask `here`, if one is given.
+        """
+        now, start = (PlayerArrays.of(one.players, self.present if here is None else here) for one in (self, first))
+        at = slice(None) if here is None else here
+        return replace(
+            self,
+            time=self.time - first.time,
+            seconds=self.seconds - first.seconds,
+            messages=self.messages - first.messages,
+            bytes=self.bytes - first.bytes,
+            undelivered=self.undelivered - first.undelivered,
+            players=PlayerArrays(
+                (now.moves - start.moves)[at],
+                None if now.mean is None else now.mean[at],
+                {name: (counts - start.received.get(name, 0))[at] for name, counts in now.received.items()},
+                now.staleness[at],
+                (now.rejected - start.rejected)[at],
+                staleness_since_sent=now.staleness_since_sent[at],
+            ),
+            regrets=None if self.regrets is None else self.regrets[at],
+            errors=None if self.errors is None else self.errors[at],
+            present=self.present if here is None else None,
+        )
+
     def without_players(self) -> Record:
         """Returns a copy that has only the aggregate metrics."""
         return replace(self, players=(), regrets=None, errors=None, _estimates=None, totals=self.all_players)

@@ -15,6 +15,7 @@ from .checkpointing import Checkpointing, RunStorage
 from .functions import unchecked
 from .measurements import Measurements
 from .observation import Observation
+from .pause import Resume, Timing, Wanted
 from .published import PublishedBatches
 from .usage import Usage, usage_of
 
@@ -40,6 +41,7 @@ class Traits:
         time_limit: the simulated time at which a run ends even if moves remain, or None.
         simulated: whether the run is a discrete-event simulation.
         move_rate: the moves per second of Poisson clocks that run in real time, or None.
+        timing: the settings of the scheduler with which a run can pause, or None if it cannot.
     """
 
     name: str
@@ -56,6 +58,7 @@ class Traits:
     time_limit: float | None = None
     simulated: bool = False
     move_rate: float | None = None
+    timing: Timing | None = None
 
 
 @dataclass(frozen=True)
@@ -158,6 +161,10 @@ class BaseEngine(ABC):
         The batches are added to `published`, and the reports are passed to the callback `say`. Either argument may be
         None.
         """
+
+    def _pausing(self, wanted: Wanted, resume: Resume | None) -> Self:
+        """Returns a copy of an engine with a `Traits.timing`, which also yields each `Pause` that is wanted."""
+        return self.with_options(_wanted=wanted, resume=resume)
 
     def _draw_releases(self, game: Game) -> None:
         """Draws the missing releases of players with secret noise, so that all copies of the game have the same."""

@@ -1,15 +1,19 @@
 """The interface of checkpointing, and its implementation for engines in the calling process."""
 
+import math
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, Self, final
 
 from ...agents.saved_rows import sharing_rows
-from ..storage.checkpoints import CheckpointError, CheckpointStore
+from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ..storage.paths import RunPath
+
+COMMON = "laboratory"
+"""The name of the store in which the driver saves its part of a checkpoint that all actors have in common."""
 
 _REST = 10.0
 """The minimum pause after an upload or a slow checkpoint, as a multiple of that step's duration.
@@ -107,15 +111,16 @@ class Checkpointing[Resumable: Configurable](Protocol):
 
 @final
 class LocalCheckpointing[Resumable: Configurable]:
-    """Saves the whole state of an engine whose players are in this process.
+    """Saves the whole state of a run from this process.
 
-    A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved shortly before
-    the end, so that a finished run can be extended with more moves.
+    A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved at or shortly
+    before the end, so that a finished run can be extended with more moves.
 
     Arguments:
         storage: the settings and storage locations of the run.
         engine: an engine that has the option `resume`.
-        hooks: a function that returns the options with which the engine calls a `Save` wherever it can be saved.
+        hooks: a function that returns the options with which the engine calls a `Save` wherever it can be saved. An
+            engine that can pause needs none, because the caller saves the states of its pauses.
         lazy_resume: whether the option `resume` accepts a function that returns the state.
     """
 
@@ -124,63 +129,89 @@ class LocalCheckpointing[Resumable: Configurable]:
         storage: RunStorage,
         engine: Resumable,
         *,
-        hooks: Callable[[Save], dict[str, Any]],
+        hooks: Callable[[Save], dict[str, Any]] = lambda save: {},
         lazy_resume: bool = True,
     ) -> None:
         self._storage = storage
         self._engine = engine
         self._hooks = hooks
         self._lazy_resume = lazy_resume
-        self._store = CheckpointStore(storage.folder, "checkpoints")
+        self._store = whole_checkpoints(storage.folder)
         self._saved: Any = None
+        self._due = time.monotonic() + storage.interval
 
     def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
         """Finds the newest intact checkpoint, as `Checkpointing.restore` specifies.
 
-        It raises `CheckpointError` if the simulation in the checkpoint is at or beyond the end of the run.
+        It raises `CheckpointError` if the checkpoint is from after the last observation of the run.
         """
         self._saved = newest_intact(self._store, say)
         if self._saved is None:
             return None
-        if not self._saved["time"] < self._storage.moves:
+        observed = self._saved["play"].get("observed", self._saved["time"])
+        if self._saved["time"] > self._storage.moves or observed >= self._storage.moves:
             raise CheckpointError(
                 f"{self._store.folder} holds a checkpoint of time {self._saved['time']}, expected one before the end "
                 f"at {self._storage.moves}; there is nothing to resume"
             )
         return {"rows": self._saved["rows"], "evaluation": self._saved.get("evaluation")}
 
+    @property
+    def resume(self) -> Callable[[], Any] | None:
+        """A function that returns the restored state and forgets it, so that its messages can be freed later."""
+        return None if self._saved is None else partial(self._saved.pop, "play")
+
+    @property
+    def is_due(self) -> bool:
+        """Whether the interval since the last checkpoint has passed."""
+        return time.monotonic() >= self._due
+
+    def save(self, content: Callable[[], Mapping[str, Any]], number: int) -> None:
+        """Saves a checkpoint with the entries `play`, `time`, `rows` and `evaluation`, and schedules the next one."""
+        begun = time.monotonic()
+        with sharing_rows():
+            self._store.save(content(), number)
+        took = time.monotonic() - begun
+        interval = self._storage.interval
+        self._due = self._storage.upload_and_schedule(max(interval, _REST * took) if took > _SLOW else interval)
+
     def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Resumable:
-        """Returns an engine that saves checkpoints of its simulation, as `Checkpointing.engine` specifies."""
-        moves, interval = self._storage.moves, self._storage.interval
-        due = time.monotonic() + interval
+        """Returns an engine that saves checkpoints through its hooks, as `Checkpointing.engine` specifies."""
+        moves = self._storage.moves
+        self._due = time.monotonic() + self._storage.interval
 
         def save(state_of: Callable[[], dict[str, Any]], number: int, now: float, next_time: float) -> None:
-            nonlocal due
+            def content() -> dict[str, Any]:
+                return {"play": state_of(), "time": now, "rows": flush(), "evaluation": self._storage.evaluation()}
+
             if now >= moves:
                 return  # A finished run has nothing to resume.
             stop = stop_requested()
-            if stop or next_time >= moves or time.monotonic() >= due:
-                begun = time.monotonic()
-                with sharing_rows():
-                    state = {"play": state_of(), "time": now, "rows": flush()}
-                    self._store.save({**state, "evaluation": self._storage.evaluation()}, number)
-                if stop:
-                    raise Interrupted
-                took = time.monotonic() - begun
-                due = self._storage.upload_and_schedule(max(interval, _REST * took) if took > _SLOW else interval)
+            if stop or next_time >= moves or self.is_due:
+                self.save(content, number)
+            if stop:
+                raise Interrupted
 
         engine = self._engine
-        if self._saved is not None:
-            # A built-in engine removes the saved state from this object, so that the restored messages can be freed
-            # when newer ones arrive.
-            take = partial(self._saved.pop, "play")
+        if (take := self.resume) is not None:
             engine = engine.with_options(resume=take if self._lazy_resume else take())
         return engine.with_options(**self._hooks(save))
 
 
-def before_rounds(save: Save) -> dict[str, Any]:
-    """Returns the option that saves a `Simulation` before the moves of a round."""
-    return {"on_round": lambda sim: save(sim.state, sim.number, sim.number - 1.0, sim.number)}
+def whole_checkpoints(run: RunPath) -> CheckpointStore:
+    """Returns the checkpoints that each hold a whole run. Those that actors save lie in folders below them."""
+    return CheckpointStore(run, "checkpoints")
+
+
+def remove_older_checkpoints(run: RunPath) -> None:
+    """Leaves a finished run with the checkpoint from which it can be extended."""
+    stores = [(store, numbers) for store in stores_in(run / "checkpoints") if (numbers := store.numbers())]
+    # An actor may have saved a later checkpoint than the one that all have in common.
+    common = min((numbers[-1] for store, numbers in stores if store.folder.name == COMMON), default=math.inf)
+    for store, numbers in stores:
+        for number in numbers[:-1]:
+            if number < common:
+                store.file(number).unlink(missing_ok=True)
 
 
 def at_observations(save: Save) -> dict[str, Any]:
@@ -189,13 +220,8 @@ def at_observations(save: Save) -> dict[str, Any]:
 
 
 def at_pauses(save: Save) -> dict[str, Any]:
-    """Returns the option that saves a `Simulation` or a `FleetRun` between observations."""
+    """Returns the option that saves a `FleetRun` between observations."""
     return {"on_pause": lambda sim: save(sim.state, int(sim.time), sim.time, sim.time)}
-
-
-def at_observations_and_pauses(save: Save) -> dict[str, Any]:
-    """Returns the options that save a `Simulation` after an observation, and between observations."""
-    return at_observations(save) | at_pauses(save)
 
 
 def _number(simulation: Any) -> int:

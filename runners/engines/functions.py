@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from inspect import unwrap
-from typing import Any
+from typing import Any, cast
 
 from ...games import Game
 from .fleet.simulation import fleet
@@ -17,10 +17,10 @@ def _ray(game: Game, **options: Any) -> Iterator[Observation]:
 def _import_cluster() -> Engine:
     from .cluster.play import cluster  # Ray is slow to import.
 
-    return cluster
+    return cast("Engine", cluster)  # It yields pauses only on request.
 
 
-ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual}
+ENGINES = cast("dict[str, Engine]", {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual})
 """The functions that implement the engines, by engine name.
 
 The built-in engine objects call these functions. If a user adds an entry, `play` can also select that entry by name.

@@ -17,6 +17,9 @@ from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
 from ...topology._support.reprs import short_repr
 
+ANSWERED = -1
+"""In `Observation._sendings`, it stands in place of the number of pushed messages if a player answered a request."""
+
 
 @dataclass(frozen=True, eq=False)
 class Observation:
@@ -70,6 +73,7 @@ class Observation:
     personal_states: Mapping[Hashable, State] = field(default_factory=dict)
     parameters: Mapping[Hashable, NDArray[Any]] = field(default_factory=dict, repr=False)
     _findings: Mapping[Hashable, Findings] = field(default_factory=dict, repr=False)
+    _sendings: NDArray[np.float64] | None = field(default=None, repr=False)  # See `MOVE_SCHEMA`.
 
     __repr__ = short_repr
 

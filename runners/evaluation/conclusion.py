@@ -75,6 +75,7 @@ def conclude(
         raise ValueError("the monitor has received no observation, expected at least one")
     graph, monitor = _at_final_weights(game, monitor)
     assert monitor.last is not None  # The new monitor has the same records.
+    assert monitor.newest is not None
     curve = distance_curve(monitor)
     sources = source_shares(monitor, curve)
     approach = None
@@ -127,8 +128,8 @@ def conclude(
         prediction=prediction,
         rate=rate,
         players=players,
-        trace=monitor.trace,
-        last=with_list(monitor.last),
+        trace=_whole_times(monitor),
+        last=with_list(monitor.newest),
         before=before,
         after=last.samples,
         states=last.states,
@@ -138,7 +139,7 @@ def conclude(
         aside=last.aside,
         privacy=privacy_figures(game, last.players, changing=monitor.reference.changing),
         honest_error=honest,
-        changes=() if phases is None else tuple(_changes(monitor.trace.together, monitor.last.time, phases)),
+        changes=() if phases is None else tuple(_changes(monitor, monitor.last.time, phases)),
         graph=graph,
         privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
         copying=copying,
@@ -152,6 +153,14 @@ def conclude(
         _sources=sources,
         _outages=outages,
     )
+
+
+def _whole_times(monitor: Monitor) -> Sequence[Record]:
+    """Returns the trace with the times of the whole run. That of a branch begins at its fork."""
+    trace = monitor.trace
+    if not monitor.began:
+        return trace
+    return LazySequence(len(trace), lambda k: replace(trace[k], time=monitor.whole_time(trace.together[k].time)))
 
 
 def _private_row_signatures(game: Game | FleetGame, last: Observation) -> Iterator[SignatureData]:
@@ -319,7 +328,7 @@ def _with_measurements(
         )
 
 
-def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Change]:
+def _changes(monitor: Monitor, now: float, phases: Phases) -> Iterator[Change]:
     """Yields a `Change` for each time up to `now` at which players joined or left.
 
     Each change starts a new phase of the run. The `Change` includes the root mean square error of the players over the
@@ -328,6 +337,8 @@ def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Ch
     ends = [*phases.starts[1:], np.inf]
     for k in range(1, phases.at(now) + 1):
         late = phases.starts[k] + (min(ends[k], now) - phases.starts[k]) * (1 - WINDOW)
-        errors = [r.error_rms for r in trace if late <= r.time < ends[k]]  # The end belongs to the next phase.
+        errors = [
+            r.error_rms for r in monitor.trace.together if late <= r.time < ends[k]
+        ]  # The end belongs to the next phase.
         rms = float(np.sqrt(np.mean(np.array(errors) ** 2))) if errors and None not in errors else None
-        yield phases.change(k, rms)
+        yield monitor.change(k, rms)

@@ -22,10 +22,11 @@ from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.frame import write_page
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of, write_run_report
+from ..runs.history import ObservedFile
 from ..runs.provenance import about
 from ..runs.record_tables.record_writer import RecordWriter
 from ..runs.run import Run
-from ..runs.samples import draw_sheet, write_sheet
+from ..runs.samples import SHEETS, draw_sheet, sheet_name, written
 from ..runs.writer import RunWriter
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
@@ -149,6 +150,7 @@ def _write_samples(run: Run, outcome: Outcome) -> None:
     for time, samples in ((0.0, outcome.before), (outcome.last.time, outcome.after)):
         if not samples:
             continue
-        RunWriter(run).keep_written(time, samples, outcome.examiner)
+        if texts := written(samples, outcome.examiner):
+            ObservedFile.of_texts(time, texts).write(run.folder)
         if (sheet := draw_sheet(time, samples, outcome.examiner)) is not None:
-            write_sheet(sheet, run.folder)
+            ObservedFile(time, sheet_name(sheet, SHEETS), sheet.png).write(run.folder)

@@ -6,9 +6,10 @@ from pathlib import Path
 from typing import Any
 
 from ...games.data.sources.parsed import parsing_once
+from ...topology._support.user_code.identity import accepting_side_effects
 from ..experiments.drafting.draft import Draft, draft_experiment
 from ..experiments.files.python_values import Settings
-from ..running import finished, play_experiment, start_run
+from ..running import finished, open_run, plan_run, play_experiment
 from ..runs.progress import optional_display
 from ..runs.run import Run
 from ..runs.session import Session
@@ -69,9 +70,11 @@ def run_data(
             draft = draft_experiment(source, with_options([*recipe_settings(epsilon), *given], changes))
             require_outside_data(draft, out)
             tell_assumptions(draft.notes, shown=progress)
-            ready, run, _, without_budget = start_run(stack, draft, out)
+            stack.enter_context(accepting_side_effects())
+            planned = plan_run(stack, draft, out)
+            run = open_run(stack, planned, out)
         with optional_display(wanted=progress, logs_notes=True) as display:
-            play_experiment(Session(ready, run, display), without_budget)
+            play_experiment(Session(planned.ready, run, display), planned.without_budget)
     return finished(run)
 
 

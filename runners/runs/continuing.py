@@ -4,8 +4,12 @@ from collections.abc import Iterable
 
 from ...games import FleetGame, Game
 from ...games.data.preprocessing.preprocessor import Preprocessor
+from ...games.privacy import PrivacyError
 from ...topology._support.notes import has_kind
+from ..experiments.experiment import inputs_of, releases_folder
+from ..experiments.files.overwriting import check_directory
 from ..experiments.files.plain_yaml import read_yaml
+from ..experiments.prepare import Prepared
 from ..storage.formats import LAST_WITH_RULES, StoredRules, is_outdated
 from ..storage.paths import RunPath
 from .directory import RunDirectoryError
@@ -31,6 +35,23 @@ def require_same_rules(run: Run, *, resumes: bool = False) -> None:
         reason = rules.other_checkpoints()
     if reason is not None:
         raise RunDirectoryError(refusal(run.path, reason))
+
+
+def require_same_run(run: Run, ready: Prepared) -> None:
+    """Checks that an experiment has the releases and the rows of the run that it continues, and lies outside of it.
+
+    Raises:
+        PrivacyError: the noise is secret, and the experiment was not loaded from the run.
+        RunDirectoryError: the players have other rows than before.
+    """
+    experiment = ready.experiment
+    if experiment.privacy.has_secret_noise and releases_folder(experiment) != run.folder.absolute():
+        raise PrivacyError(
+            f"the run in {run.path} has secret noise, but its experiment was prepared with new releases; "
+            "prepare `Run.experiment` instead"
+        )
+    require_same_rows(run, ready.game)
+    check_directory(run.folder, inputs_of(experiment).entries)
 
 
 def require_same_rows(run: Run, game: Game | FleetGame) -> None:

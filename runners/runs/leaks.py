@@ -1,6 +1,6 @@
 """What a run keeps and reports about the leak of its messages."""
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Container, Hashable
 
 from ...games import Game
 from ...games.checks.privacy_caveats import FAITHFUL
@@ -13,7 +13,7 @@ from ..engines.published import PublishedBatches
 from ..evaluation.outcome import Outcome
 from ..experiments.conditions import first_message_obstacle
 from ..experiments.experiment import Experiment
-from .provenance import Request, requests_in
+from .provenance import Request
 from .run import Run
 
 _MOST_BYTES = 4_000_000_000
@@ -52,9 +52,9 @@ def _can_be_attacked(game: Game, player: Hashable) -> bool:
     return has_rows and game._has_receiver(player) and spec.conduct is None
 
 
-def measures_leak(run: Run, experiment: Experiment) -> bool:
+def measures_leak(requests: Container[Request], experiment: Experiment) -> bool:
     """Returns whether a run keeps its first messages, and attacks those of players without a privacy budget."""
-    return Request.LEAK in requests_in(run.about) and first_message_obstacle(experiment) is None
+    return Request.LEAK in requests and first_message_obstacle(experiment) is None
 
 
 FEWEST_ROWS_PER_VALUE = 2

@@ -1,11 +1,10 @@
 """The steps of a run whose failure must not cost its other results."""
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from ...topology._support.phrases import error_text
-from .progress import Progress
 
 
 @dataclass
@@ -13,10 +12,11 @@ class OptionalSteps:
     """Reports the errors of steps that are not essential to a run as warnings.
 
     Arguments:
+        say: the method `Progress.say`.
         refused: whether the storage has refused a file, so that a step is worth repeating later.
     """
 
-    progress: Progress
+    say: Callable[..., None]
     refused: bool = False
 
     @contextlib.contextmanager
@@ -26,4 +26,4 @@ class OptionalSteps:
             yield
         except Exception as error:
             self.refused |= isinstance(error, (OSError, *refusals))
-            self.progress.say(f"{lack}: {error_text(error)}", warning=True)
+            self.say(f"{lack}: {error_text(error)}", warning=True)

@@ -72,6 +72,7 @@ class ProgressDisplay:
         clock: a monotonic clock, in seconds.
         details: whether to print each `Detail` in full.
         brief: returns what is printed of a message without `details`, which may be nothing.
+        transient: whether the bar appears only after a second, and disappears at the end.
     """
 
     def __init__(
@@ -81,6 +82,7 @@ class ProgressDisplay:
         *,
         details: bool = False,
         brief: Callable[[str], str] = briefly,
+        transient: bool = False,
     ) -> None:
         self._wording = str if details else brief
         self._console, self._clock, self._last = console, clock, clock()
@@ -96,11 +98,13 @@ class ProgressDisplay:
             get_time=clock,
             speed_estimate_period=3600.0,
             disable=not self._drawn,
+            transient=transient,
         )
         self._task = self._bar.add_task("starting", total=None)
 
     def __enter__(self) -> Self:
-        self._bar.start()
+        if not self._bar.live.transient:
+            self._bar.start()
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -128,6 +132,8 @@ class ProgressDisplay:
             progress.TextColumn("{task.description}", markup=False, table_column=Column(overflow="fold")),
         )
         self._bar.update(self._task, total=1.0, completed=min(share, _ALMOST), description=harmless(line))
+        if self._bar.live.transient and share < 1 and self._clock() - self._last > 1:
+            self._bar.start()
         if self._line_is_due():
             self.say(line)
 
@@ -160,7 +166,9 @@ class ProgressDisplay:
         return True
 
 
-def optional_display(*, wanted: bool, logs_notes: bool = False) -> contextlib.AbstractContextManager[Progress]:
+def optional_display(
+    *, wanted: bool, logs_notes: bool = False, transient: bool = False
+) -> contextlib.AbstractContextManager[Progress]:
     """Returns a `ProgressDisplay` if `wanted` is set and the output is a terminal or a notebook.
 
     Otherwise it returns a `Progress` that logs the essential messages. Warnings are always shown, and other messages
@@ -168,7 +176,7 @@ def optional_display(*, wanted: bool, logs_notes: bool = False) -> contextlib.Ab
     """
     console = SafeConsole(stderr=True)
     if wanted and (console.is_terminal or console.is_jupyter):
-        return ProgressDisplay(console, brief=for_caller)
+        return ProgressDisplay(console, brief=for_caller, transient=transient)
     return contextlib.nullcontext(_Silent(wanted and logs_notes))
 
 

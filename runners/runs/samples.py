@@ -21,11 +21,10 @@ from ...games.variables.variable import is_text
 from ...topology._support.json_text import parse_json
 from ..evaluation.player_outcome import CAN_GENERATE
 from ..scoring.examiner import Examiner
-from ..storage.atomic import write_whole
 from ..storage.paths import RunPath, listing
 from .record_tables.records import evenly_spaced
 
-_SHEETS, STORY = "sheets", "story"
+SHEETS, STORY = "sheets", "story"
 """Two subfolders of a run directory, one for the grids of generated images and one for the animation frames."""
 
 _PLAYERS_KEY = "players"
@@ -58,17 +57,12 @@ class Sheet:
     shows: str
 
 
-def write_sheet(sheet: Sheet, run: RunPath, kind: str = _SHEETS) -> None:
-    """Writes a sheet to `run/kind/TIME.png`.
-
-    `TIME` is the time of the sheet. An existing file for the same time is replaced.
-    """
-    folder = run / kind
-    folder.mkdir(parents=True, exist_ok=True)
-    write_whole(folder / f"{sheet.time:014.4f}.png", sheet.png)
+def sheet_name(sheet: Sheet, kind: str) -> str:
+    """Returns the path `KIND/TIME.png` of a sheet within its run."""
+    return f"{kind}/{sheet.time:014.4f}.png"
 
 
-def read_sheets(run: RunPath, kind: str = _SHEETS) -> list[Sheet]:
+def read_sheets(run: RunPath, kind: str = SHEETS) -> list[Sheet]:
     """Returns the stored image grids (sheets) of a run, in order of time.
 
     If there are more than 60 sheets, 60 evenly spaced sheets are returned, including the first and the last.

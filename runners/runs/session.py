@@ -1,54 +1,55 @@
-"""Plays an experiment in its run directory, and writes its records and results."""
+"""Plays an experiment, at once or from pause to pause, and writes its records and results."""
 
 import contextlib
 from collections import deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from pathlib import Path
+from typing import Any, cast
 
 from ...agents.metrics.finishing import Finishing
-from ...agents.personal.trial_fit import require_fit
 from ...agents.releases import draws_secret_noise_in_play
 from ...agents.saved_rows import sharing_rows
 from ...games import Game
 from ...games.privacy import PrivacyError
-from ...games.training_weights import filters_rows
 from ...topology._support.phrases import error_text
-from ..answers.columns import MOST_PLAYERS, metric_names
-from ..convergence.reference.choice import judged_without_equilibrium
-from ..convergence.reference.costs import has_hostile, has_private
+from ..answers.columns import MOST_PLAYERS
 from ..convergence.trace import Record
 from ..engines.base import BaseEngine
-from ..engines.checkpointing import Checkpointing, Interrupted, RunStorage
+from ..engines.checkpointing import (
+    Checkpointing,
+    Interrupted,
+    LocalCheckpointing,
+    RunStorage,
+    remove_older_checkpoints,
+    whole_checkpoints,
+)
 from ..engines.clocks import Clock
 from ..engines.measurements import Measurements
-from ..engines.observation import Observation, PlayerArrays, mean_column, total_moves
+from ..engines.observation import Observation, total_moves
+from ..engines.pause import Pause, Resume, Wanted
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.outcome import Outcome
-from ..experiments.conditions import ignored_in, stand_in_warning
-from ..experiments.experiment import Experiment, inputs_of, releases_folder
-from ..experiments.files.code_record import record_encoders
-from ..experiments.files.hub_record import record_revisions
-from ..experiments.files.input_record import record_inputs
-from ..experiments.files.loading import (
-    dump_experiment,
-)
-from ..experiments.files.overwriting import check_directory
+from ..experiments.experiment import Experiment, inputs_of
+from ..experiments.files.loading import dump_experiment
 from ..experiments.prepare import Prepared
 from ..experiments.processes import threads_as_in_actors
 from ..experiments.sections.model.devices import require_devices
-from ..playing import Playthrough
+from ..playing import Playthrough, Step
 from ..scoring.examiner import MOST_COMPARED
 from ..storage.atomic import write_whole
+from ..storage.checkpoints import CheckpointError
 from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent, write_format, write_note
-from ..storage.growing_table import RecordsError
-from ..storage.model_files import store_model
+from ..storage.growing_table import RecordsError, Tables
+from ..storage.model_files import HeldState, store_model
 from ..storage.paths import RunPath
-from .continuing import require_same_rows, require_same_texts
+from .continuing import require_same_run, require_same_texts
+from .creation import record_input_files
 from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
+from .history import History
 from .interruption import interruptible
 from .introduction import introduce
 from .leaks import first_messages, measures_leak
@@ -56,13 +57,13 @@ from .length import position_of
 from .optional_steps import OptionalSteps
 from .play_progress import showing_play
 from .progress import Progress
-from .provenance import ROWS_HASH, Request, rows_hash
-from .record_tables.record_writer import RecordWriter
+from .provenance import ROWS_HASH, Request, requests_in, rows_hash
 from .record_tables.records import read_measurements, read_trace
+from .recorder import Recorder
 from .run import Run
-from .samples import MOST_SHOWN, draw_sheet, write_sheet
-from .story import AnimationRecorder
-from .trackers import Observer, PlayerMetrics, open_observers
+from .samples import MOST_SHOWN
+from .snapshot import Lineage, Snapshot, detached
+from .trackers import Observers, PlayerMetrics, open_observers
 from .trained.personal import keep_personal
 from .trained.stored_models import keep_models
 from .writer import RunWriter
@@ -72,81 +73,85 @@ _RETURNED_ROWS = 20_000
 
 _STOPPED = "stopped_at_checkpoint"
 
-_MOST_MEANS = 100_000
-"""The largest number of mean parameters, of all players together, that a record without errors stores."""
-
-
-@contextlib.contextmanager
-def new_run(ready: Prepared, out: RunPath | str | None, requests: Collection[Request] = ()) -> Iterator[Run]:
-    """Creates and locks a run directory, and writes the description of the experiment into it.
-
-    The directory is `out`. If `out` is None, a new directory is created in `runs`. The directory is removed if the run
-    fails before its first record, unless it holds releases with secret noise.
-    """
-    if isinstance(ready.game, Game):
-        require_fit(ready.game)
-        ready.engine._draw_releases(ready.game)  # A model that cannot make one fails before there is a directory.
-    run = Run(out) if out is not None else Run.fresh(ready.experiment.name)
-    writer = RunWriter(run)
-    with writer.lock():
-        text = without_credentials(dump_experiment(ready.experiment))
-        ignored = [*ignored_in(ready.review).values(), stand_in_warning(ready.experiment)]
-        clock = Clock.of(ready.engine)
-        writer.describe(
-            text,
-            ready.game,
-            ready.experiment.seed,
-            ignored=list(filter(None, ignored)),
-            clock=clock,
-            requests=requests,
-            left_out=ready.derived.left_out,
-        )
-        try:
-            record_encoders(run.folder, ready.experiment)
-            _record_inputs(run, ready.experiment)
-            record_revisions(run.folder, ready.experiment)
-            yield run
-        except BaseException:
-            writer.discard()
-            raise
-
 
 class Session:
     """Plays an experiment in a run directory that this process has locked; see `RunWriter.lock`.
 
     Checkpoints are saved periodically and when the process is asked to stop; see `interruptible`. After `restore`,
-    `play` continues from the newest checkpoint.
+    `play` continues from the newest checkpoint. `advance` plays only up to a pause, and needs no directory.
 
     Arguments:
         ready: the experiment, as `prepare` returns it.
-        progress: the object that receives progress updates and warnings.
+        run: the directory, or None until `move_to` is called.
+        progress: the object that receives progress updates and warnings. It may be replaced between calls.
         abandon: a function that ends the process if a model blocks it after a stop signal; see `interruptible`.
         prints_answer: whether the caller prints the answer after play, so that the introduction need not repeat it.
+        requests: the steps that will follow the play, if there is no directory to store them yet.
+        start: the moment of another run from which this one continues, or None.
+
+    Attributes:
+        pause: where the run waits, or None before and during play.
     """
 
     def __init__(
         self,
         ready: Prepared,
-        run: Run,
+        run: Run | None,
         progress: Progress,
         abandon: Callable[[], None] | None = None,
         *,
         prints_answer: bool = False,
+        requests: Collection[Request] = (),
+        start: Snapshot | None = None,
     ) -> None:
         self.ready = ready
         self._experiment = ready.experiment
         self._game = ready.game
         self._traits = ready.engine.traits
-        self.run = run
-        self._files = RunWriter(run)
+        self._run = run
         self.progress = progress
         self._abandon = abandon
         self._prints_answer = prints_answer
-        self._steps: Playthrough | None = None  # The run, while it is played.
-        self._checkpointing = checkpointing_of(ready.experiment, run, ready.engine, self._evaluation)
+        self._requests = requests if run is None else requests_in(run.about)
+        self._start = start
+        self.lineage = Lineage() if run is None else Lineage.read(run.folder, run.about)
+        # Actors save their own checkpoints, unless the run has to pause.
+        self._pauses = self._traits.timing is not None and (self._traits.in_process or start is not None)
+        self._checkpointing: Checkpointing[BaseEngine] | None = None
         self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
-        self._saved_evaluation: dict[str, Any] = {}  # The state of the evaluation in that checkpoint.
-        self._optional = OptionalSteps(progress)  # It records refusals of the newest step's files, and of results.
+        self._saved_evaluation: Mapping[str, Any] = {}  # The state of the evaluation in that checkpoint.
+        self._optional = OptionalSteps(self._say)  # It records refusals of the newest step's files, and of results.
+
+        self._open = contextlib.ExitStack()  # What stays open between calls.
+        self._recorder: Recorder | None = None
+        self._steps: Playthrough | None = None
+        self._stops: Iterator[Step | Pause] = iter(())
+        self._observers: Observers | None = None
+        self._last: Observation | None = None
+        self._held: Mapping[str, Any] | None = None  # The checkpoint at `pause`, if no engine is there.
+        self.pause: Pause | None = None
+
+        # These last for one call.
+        self._is_far_enough: Wanted | None = None
+        self._stop_requested: Callable[[], bool] = bool
+        self._show: Callable[[float, str], None] = lambda position, line: None
+        if start is not None:
+            self.lineage = start.lineage
+            self._saved_evaluation = start.checkpoint["evaluation"]
+            self._held = start.checkpoint
+            self.pause = start.pause(self._game.players)
+
+    @property
+    def run(self) -> Run:
+        """The run in its directory."""
+        assert self._run is not None  # Only `advance` and `snapshot` do without.
+        return self._run
+
+    def move_to(self, run: Run) -> None:
+        """Gives a directory to a session that has none. The next call writes everything that it has recorded."""
+        self._run = run
+
+    # --- stored runs --------------------------------------------------------------------------------------------------
 
     def restore(self, *, changed: bool) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
@@ -158,17 +163,19 @@ class Session:
                 If so, the stored experiment is replaced.
 
         Raises:
-            CheckpointError: the checkpoint does not fit the experiment.
+            CheckpointError: the checkpoint does not fit the experiment, or a branch has none.
             PrivacyError: the noise is secret, and the experiment was not loaded from the run, or steps of DP-SGD would
                 be repeated.
             RunDirectoryError: the players have other rows than before.
         """
-        self._require_same_run()
+        require_same_run(self.run, self.ready)
         require_same_texts(self.run, self.ready.preprocessors)
         if self._traits.in_process:
             require_devices(self._experiment)
         folder = self.run.folder
         damage: list[str] = []
+        self._pauses |= self._traits.timing is not None and bool(whole_checkpoints(folder).numbers())
+        self._checkpointing = self._new_checkpointing()
         if self._checkpointing is not None:
             self._resume = self._checkpointing.restore(damage.append)
         if self._resume is not None:
@@ -177,16 +184,52 @@ class Session:
             self.progress.say(warning, warning=True)
         if self._resume is None or damage or not self.run.about.get(_STOPPED):
             self._require_repeatable_moves()
+        if self._resume is None and self.lineage.origin is not None:
+            raise CheckpointError(f"{self.run.path} is a branch without an intact checkpoint; fork its game again")
         if self._resume is None:
             self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
         write_format(folder)
         if ROWS_HASH not in self.run.about:
             write_note(folder, ROWS_HASH, rows_hash(self._game))
         if changed:
-            self._files.mark_incomplete()  # Otherwise a stop here would leave the old results for the new length.
+            RunWriter(
+                self.run
+            ).mark_incomplete()  # Otherwise a stop here would leave the old results for the new length.
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
         write_consent(folder)
-        _record_inputs(self.run, self._experiment)
+        record_input_files(self.run, self._experiment)
+
+    def conclude(self) -> Outcome:
+        """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
+
+        The rebuilt outcome lacks what the records do not store: the reasons for which messages were rejected, the
+        scores of senders, and the generated rows that the quality report and the search for copies need.
+
+        Raises:
+            RecordsError: the records end before the run does.
+        """
+        require_same_run(self.run, self.ready)
+        steps = self._playthrough(self.ready.engine, self.run.records)
+        if not steps.ended:
+            where = self.run.path
+            raise RecordsError(
+                f"the records in {where} end before the run does; continue with: nashgossip resume {where}"
+            )
+        outcome = self._write_results(steps)
+        RunWriter(self.run).save()
+        if self.run._incomplete:
+            remedy = f"nashgossip resume {self.run.path}"
+            self.progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
+        return outcome
+
+    def _require_repeatable_moves(self) -> None:
+        if draws_secret_noise_in_play(self._game):
+            raise PrivacyError(
+                f"the run in {self.run.path} has played beyond its last intact checkpoint, and to repeat these steps "
+                "of DP-SGD with new secret noise would exceed ε; start a new run, which spends ε again"
+            )
+
+    # --- play ---------------------------------------------------------------------------------------------------------
 
     def play(self) -> Outcome:
         """Plays the run to its end, and writes its results.
@@ -201,173 +244,156 @@ class Session:
             OSError: records cannot be written, for example on a full disk. The run can be resumed later.
             StorageError: the run is at a URL that is not writable.
         """
+        files = RunWriter(self.run)
         with contextlib.ExitStack() as stack:
-            stack.callback(self._files.save)
-            stack.enter_context(threads_as_in_actors(self._experiment))
-            stack.enter_context(
-                inputs_of(self._experiment).naming_places()
-            )  # Pretrained models are loaded during play.
-            published = self._published()
-            self._begin()
+            stack.callback(files.save)
             stack.enter_context(self._noting_stop())
-
-            writer = stack.enter_context(self._record_writer())
-            saves = self._checkpointing is not None
-            stop_requested = stack.enter_context(interruptible(self.progress.say, saves=saves, abandon=self._abandon))
-
-            engine = self._engine(writer, published, stop_requested)
-            steps = stack.enter_context(self._playing(engine))
-            self._files.write_prediction(steps.prediction, self._game.players)
-            self._files.save()
-
-            players = self._game.players
-            metrics = []
-            if engine.traits.ray_run is not None and self._experiment.cluster.metrics and isinstance(self._game, Game):
-                metrics.append(PlayerMetrics(engine.traits.ray_run, players))
-            observers = stack.enter_context(open_observers(self._experiment, self.run.path, players, metrics))
-            show = stack.enter_context(showing_play(self.progress, self._experiment.play, len(players)))
+            stack.enter_context(self._open)
+            stack.enter_context(self._playing())
+            assert self._steps is not None
+            assert self._recorder is not None
+            assert self._observers is not None
             try:
-                with sharing_rows():  # The final states need no copies of messages, as only their models are stored.
-                    last = self._record(steps, writer, observers, show)
+                if self._steps.ended and self._last is None and self._checkpointing is not None:
+                    with sharing_rows():
+                        self._last = self._steps._observe_end()  # The records are complete, but do not hold the models.
+                    self._recorder.keep_samples(self._last)
+                self._play_until(None)
             finally:
-                if published is not None:
-                    with self._optional.attempt("the published batches are lost"):
-                        published.save(self.run.folder)
+                with self._optional.attempt("the published batches are lost"):
+                    self._recorder.save_published()
 
-            self._keep_models(last)
-            outcome = self._write_results(steps)
+            self._keep_models(self._last)
+            outcome = self._write_results(self._steps)
             if not self._optional.refused:
-                self._files.mark_complete()
-            observers.close(outcome)
+                files.mark_complete()
+                for place in {self.run.folder, self.run.path}:  # Actors write directly to a URL.
+                    remove_older_checkpoints(place)
+            self._observers.close(outcome)
             return outcome
 
-    def conclude(self) -> Outcome:
-        """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
+    @contextlib.contextmanager
+    def advancing(self) -> Iterator[Callable[[Wanted], None]]:
+        """Yields a function that plays up to the next pause that its argument wants, or else to the end of the run.
 
-        The rebuilt outcome lacks what the records do not store: the reasons for which messages were rejected, the
-        scores of senders, and the generated rows that the quality report and the search for copies need.
-
-        Raises:
-            RecordsError: the records end before the run does.
+        That function raises the errors of `play`. The run can continue only after `Interrupted`.
         """
-        self._require_same_run()
-        steps = self._playthrough(self.ready.engine, resumed=True)
-        if not steps.ended:
-            where = self.run.path
-            raise RecordsError(
-                f"the records in {where} end before the run does; continue with: nashgossip resume {where}"
-            )
-        outcome = self._write_results(steps)
-        self._files.save()
-        if self.run._incomplete:
-            remedy = f"nashgossip resume {self.run.path}"
-            self.progress.say(f"the records hold no models or generated rows; if any are missing, run: {remedy}")
-        return outcome
+        self._pauses = True
+        with self._playing():
+            yield self._play_until
 
-    def _require_same_run(self) -> None:
-        if (
-            self._experiment.privacy.has_secret_noise
-            and releases_folder(self._experiment) != self.run.folder.absolute()
-        ):
-            raise PrivacyError(
-                f"the run in {self.run.path} has secret noise, but its experiment was prepared with new releases; "
-                "prepare `Run.experiment` instead"
-            )
-        require_same_rows(self.run, self._game)
-        check_directory(self.run.folder, inputs_of(self._experiment).entries)
-
-    def _require_repeatable_moves(self) -> None:
-        if draws_secret_noise_in_play(self._game):
-            raise PrivacyError(
-                f"the run in {self.run.path} has played beyond its last intact checkpoint, and to repeat these steps "
-                "of DP-SGD with new secret noise would exceed ε; start a new run, which spends ε again"
-            )
+    def close(self) -> None:
+        """Ends the engine of a run that waits, and closes its records."""
+        self._open.close()
 
     @contextlib.contextmanager
-    def _noting_stop(self) -> Iterator[None]:
-        """Records in the run whether play has stopped at its newest checkpoint, so that no move would be repeated."""
-        if not draws_secret_noise_in_play(self._game):
+    def _playing(self) -> Iterator[None]:
+        """Sets this process up for play in the block, and begins whatever has not begun."""
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(threads_as_in_actors(self._experiment))
+            stack.enter_context(inputs_of(self._experiment).naming_places())  # Pretrained models are loaded in play.
+            recorder = self._recorder or self._new_recorder()
+            opens_files = self._run is not None and self._observers is None
+            if opens_files:
+                self._open_files(recorder)
+            saves = self._pauses or self._checkpointing is not None
+            self._stop_requested = stack.enter_context(interruptible(self._say, saves=saves, abandon=self._abandon))
+            steps = self._steps or self._begin(recorder)
+            if opens_files:
+                self._store_beginning(steps)
+            players = len(self._game.players)
+            self._show = stack.enter_context(showing_play(self.progress, self._experiment.play, players))
             yield
+
+    def _play_until(self, is_far_enough: Wanted | None) -> None:
+        """Plays and records steps up to a pause that is far enough. With None, it plays to the end."""
+        if self._steps is not None and self._steps.ended:
             return
-        write_note(self.run.folder, _STOPPED, False)
-        self._files.save()
-        try:
-            yield
-        except Interrupted:
-            write_note(self.run.folder, _STOPPED, True)
-            raise
+        self._is_far_enough = is_far_enough
+        self.pause = self._held = None
+        with sharing_rows():  # Neither checkpoints nor final states need copies of messages.
+            for stop in self._stops:
+                if isinstance(stop, Step):
+                    self._record(stop)
+                elif self._waits_at(stop):
+                    return
 
-    def _begin(self) -> None:
-        """Makes the directory ready for play, and introduces the experiment to the user."""
-        self._files.mark_incomplete()
-        self._files.reopen(anew=self._resume is None)
-        self._files.write_outages(self.ready.engine)
-        if self.ready.schema_draft is not None:
-            self._files.write_schema_draft(self.ready.schema_draft.text)
-        introduce(
-            self.ready,
-            self.run.path,
-            self.progress,
-            measures_leak=measures_leak(self.run, self._experiment),
-            prints_answer=self._prints_answer,
-        )
-        self._files.write_preprocessors(self.ready.preprocessors, self._game)
+    def _is_wanted(self, pause: Pause) -> bool:
+        is_far_enough = self._is_far_enough is not None and self._is_far_enough(pause)
+        return is_far_enough or self._must_save(pause) or pause.is_last or self._stop_requested()
 
-    def _record_writer(self) -> RecordWriter:
-        """Opens the record tables. For a resumed run, the checkpoint determines which rows they keep."""
-        return RecordWriter(
-            self.run.records,
-            self._game.players,
-            timed=self._traits.wall_clock,
-            hostile=has_hostile(self._game),
-            private=has_private(self._game),
-            metrics=metric_names(self._game),
-            means=isinstance(self._game, Game),
-            **(self._resume or {}),
-        )
-
-    def _engine(
-        self, writer: RecordWriter, published: PublishedBatches | None, stop_requested: Callable[[], bool]
-    ) -> BaseEngine:
-        """Returns the experiment's engine, set up to save checkpoints and to collect published batches."""
-
-        def flush() -> dict[str, int]:
-            if published is not None:
-                published.save(self.run.folder)
-            return writer.flush()
-
+    def _must_save(self, pause: Pause) -> bool:
         checkpointing = self._checkpointing
-        engine = self.ready.engine if checkpointing is None else checkpointing.engine(flush, stop_requested)
-        return engine.with_outputs(published, self.progress.say)
+        if not isinstance(checkpointing, LocalCheckpointing):
+            return False
+        return pause.is_last or checkpointing.is_due or self._stop_requested()
 
-    @contextlib.contextmanager
-    def _playing(self, engine: BaseEngine) -> Iterator[Playthrough]:
-        """Yields the remaining steps. Checkpoints that are saved in the block include the state of their evaluation."""
-        self._steps = self._playthrough(engine, resumed=self._resume is not None)
-        try:
-            if evaluation := self._saved_evaluation:
-                self._steps._load(evaluation)
-            yield self._steps
-        finally:
-            self._steps = None
+    def _waits_at(self, pause: Pause) -> bool:
+        """Saves a checkpoint if one is due, and returns whether the caller gets the run at this pause."""
+        if pause.is_last and self._is_far_enough is not None:
+            # The last observation ends the engine, so forks and inspections need the state before it.
+            self._held = detached(self._checkpoint(pause))
+            self.pause = Pause.of_state(self._held["play"], self._game.players, pause.simulated_time, is_last=True)
+        is_stopped = self._stop_requested()
+        if self._must_save(pause):
+            self._save(pause)
+        if is_stopped and not (pause.is_last and self._is_far_enough is not None):
+            self.pause = pause
+            raise Interrupted
+        if pause.is_last or self._is_far_enough is None or not self._is_far_enough(pause):
+            return False
+        self.pause = pause
+        return True
 
-    def _playthrough(self, engine: BaseEngine, *, resumed: bool) -> Playthrough:
-        """Returns the `Playthrough` that yields the remaining steps of the run.
+    def _record(self, step: Step) -> None:
+        assert self._recorder is not None
+        self._last = step.observed
+        self._optional.refused = False  # Resuming cannot restore the images of earlier steps.
+        for change in step.changes:
+            self.progress.say(change.sentence)
+        self._recorder.write(step)
+        if self._observers is not None:
+            self._observers.on_step(step)
+        record = step.record
+        position = position_of(self._experiment.play, record.time, record.simulated_time)
+        self._show(position, _record_line(record, Clock.of(self.ready.engine)))
 
-        If `resumed` is set, it continues from the stored records and measurements.
-        """
+    def _say(self, sentence: str, *, warning: bool = False) -> None:
+        self.progress.say(sentence, warning=warning)
 
-        def history() -> Iterator[Record]:
-            with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
-                yield from read_trace(self.run.records, [str(player) for player in self._game.players])
+    # --- checkpoints --------------------------------------------------------------------------------------------------
 
-        in_checkpoint = "trace" in self._saved_evaluation
-        return replace(self.ready, engine=engine).playthrough(
-            measurements=measurements_for(self.ready, self.run.path),
-            keep_states=self._traits.has_states and self._experiment.data.where == "driver",
-            history=history() if resumed and not in_checkpoint else (),
-            earlier_measurements=read_measurements(self.run.records) if resumed else (),
-        )
+    def snapshot(self) -> Snapshot:
+        """Returns the run at its `pause`, which later play does not change."""
+        if self._recorder is None:
+            return cast("Snapshot", self._start)
+        assert self.pause is not None
+        assert self._steps is not None
+        with sharing_rows():
+            checkpoint = self._held or detached(self._checkpoint(self.pause))
+        history = self._recorder.history().until(checkpoint["rows"], checkpoint["play"]["observed"])
+        return Snapshot(checkpoint, history, self.lineage, self._steps._before)
+
+    @property
+    def tables(self) -> Tables:
+        """The record tables so far."""
+        return cast("Recorder", self._recorder).tables
+
+    def _checkpoint(self, pause: Pause) -> dict[str, Any]:
+        assert self._recorder is not None
+        state = pause.state()  # On Ray, this also collects the published batches.
+        times = {"time": pause.time, "simulated_time": pause.simulated_time}
+        return {"play": state, **times, "rows": self._recorder.flush(), "evaluation": self._evaluation()}
+
+    def _save(self, pause: Pause) -> None:
+        assert isinstance(self._checkpointing, LocalCheckpointing)
+        number = int(pause.time / min(self._experiment.play.every or 1.0, 1.0))  # It grows with every pause.
+        self._checkpointing.save(lambda: self._held or self._checkpoint(pause), number)
+
+    def _new_checkpointing(self) -> Checkpointing[BaseEngine] | None:
+        storage = storage_of(self._experiment, self.run, self._evaluation)
+        engine = self.ready.engine
+        return LocalCheckpointing(storage, engine) if self._pauses else engine.checkpointing(storage)
 
     def _evaluation(self) -> dict[str, Any]:
         """Returns the state of the evaluation for a checkpoint, with the trace if the records cannot restore it."""
@@ -376,53 +402,109 @@ class Session:
         has_player_records = self._traits.has_states or len(self._game.players) <= MOST_PLAYERS
         return self._steps._state(with_trace=not has_player_records)
 
-    def _stores_means(self, record: Record) -> bool:
-        """Returns whether a record's mean parameters are stored, because convergence is tested on them on resuming."""
-        if self._experiment.data.where != "driver":  # Remote models may reveal private rows.
-            return False
-        if isinstance(record.players, PlayerArrays) or not isinstance(self._game, Game):
-            return False
-        if record.errors is not None and not filters_rows(self._game):
-            return False
-        return sum(means.size for _, means in mean_column(record.players).groups()) <= _MOST_MEANS
+    @contextlib.contextmanager
+    def _noting_stop(self) -> Iterator[None]:
+        """Records in the run whether play has stopped at its newest checkpoint, so that no move would be repeated."""
+        if not draws_secret_noise_in_play(self._game):
+            yield
+            return
+        write_note(self.run.folder, _STOPPED, False)
+        RunWriter(self.run).save()
+        try:
+            yield
+        except Interrupted:
+            write_note(self.run.folder, _STOPPED, True)
+            raise
 
-    def _record(
-        self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[float, str], None]
-    ) -> Observation | None:
-        """Plays the steps, writes their records, images and texts, and returns the last observation."""
-        if steps.ended and self._checkpointing is not None:
-            end = steps._observe_end()  # The records are complete, but do not hold the models.
-            self._keep_samples(end)
-            return end
-        animation = AnimationRecorder(self._game, self.ready.examiner, self._experiment.play.moves, self.run.folder)
-        observed = None
-        clock = Clock.of(self.ready.engine)
-        changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
-        for step in steps._steps():
-            observed = step.observed
-            self._optional.refused = False  # Resuming cannot restore the images of earlier steps.
-            for change in step.changes:
-                self.progress.say(change.sentence)
-            writer.write(step.record, means=changing_weights or self._stores_means(step.record))
-            if step.measurement is not None:
-                writer.write_measurement(step.measurement)
-            if observed.samples:
-                self._keep_samples(observed)
-            position = position_of(self._experiment.play, step.record.time, step.record.simulated_time)
-            with self._optional.attempt("a frame of the animation is missing"):
-                animation.add(observed, last=position >= self._experiment.play.moves)
-            observers.on_step(step)
-            show(position, _record_line(step.record, clock))
-        return observed
+    # --- the beginning ------------------------------------------------------------------------------------------------
 
-    def _keep_samples(self, observed: Observation) -> None:
-        """Writes the images and texts that players generated for a measurement."""
-        examiner = self.ready.examiner
-        with self._optional.attempt(f"the sheet of samples at time {observed.time:g} is missing"):
-            if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
-                write_sheet(sheet, self.run.folder)
-        with self._optional.attempt("the generated texts were not saved"):
-            self._files.keep_written(observed.time, observed.samples, examiner)
+    def _new_recorder(self) -> Recorder:
+        """Introduces a new or resumed run to the user, and returns the recorder with any history of another run."""
+        has_leak = measures_leak(self._requests, self._experiment)
+        if self._start is None:
+            path = Path("RUN") if self._run is None else self._run.path
+            introduce(self.ready, path, self.progress, measures_leak=has_leak, prints_answer=self._prints_answer)
+        settings = self._experiment.audit
+        published = None
+        if isinstance(self._game, Game) and settings.batches:
+            published = PublishedBatches.of(self._game, settings.batches, settings.stride)
+        elif isinstance(self._game, Game) and has_leak:
+            published = first_messages(self._game, partial(self._say, warning=True))
+        history = History() if self._start is None else self._start.history
+        if published is not None and self._resume is not None:
+            with contextlib.suppress(NoBatchesError):
+                history = History(published=tuple(read_published(self.run.folder, cast("Game", self._game))))
+        self._recorder = Recorder(self.ready, self._optional, published, history)
+        return self._recorder
+
+    def _open_files(self, recorder: Recorder) -> None:
+        """Makes the directory ready for play. For a resumed run, the checkpoint determines which records it keeps."""
+        files = RunWriter(self.run)
+        files.mark_incomplete()
+        files.reopen(anew=self._resume is None)
+        self.lineage.write(self.run.folder)
+        files.write_outages(self.ready.engine)
+        if self.ready.schema_draft is not None:
+            files.write_schema_draft(self.ready.schema_draft.text)
+        files.write_preprocessors(self.ready.preprocessors, self._game)
+        recorder.move_to(self.run.folder, **(self._resume or {}))
+        self._open.callback(recorder.close)
+        self._checkpointing = self._checkpointing or self._new_checkpointing()
+
+    def _begin(self, recorder: Recorder) -> Playthrough:
+        """Sets the engine up to save checkpoints and to collect published batches. It starts with the first step."""
+        engine = self.ready.engine
+        checkpointing = self._checkpointing
+        if checkpointing is not None and not self._pauses:
+            engine = checkpointing.engine(recorder.flush, self._stop_requested)
+        engine = engine.with_outputs(recorder.published, self._say)
+        continues = self._resume is not None or self._start is not None
+        self._steps = steps = self._playthrough(engine, recorder.tables if continues else {})
+        if self._saved_evaluation:
+            steps._load(self._saved_evaluation)
+        resume: Resume | None = checkpointing.resume if isinstance(checkpointing, LocalCheckpointing) else None
+        if self._start is not None:
+            steps._before = self._start.first_samples
+            resume = partial([detached(self._start.checkpoint["play"])].pop)  # The engine frees it once it is loaded.
+        self._stops = steps._with_pauses(self._is_wanted, resume) if self._pauses else steps._steps()
+        self._open.callback(cast("Generator[Any]", self._stops).close)
+        return steps
+
+    def _store_beginning(self, steps: Playthrough) -> None:
+        """Writes the prediction and the state of a run that has paused before, and opens the observers."""
+        players = self._game.players
+        RunWriter(self.run).write_prediction(steps.prediction, players)
+        if self.pause is not None:
+            self._save(self.pause)
+        RunWriter(self.run).save()
+        metrics = []
+        name = steps._engine.traits.ray_run
+        if name is not None and self._experiment.cluster.metrics and isinstance(self._game, Game):
+            metrics.append(PlayerMetrics(name, players))
+        self._observers = self._open.enter_context(open_observers(self._experiment, self.run.path, players, metrics))
+
+    def _playthrough(self, engine: BaseEngine, tables: Tables) -> Playthrough:
+        """Returns the `Playthrough` that yields the steps after the records and measurements in `tables`."""
+
+        def history() -> Iterator[Record]:
+            with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
+                yield from read_trace(tables, [str(player) for player in self._game.players])
+
+        return Playthrough._of_checked(
+            self._game,
+            engine,
+            seed=self._experiment.seed,
+            moves=self._experiment.play.moves,
+            measurements=measurements_for(self.ready, None if self._run is None else self._run.path),
+            examiner=self.ready.examiner,
+            keep_states=self._traits.has_states and self._experiment.data.where == "driver",
+            history=() if "trace" in self._saved_evaluation else history(),
+            earlier_measurements=read_measurements(tables),
+            cares_about=self._experiment.cares_about,
+            origin=self.lineage.origin,
+        )
+
+    # --- the end ------------------------------------------------------------------------------------------------------
 
     def _keep_models(self, last: Observation | None) -> None:
         if last is None or self._experiment.data.where != "driver":  # Remote models may hold private rows.
@@ -436,39 +518,15 @@ class Session:
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
-        for name, error in self._files.write_results(outcome).items():
+        for name, error in RunWriter(self.run).write_results(outcome).items():
             self._optional.refused |= isinstance(error, OSError)
             self.progress.say(f"{name} cannot be written: {error_text(error)}", warning=True)
         return outcome
 
-    def _published(self) -> PublishedBatches | None:
-        """Returns the archive that collects published batches for an audit, or None if the run keeps no batches.
 
-        For a resumed run, the archive already holds the batches from before the interruption.
-        """
-        settings = self._experiment.audit
-        if not isinstance(self._game, Game):
-            return None
-        if settings.batches:
-            published = PublishedBatches.of(self._game, settings.batches, settings.stride)
-        elif measures_leak(self.run, self._experiment):
-            published = first_messages(self._game, partial(self.progress.say, warning=True))
-        else:
-            return None
-        if self._resume is not None:
-            with contextlib.suppress(NoBatchesError):
-                published.merge(read_published(self.run.folder, self._game))
-        return published
-
-
-def checkpointing_of(
-    experiment: Experiment, run: Run, engine: BaseEngine, evaluation: Callable[[], dict[str, Any]] = dict
-) -> Checkpointing[BaseEngine] | None:
-    """Returns the object that saves and restores an engine's checkpoints in a run directory.
-
-    The result is None if the engine saves no checkpoints. `evaluation` is as for `RunStorage`.
-    """
-    storage = RunStorage(
+def storage_of(experiment: Experiment, run: Run, evaluation: Callable[[], dict[str, Any]] = dict) -> RunStorage:
+    """Returns the places and settings of the checkpoints in a run directory. `evaluation` is as for `RunStorage`."""
+    return RunStorage(
         name=experiment.name,
         moves=experiment.play.moves,
         interval=experiment.play.checkpoint_seconds,
@@ -478,13 +536,14 @@ def checkpointing_of(
         last_totals=partial(_last_totals, run),
         evaluation=evaluation,
     )
-    return engine.checkpointing(storage)
 
 
-def measurements_for(ready: Prepared, run: RunPath) -> Measurements:
-    """Returns the measurements of an experiment that is played into the directory `run`."""
+def measurements_for(ready: Prepared, run: RunPath | None) -> Measurements:
+    """Returns the measurements of an experiment that is played into the directory `run`, if it has one yet."""
     finishing = Finishing()
-    if ready.experiment.data.where == "driver":  # Remote models may hold private rows.
+    if run is None:
+        finishing = Finishing(store_generator=HeldState, store_personal=HeldState)
+    elif ready.experiment.data.where == "driver":  # Remote models may hold private rows.
         finishing = Finishing(
             store_generator=partial(store_model, run.absolute() / MODELS),
             store_personal=partial(store_model, run.absolute() / PERSONAL_MODELS),
@@ -506,16 +565,6 @@ def _last_totals(run: Run) -> dict[str, Any]:
             totals: dict[str, Any] = {name: getattr(last, name) for name in names}
             return totals | {"moves": [view.moves for view in last.players], "heard": heard}
     return {}
-
-
-def _record_inputs(run: Run, experiment: Experiment) -> None:
-    """Records the input files of the experiment in the run directory.
-
-    With `data.where: players`, the driver does not read the data files, not even to compute a checksum.
-    """
-    remote = ("data.", "model.") if experiment.data.where == "players" else ()
-    entries = inputs_of(experiment).entries
-    record_inputs(run.folder, [replace(e, role="unchecked") if e.key.startswith(remote) else e for e in entries])
 
 
 def _record_line(record: Record, clock: Clock) -> str:

@@ -12,8 +12,7 @@ from ..answers.colours import COLOURS
 from ..engines.observation import Observation
 from ..evaluation.player_outcome import CAN_GENERATE
 from ..scoring.examiner import Examiner
-from ..storage.paths import RunPath
-from .samples import STORY, SUMMARY, encode_sheet, full_scale_of, image_variable, write_sheet
+from .samples import SUMMARY, Sheet, encode_sheet, full_scale_of, image_variable
 
 _MOST_IN_STORY, _MOST_CLASSES = 60, 30
 """The largest numbers of players and of classes that the animation of a run can show legibly."""
@@ -55,24 +54,23 @@ class AnimationRecorder:
     Arguments:
         examiner: the object that classifies the generated rows.
         moves: the length of the run, in moves per player.
-        run: the run directory.
     """
 
     game: Game | FleetGame
     examiner: Examiner | None
     moves: float
-    run: RunPath
     _due: float = 0.0  # The time of the next frame.
 
-    def add(self, observed: Observation, *, last: bool = False) -> None:
-        """Stores a frame for this observation, if one is due and the generated rows can be shown.
+    def frame(self, observed: Observation, *, last: bool = False) -> Sheet | None:
+        """Returns a frame for this observation, if one is due and the generated rows can be shown.
 
         The `last` observation of a run is always due. After an error, only that frame is drawn.
         """
         is_due = last or observed.time >= self._due
         if not is_due or not isinstance(self.game, Game) or len(self.game.players) > _MOST_IN_STORY:
-            return
+            return None
         self._due = math.inf
+        sheet = None
         self.examiner = self.examiner or Examiner(self.game)
         samples = observed.samples or _from_means(self.game, observed)
         pictures = [_player_picture(batch, self.examiner) for batch in samples.values()]
@@ -85,10 +83,9 @@ class AnimationRecorder:
                 canvas[k, : enlarged.shape[0], : enlarged.shape[1]] = enlarged
             captions = {caption for *_, caption in cells}
             shows = captions.pop() if len(captions) == 1 else SUMMARY
-            write_sheet(
-                encode_sheet(observed.time, tuple(samples), np.concatenate(canvas), shows=shows), self.run, STORY
-            )
+            sheet = encode_sheet(observed.time, tuple(samples), np.concatenate(canvas), shows=shows)
         self._due = max(observed.time * max(self.moves, 2.0) ** (1 / _PICTURES), observed.time + 0.5)
+        return sheet
 
 
 def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | None]:

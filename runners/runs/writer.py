@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from ...agents.releases import releases_of
-from ...games import Batch, FleetGame, Game, Prediction
+from ...games import FleetGame, Game, Prediction
 from ...games.data.preprocessing.preprocessor import Preprocessor
 from ...games.data.preprocessing.stored import as_json
 from ...topology import write_graph
@@ -24,10 +24,8 @@ from ..engines.outages import outages_of
 from ..evaluation.copied_rows import table_columns
 from ..evaluation.outcome import Outcome
 from ..plain_values import finite
-from ..scoring.examiner import Examiner
 from ..storage.atomic import write_json, write_whole
 from ..storage.directory import write_consent, write_note
-from ..storage.journal import append_line
 from ..storage.paths import StorageError, remove_folder, set_aside
 from ..storage.releases import write_releases
 from .directory import (
@@ -44,7 +42,7 @@ from .directory import (
 from .provenance import IGNORED, LEFT_OUT, OUTAGES, REQUESTS, ROWS_HASH, Request, about, requests_in, rows_hash
 from .results import RESULTS
 from .run import Run
-from .samples import word_sheet, written
+from .samples import word_sheet
 
 _BEFORE = "before"
 _WORDS = "words.txt"
@@ -154,13 +152,6 @@ class RunWriter:
         if columns := table_columns(game):
             write_json(self._run.folder / COLUMNS, [column.as_json() for column in columns])
 
-    def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
-        """Appends one line to `written.jsonl`, with the texts that players generate at this time."""
-        if texts := written(samples, examiner):
-            line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
-            append_line(self._run.folder / WRITTEN, line)
-            self._run._clear_cache()
-
     def write_results(self, outcome: Outcome) -> dict[str, Exception]:
         """Writes the missing result files, starting with the summary.
 
@@ -170,6 +161,7 @@ class RunWriter:
             The error of each file that could not be written. A failure does not prevent the other files from being
             written.
         """
+        self._run._clear_cache()  # The generated texts have grown.
         files = dict(RESULTS)
         files[_WORDS] = lambda outcome: word_sheet(self._run.written)
         failures = {}

@@ -15,6 +15,9 @@ from .paths import RunPath, StorageError, listing
 
 _STREAM, _PARQUET = ".arrows", ".parquet"
 
+type Tables = RunPath | Mapping[str, pa.Table]
+"""A folder of tables, or the tables themselves by name."""
+
 _DAMAGE = (pa.ArrowException, OSError, EOFError)
 """The exceptions that are raised when a damaged Parquet or Arrow file is read."""
 
@@ -109,13 +112,41 @@ class GrowingTable:
         self._path.unlink(missing_ok=True)
 
 
-def read_table(directory: RunPath, name: str, schema: pa.Schema) -> pa.Table | None:
+@final
+class MemoryTable:
+    """A table like `GrowingTable` that writes no file."""
+
+    def __init__(self, schema: pa.Schema) -> None:
+        self._schema = schema
+        self._batches: list[pa.RecordBatch] = []
+        self.rows = 0
+
+    def add(self, columns: Mapping[str, Any]) -> None:
+        """Appends rows; see `GrowingTable.add`."""
+        self._batches.append(pa.RecordBatch.from_pydict(columns, self._schema))
+        self.rows += len(self._batches[-1])
+
+    def flush(self) -> int:
+        """Returns the number of rows."""
+        return self.rows
+
+    def close(self) -> None:
+        """Does nothing, so the rows stay readable."""
+
+    def table(self) -> pa.Table:
+        """Returns all rows."""
+        table = pa.Table.from_batches(self._batches, self._schema).combine_chunks()
+        self._batches = table.to_batches()
+        return table
+
+
+def read_table(directory: Tables, name: str, schema: pa.Schema) -> pa.Table | None:
     """Returns all rows of `table_parts` as one table, or None if there are none."""
     parts = list(table_parts(directory, name, schema))
     return pa.concat_tables(parts) if parts else None
 
 
-def table_parts(directory: RunPath, name: str, schema: pa.Schema) -> Iterator[pa.Table]:
+def table_parts(directory: Tables, name: str, schema: pa.Schema) -> Iterator[pa.Table]:
     """Yields the complete rows of a table in parts of moderate size, even while another process appends to it.
 
     The columns of the schema come first, in its order and with its types, followed by any other columns of the files.
@@ -124,6 +155,9 @@ def table_parts(directory: RunPath, name: str, schema: pa.Schema) -> Iterator[pa
     Raises:
         RecordsError: a file is damaged before its end.
     """
+    if isinstance(directory, Mapping):
+        yield from [_with_schema(directory[name], schema)] if directory.get(name) else ()
+        return
     for path in _files(directory, name):
         try:
             yield from _tables(path, schema)

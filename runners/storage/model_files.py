@@ -47,8 +47,20 @@ def store_model(folder: RunPath, position: int, state: Mapping[str, Any]) -> Sto
     return stored
 
 
-def index_entry(state: Mapping[str, Any] | None) -> dict[str, Any]:
-    """Returns the number of a stored state's file, or else the state itself, as keys of the index."""
+@final
+class HeldState(UserDict[str, Any]):
+    """The state of a model in a run that has no directory yet. Its file is written with the index."""
+
+    def __init__(self, position: int, state: Mapping[str, Any]) -> None:
+        super().__init__(state)
+        self.position = position
+
+
+def index_entry(folder: RunPath, state: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Returns the number of a stored state's file, or else the state itself, as keys of the index of a folder."""
+    if isinstance(state, HeldState):
+        stored = store_model(folder.absolute(), state.position, state.data)
+        state = state.data if stored is None else stored
     return {"file": state.position} if isinstance(state, StoredState) else {"state": state}
 
 

@@ -137,7 +137,7 @@ def received_by(simulation: Simulation, listener: Any) -> dict[Any, float]:
 def test_a_new_player_publishes_what_it_makes_of_its_own_data_as_it_joins() -> None:
     game = quiet(graph_of())
     simulation = Simulation(game, 0, Network(), membership(game.graph, [(2.5, 4, "join")]))
-    simulation.open(1.0)
+    simulation.open()
     listeners = [p for p in game.graph.succ[4] if p != 4]
     simulation.advance(2.4)
     assert all(4 not in received_by(simulation, p) for p in listeners)
@@ -151,7 +151,7 @@ def test_a_player_that_comes_back_goes_on_from_its_own_state() -> None:
     game = quiet(graph_of())
     events = [(5.5, 4, "leave"), (9.5, 4, "join")]
     simulation = Simulation(game, 0, Network(), membership(game.graph, events))
-    simulation.open(1.0)
+    simulation.open()
     listeners = [p for p in game.graph.succ[4] if p != 4]
     simulation.advance(5.4)
     state, moves = simulation.players[4].model.state()["value"].copy(), simulation.players[4].moves
@@ -172,7 +172,7 @@ def test_messages_on_their_way_when_their_sender_leaves_are_missed_not_rejected(
     plain = Simulation(game, 0, late)
     leaving = Simulation(game, 0, late, membership(game.graph, [(4.5, 2, "leave")]))
     for simulation in (plain, leaving):
-        simulation.open(1.0)
+        simulation.open()
         simulation.advance(7.5)
     edges = sum(2 in edge and edge[0] != edge[1] for edge in game.graph.edges)
     assert plain.counts["missed"] == 0

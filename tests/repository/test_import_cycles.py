@@ -115,6 +115,7 @@ ORDER = {
         "studies",
         "forecasts",
         "exports",
+        "live",
         "own_data",
         "bench",
         "slurm",

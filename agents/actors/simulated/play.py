@@ -3,11 +3,11 @@
 import asyncio
 import warnings
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, final
 
 from ...garbage import allocating_in_bulk
-from ...models.protocol import ModelError
+from ...models.protocol import ModelError, State
 from ...saved_rows import sharing_rows
 from ..host import Host
 from ..plan import Failure, HostPlan, Store
@@ -92,6 +92,19 @@ class SimulatedPlay:
             return float(saved["time"])
 
         return await self._thread.run(lambda: set(map(load, stores)))
+
+    async def state(self) -> dict[str, Any]:
+        """Returns what `save` would store of the players and their messages."""
+        return await self._thread.run(sharing_rows()(self._worker.state))
+
+    async def player_state(self, player: Hashable) -> State:
+        """Returns the state of one player."""
+        return await self._thread.run(self._host.players[player].state)
+
+    async def take(self, state: Mapping[str, Any]) -> bool:
+        """Restores the players from a `state`, and returns True."""
+        await self._thread.run(lambda: self._worker.load(state))
+        return True
 
     def close(self) -> None:
         """Ends the attempt. A step in progress is still finished."""

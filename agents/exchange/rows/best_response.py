@@ -8,6 +8,7 @@ from typing import Any, final
 from ....games import Batch, Space
 from ....games.messages.encoding import Encoding, message_bytes
 from ....games.messages.stratified import Stratified
+from ....topology._support.values.mappings import without
 from ...balancing import generate_balanced, weight_bytes
 from ...deferred_calls import call_model, flush
 from ...edges import Edges
@@ -138,7 +139,7 @@ class BestResponse(Exchanger):
     def load(self, player: Participant, state: State) -> None:
         """Restores the sender and the functions."""
         self.speaker.load(state)
-        for key, function in self._functions().items():
+        for key, function in without(self._functions(), *state.get("new_parts", ())).items():
             function.plugin.load(state[key], player.name, player.moves)
             function.private.found = set(state.get(PRIVATE_ROWS[key], ()))
 

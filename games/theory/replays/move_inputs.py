@@ -61,6 +61,7 @@ class MoveInputs:
             stands for the memory with the index e.
         memories: a mapping from a pair (receiver, sender) to the index e of the receiver's memory of that sender. It
             lists only memories without an age limit.
+        known: the mean statistics of the messages from before the log begins, by their message number.
     """
 
     def __init__(
@@ -76,7 +77,9 @@ class MoveInputs:
         restored = [specs[i] for i in np.flatnonzero(log.offsets)]
         if any(spec.step.at(1) != 1 or spec.gossip.keeps.window is None for spec in restored):
             raise ReplayError("a player with partial steps or an accumulating memory was restored from a checkpoint")
-        self._game, self._specs, self._graphs, self._absent = game, specs, graphs, absent
+        if log.earlier and any(spec.gossip.keeps.window is None for spec in specs):
+            raise ReplayError("players accumulate rows from before the fork")
+        self._specs, self._graphs, self._absent = specs, graphs, absent
         self._names = game.players
         self._position = by_position(self._names)
         self._samples = np.array([spec.samples for spec in specs], np.float64)
@@ -92,7 +95,7 @@ class MoveInputs:
             rows = log.stacked(players.tolist())
             own, sender, weight, sequence = self._inputs(players[owners], rows)
             total = own + weight.sum(axis=1)
-            eta = _step_sizes(specs[players[0]], total > 0, owners)
+            eta = _step_sizes(specs[players[0]], total > 0, owners, log.skipped[players])
             scale = eta / np.where(total > 0, total, 1.0)  # redistributes the weight of senders without a message
             self.kept[moves], self.own[moves], written[moves] = 1 - eta, own * scale, rows[:, 1]
             self.width[moves] = width = weight.shape[1]
@@ -101,20 +104,24 @@ class MoveInputs:
             weights.frombytes((weight * scale[:, None]).tobytes())
             sequences.frombytes(sequence.astype(np.int32).tobytes())
         self.sender, self.weight = np.asarray(senders), np.asarray(weights)
-        self._number_messages(np.asarray(sequences), written)
+        read = self._number_messages(np.asarray(sequences), written)
+        earlier = {(sender << 32) + sequence: values for (sender, sequence), values in log.earlier.items()}
+        self.known = {int(number): earlier[read[number]] for number in np.flatnonzero(np.isin(read, list(earlier)))}
 
     def _inputs(self, movers: _Integers, rows: NDArray[np.int32]) -> tuple[Array, _Integers, Array, NDArray[Any]]:
         """Returns the unnormalised inputs of logged moves, in the layout of `_window_entries`.
 
         `rows` holds the logs of one group of `_alike`, and `movers` holds the player of each row.
         """
-        game, place, gossip = self._game, self._position, self._specs[movers[0]].gossip
+        place, gossip = self._position, self._specs[movers[0]].gossip
         # The columns of a log refer to the neighbours in the current graph, so it is split where the graph changes.
         cuts = np.flatnonzero(np.diff(rows[:, 0], prepend=-1) | np.diff(movers, prepend=-1))
         senders = list[Senders]()
         for i, parts in groupby(zip(movers[cuts].tolist(), rows[cuts, 0].tolist(), strict=True), itemgetter(0)):
             numbers = [number for _, number in parts]
-            by_graph = senders_by_graph(game, self._names[i], place, self._graphs, self._absent, numbers)
+            by_graph = senders_by_graph(
+                self._specs[i].gossip, self._names[i], place, self._graphs, self._absent, numbers
+            )
             senders += [by_graph[number] for number in numbers]
         sizes = self._samples if gossip.weights == "rows" else None  # With weights by rows, α only selects the senders.
         if (window := gossip.keeps.window) is not None:
@@ -159,10 +166,11 @@ class MoveInputs:
         padded = padded.reshape(len(moves), width, 3)
         return padded[..., 0].astype(np.int64), padded[..., 1], padded[..., 2].astype(np.int64)
 
-    def _number_messages(self, sequence: NDArray[np.int32], written: NDArray[np.int32]) -> None:
+    def _number_messages(self, sequence: NDArray[np.int32], written: NDArray[np.int32]) -> _Integers:
         """Gives each message a number that is unique across all players, based on its sender and sequence number.
 
-        For each move, `written` contains the number of messages that its player had sent before.
+        For each move, `written` contains the number of messages that its player had sent before. The result has
+        the sender and the sequence number of each message, in the upper and the lower 32 bits.
         """
         counts = np.diff(self.first)
         logged = np.zeros_like(counts)
@@ -180,6 +188,7 @@ class MoveInputs:
         between = starts[:-1].repeat(counts) + written
         self._ends = np.searchsorted(read, np.insert(between, self.first.repeat(2)[1:-1], starts.repeat(2)[1:-1]))
         self._place = self.first[:-1] + 2 * np.arange(len(counts))
+        return np.asarray(read, np.int64)
 
     def written(self, players: _Integers, turns: _Integers) -> tuple[NDArray[Any], NDArray[Any]]:
         """Returns the range of message numbers that each of the `players` sends after it has made `turns` moves.
@@ -286,14 +295,15 @@ def _window_entries(
     return own, np.repeat(positions, window, axis=1), weights, sequences
 
 
-def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_], owners: _Integers) -> Array:
+def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_], owners: _Integers, skipped: _Integers) -> Array:
     """Returns the step size η of each move of some players like `spec`. `owners` numbers the moves' players in order.
 
     A move without data to learn from has η = 0, and does not advance the schedule of a decreasing step size.
+    `skipped` holds the moves of each of these players before the log begins.
     """
     blank = _is_blank(spec)
     taken: _Integers = np.cumsum(learned, dtype=np.int64) - learned
-    taken -= taken[np.flatnonzero(np.diff(owners, prepend=-1))][owners]
+    taken -= taken[np.flatnonzero(np.diff(owners, prepend=-1))][owners] - skipped[owners]
     sizes = np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in range(taken.max() + 1)])
     return np.asarray(sizes[taken] * learned, np.float64)
 

@@ -11,8 +11,7 @@ from numpy.typing import NDArray
 
 from ....topology.graph import DiGraph
 from ...former_edges import IncomingWeights, former_peers, previous_weights
-from ...game import Game
-from ...gossip import heard_by
+from ...gossip import Gossip, heard_by
 from .log_codes import RESTORED
 
 _MOST_MOVES, _MOST_EACH = 2_000_000, 50
@@ -42,6 +41,8 @@ class MoveLog:
     Attributes:
         lack: the reason why moves are missing; empty if the log is complete.
         offsets: how many more moves each player's log has than the player counts, `[N]`. It is 0 without a return.
+        skipped: the moves that each player had made before the log begins, `[N]`, as at a fork.
+        earlier: the mean statistics of messages from before that time, by the sender's position and their number.
     """
 
     def __init__(self, players: int) -> None:
@@ -51,6 +52,8 @@ class MoveLog:
         self._moves, self._most = 0, max(_MOST_MOVES, _MOST_EACH * players)
         self._restored_sequence = np.zeros(players, np.int64)
         self.offsets = np.zeros(players, np.int64)
+        self.skipped = np.zeros(players, np.int64)
+        self.earlier: Mapping[tuple[int, int], NDArray[np.float64]] = {}
         self.lack = ""
 
     def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
@@ -111,6 +114,8 @@ class MoveLog:
         if self.lack or not rows.size:
             return
         _, moves, columns = rows.shape
+        rows = rows.copy()
+        rows[:, :, 0] -= self.skipped[players, None]
         self._widths[players[self._counts[players] == 0]] = columns - 1
         follows = rows[:, 0, 0] + self.offsets[players] == self._counts[players] + 1
         follows &= (self._widths[players] == columns - 1) & (rows[:, :, 1] != RESTORED).all(axis=1)
@@ -195,7 +200,7 @@ class Senders:
 
 
 def senders_by_graph(
-    game: Game,
+    gossip: Gossip,
     player: Hashable,
     place: Mapping[Hashable, int],
     graphs: Sequence[DiGraph],
@@ -205,6 +210,7 @@ def senders_by_graph(
     """Returns a player's senders in selected graphs of a sequence, keyed by the number of the graph.
 
     Arguments:
+        gossip: the gossip policy of the player.
         place: the position of each player in the game.
         graphs: all graphs of the run.
         absent: the absent players of each graph; an empty sequence if no player is ever absent.
@@ -213,7 +219,7 @@ def senders_by_graph(
     wanted = set(numbers)
     found, senders = {}, Senders(1.0, {}, {})
     for number, graph in enumerate(graphs[: max(wanted, default=-1) + 1]):
-        own, heard = heard_by(graph, player, game.specs[player].gossip)
+        own, heard = heard_by(graph, player, gossip)
         away = absent[number] if absent else ()
         before = {j: (alpha, senders.self_weight) for j, alpha in senders.current.items()}
         former = {} if not number or player in away else former_peers(senders.former, before, heard, away)

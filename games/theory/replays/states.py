@@ -229,6 +229,10 @@ class ReplayStates:
         self._add_noise(
             rows, np.sqrt(np.maximum(variance, 0.0) / self._effective[writers])
         )  # rounding can make the variance negative
+        for row, message in zip(rows.tolist(), messages.tolist(), strict=True) if self._moves.known else ():
+            if (statistics := self._moves.known.get(message)) is not None:  # It was sent before a fork.
+                self.matrix[row, : self.initial] = 0.0
+                self.matrix[row, self.mean] = statistics
 
     def _add_noise(self, rows: _Integers, deviations: Array) -> None:
         """Adds independent noise with the standard deviations `deviations` to the given rows of the state matrix.

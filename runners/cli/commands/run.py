@@ -73,11 +73,12 @@ def run(
     For data, the command also writes a report, and a short experiment file that you can edit.
     """
     from ....games.data.sources.parsed import parsing_once
+    from ....topology._support.user_code.identity import accepting_side_effects
     from ...experiments.drafting.draft import draft_experiment
     from ...experiments.drafting.file_kinds import names_data
     from ...experiments.files.loading import load_experiment
     from ...own_data.run import require_outside_data
-    from ...running import start_run
+    from ...running import open_run, plan_run
     from ...runs.progress import ProgressDisplay
     from ...runs.provenance import Request
     from ..own_data import save_draft, with_schema_file
@@ -96,7 +97,10 @@ def run(
             source = draft or load_experiment(experiment, changes)
             asked = {Request.POOLED: pooled, Request.PLOTS: True, Request.REPORT: report, Request.DETAILS: details}
             added = [request for request, wanted in asked.items() if wanted]
-            ready, directory, draft, without_budget = start_run(stack, source, out, added)
+            stack.enter_context(accepting_side_effects())
+            planned = plan_run(stack, source, out, added)
+            directory = open_run(stack, planned, out)
+        ready, draft, without_budget = planned.ready, planned.draft, planned.without_budget
         file: str | None = experiment
         if draft:
             file = save_draft(draft, term)

@@ -65,7 +65,9 @@ def unused_edges(
             continue
         if game.specs[player].neighbour_limit:  # it leaves most edges unused on purpose
             continue
-        senders = senders_by_graph(game, player, place, graphs, absent, np.unique(rows[:, 0]).tolist())
+        senders = senders_by_graph(
+            game.specs[player].gossip, player, place, graphs, absent, np.unique(rows[:, 0]).tolist()
+        )
         before, after = _newest(rows[: begun[k]], senders, window), _newest(rows[begun[k] :], senders, window)
         late = [senders[number].current for number in np.unique(rows[begun[k] :, 0]).tolist()]
         for sender in late[-1]:

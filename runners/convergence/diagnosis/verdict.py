@@ -235,8 +235,8 @@ def class_share_records(monitor: Monitor) -> Sequence[Record]:
     numbers, errors = [], []
     for measurement in monitor.measurements:
         shares = [s for s in measurement.shares if s is not None]
-        if measurement.time in place and len(shares) == len(predicted):
-            numbers.append(place[measurement.time])
+        if measurement.time - monitor.began in place and len(shares) == len(predicted):
+            numbers.append(place[measurement.time - monitor.began])
             errors.append(np.sqrt(((np.stack(shares) - predicted) ** 2).mean(axis=1)))
     return LazySequence(len(numbers), lambda k: replace(monitor.trace[numbers[k]], errors=errors[k]))
 
@@ -410,11 +410,17 @@ def _long_run_note(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
     return diagnosis if source is None else diagnosis.with_notes(LONG_RUN_NOTES[source])
 
 
+def _fork_note(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
+    """Notes that a branch is diagnosed from its fork on."""
+    return diagnosis if run.monitor.origin is None else diagnosis.with_notes(Finding("fork", time=run.monitor.began))
+
+
 _CHECKS: Sequence[Callable[[_Run, DiagnosisData], DiagnosisData]] = (
     _slow_players,
     _variety,
     _silent_edges,
     _long_run_note,
+    _fork_note,
 )
 
 
@@ -441,28 +447,4 @@ def _records_since(trace: Sequence[Record], since: float, here: NDArray[np.bool_
     if not late:
         return [], 0.0
     first = trace[late[0]]
-    start = PlayerArrays.of(first.players, here)
-
-    def make(k: int) -> Record:
-        record = trace[late[k]]
-        now = PlayerArrays.of(record.players, here)
-        return replace(
-            record,
-            time=record.time - first.time,
-            seconds=record.seconds - first.seconds,
-            messages=record.messages - first.messages,
-            bytes=record.bytes - first.bytes,
-            undelivered=record.undelivered - first.undelivered,
-            players=PlayerArrays(
-                (now.moves - start.moves)[here],
-                None if now.mean is None else now.mean[here],
-                {name: (counts - start.received.get(name, 0))[here] for name, counts in now.received.items()},
-                now.staleness[here],
-                (now.rejected - start.rejected)[here],
-            ),
-            regrets=None if record.regrets is None else record.regrets[here],
-            errors=None if record.errors is None else record.errors[here],
-            present=None,
-        )
-
-    return LazySequence(len(late), make), first.time
+    return LazySequence(len(late), lambda k: trace[late[k]]._since(first, here)), first.time

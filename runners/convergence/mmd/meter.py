@@ -1,7 +1,7 @@
 """Estimates each player's distance to the equilibrium from the embedding that it reports."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import NamedTuple, final
 
@@ -60,6 +60,7 @@ class DistanceMeter:
 
     Arguments:
         reference_of: a function that returns the reference of a `linear_game` on the engine of the run.
+        at_fork: the packed embeddings from which a branch starts; see `Origin.means`.
 
     Attributes:
         reference: the reference of the linear game, or None if no distance is measured.
@@ -74,13 +75,17 @@ class DistanceMeter:
         sources: the estimator of whose data the players generate, or a `Finding` that says why there is none.
     """
 
-    def __init__(self, game: Game, reference_of: Callable[[Game], Reference]) -> None:
+    def __init__(
+        self, game: Game, reference_of: Callable[[Game], Reference], at_fork: Sequence[Array | None] = ()
+    ) -> None:
         self.game = game
         self.features = feature_map_of(game)
         self.reference: Reference | None = None
         self.reason = why_not_embedded(game)
         self.gradual = False
         self._reference_of = reference_of
+        self._at_fork = at_fork
+        self._start: Array | None = None
         n = len(game.specs)
         self.from_messages = np.array([spec.rows > 0 and not has_readable_rows(spec) for spec in specs_of(game)])
         self.uncertainty = np.zeros(n)
@@ -127,7 +132,7 @@ class DistanceMeter:
 
     def linear_game(self, variances: Array) -> Game:
         """Returns the linear game in which the players' messages have the given variances, `[N]`."""
-        return linear_game(self.game, self._anchors, variances)
+        return linear_game(self.game, self._anchors, variances, self._start)
 
     def _obstacle(self, table: ViewTable) -> str | None:
         first = Embedding.unpacked(self._newest)
@@ -153,6 +158,9 @@ class DistanceMeter:
         reference = self._reference_of(self.linear_game(first.variance))
         if not isinstance(reference.closed_forms[0], ClosedForm):
             return "the limit of the game on these graphs and weights is not known"
+        if self._at_fork:
+            self._start = self._start_at_fork(reference.equilibrium_at(0.0))
+            reference = self._reference_of(self.linear_game(first.variance))
         self.reference = reference
         rows = np.array([spec.rows for spec in specs_of(self.game)])
         is_compared = table.embedding.known & ~self.from_messages & (rows > 0)
@@ -175,6 +183,17 @@ class DistanceMeter:
             self.uncertainty = (shift**2).mean(axis=1)
             self._first_bias = ((noise - shift) ** 2).mean(axis=1)
         return None
+
+    def _start_at_fork(self, equilibrium: Array) -> Array:
+        """Returns the embeddings at the fork, moved towards the equilibrium by as much as their noise adds to it."""
+        packed = [
+            first if newest is None else newest for newest, first in zip(self._at_fork, self._newest, strict=True)
+        ]
+        embedding = Embedding.unpacked(np.stack(packed))
+        errors = np.nan_to_num(embedding.mean - equilibrium)  # An absent player has no equilibrium.
+        squares = (errors**2).mean(axis=1)
+        scale = distances_of(squares - embedding.variance) / np.sqrt(np.maximum(squares, np.finfo(float).tiny))
+        return np.asarray(embedding.mean - (1 - scale[:, None]) * errors)
 
 
 def _noise_of(variances: Array) -> Array:

@@ -85,17 +85,21 @@ def source_shares(monitor: Monitor, curve: DistanceCurve | None) -> SourceShares
     equilibrium = estimator.estimate(curve.reference.equilibrium_at(curve.times[-1]))[1:].T
     predicted = np.full_like(measured, np.nan)
     if curve.replay is not None:
-        predicted = _predicted(monitor, curve, estimator.sources, kept)
+        start = None if monitor.origin is None else np.nan_to_num(measured[0])
+        predicted = _predicted(monitor, curve, estimator.sources, kept, start)
     names = {player: spec.owner or str(player) for player, spec in meter.game.specs.items()}
     if len(set(names.values())) < len(names):
         names = {player: str(player) for player in names}
     players, sources = ([names[player] for player in group] for group in (monitor.players, estimator.sources))
-    return SourceShares(curve.times[kept], players, sources, measured, predicted, equilibrium)
+    times = np.array(list(map(monitor.whole_time, curve.times[kept])))
+    return SourceShares(times, players, sources, measured, predicted, equilibrium)
 
 
-def _predicted(monitor: Monitor, curve: DistanceCurve, sources: Sequence[Hashable], kept: Any) -> Array:
+def _predicted(
+    monitor: Monitor, curve: DistanceCurve, sources: Sequence[Hashable], kept: Any, start: Array | None
+) -> Array:
     """Replays the moves of a run with a class of its own for the rows of each source."""
     own = np.array([[player == source for source in sources] for player in monitor.players], np.float64)
     game = cast("Game", curve.reference.game)
-    shares = expected_mixtures(game, monitor.log, curve.moves[kept], own, curve.reference.graphs)
+    shares = expected_mixtures(game, monitor.log, curve.moves[kept], own, curve.reference.graphs, start=start)
     return np.where(shares.sum(axis=2, keepdims=True) > 0.5, shares, np.nan)  # A player without rows starts at 0.

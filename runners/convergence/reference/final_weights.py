@@ -65,4 +65,7 @@ def with_final_weights(game: Game, monitor: Monitor, graph: DiGraph) -> Monitor 
         compared.remember(replace(record, errors=errors, regrets=regrets, totals=None))
     if monitor.last is not None and compared.last is not None and monitor.last.time > compared.last.time:
         compared.last = monitor.last  # thinning has left it out of the trace
+    compared.origin, compared.began, compared.newest = monitor.origin, monitor.began, compared.last
+    if monitor.origin is not None:
+        compared.newest = monitor.newest
     return compared

@@ -12,6 +12,7 @@ from ...engines.base import BaseEngine
 from ..measurement import Evaluator
 from ..mmd.meter import DistanceMeter
 from ..monitor import Monitor
+from ..origin import Origin
 from .base import Reference
 from .choice import choose_reference, compared_game, why_no_reference
 from .long_run import predict_long_run
@@ -39,13 +40,21 @@ def reference_of(engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator
     )
 
 
-def monitor_of(engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None) -> Monitor:
-    """Returns the monitor of a game on an engine. The arguments are as for `reference_of`."""
+def monitor_of(
+    engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator | None = None, origin: Origin | None = None
+) -> Monitor:
+    """Returns the monitor of a game on an engine. The arguments are as for `reference_of` and `Monitor`."""
+    if origin is not None and isinstance(game, Game):
+        game = origin.game(game)
+        engine = origin.engine(engine, shifted=True)
     reference = reference_of(engine, game, examiner)
-    monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage)
+    if origin is not None and isinstance(game, Game) and game.tables:  # Their mode holds only from the start.
+        reference = replace(reference, prediction=replace(reference.prediction, mode=None, rate=None))
+    monitor = Monitor(reference, examiner=examiner, mean_outage=engine.traits.mean_outage, origin=origin)
     monitor.move_rate = engine.traits.move_rate
     if isinstance(game, Game) and needs_embedding(game):
-        monitor.meter = DistanceMeter(game, partial(linear_reference, engine, reference.prediction))
+        at_fork = () if origin is None else origin.means
+        monitor.meter = DistanceMeter(game, partial(linear_reference, engine, reference.prediction), at_fork)
     return monitor
 
 

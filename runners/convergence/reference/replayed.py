@@ -81,7 +81,7 @@ def compared_measurements(monitor: Monitor) -> tuple[Measurement, ...]:
     That field compares each player's class shares with the shares expected from the messages that it received.
     """
     reference, examiner = monitor.reference, monitor.examiner
-    is_expected = not reference.changing and reference.reason is None
+    is_expected = not reference.changing and reference.reason is None and monitor.origin is None
     private = examiner.class_shares.private if examiner is not None and is_expected else None
     measurements, times = list(monitor.measurements), monitor.times.tolist()
     recorded = [k for k, measurement in enumerate(measurements) if measurement.time in times]

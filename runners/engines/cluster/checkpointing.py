@@ -10,7 +10,7 @@ from ....topology._support.json_text import load_json
 from ...storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ...storage.paths import remove_folder
 from ..base import BaseEngine
-from ..checkpointing import Flush, Interrupted, RunStorage, newest_intact
+from ..checkpointing import COMMON, Flush, Interrupted, RunStorage, newest_intact
 from .deployment import PACKING, Deployment, Persistence
 
 
@@ -31,7 +31,7 @@ class ClusterCheckpointing:
 
     def __init__(self, storage: RunStorage, engine: BaseEngine, deployment: Deployment, *, in_rounds: bool) -> None:
         self._storage, self._engine, self._deployment, self._in_rounds = storage, engine, deployment, in_rounds
-        self._store = CheckpointStore(storage.folder / "checkpoints", "laboratory")
+        self._store = CheckpointStore(storage.folder / "checkpoints", COMMON)
         self._saved: Any = None
         self._name = ""  # The name of the run on the cluster, which only a resumed run has at first.
 

@@ -14,6 +14,7 @@ from ....games import Game, PlayerSpec
 from ....topology._support.json_text import load_json
 from ...storage.atomic import write_whole
 from ...storage.paths import RunPath
+from ..pause import Wanted
 from ..published import PublishedBatches
 from .nodes import RESOLUTION, Node, Request, StartEstimate
 from .placement import left_after
@@ -79,6 +80,7 @@ class Persistence:
     on_checkpoint: Callable[[int, dict[str, Any]], None] | None = None
     whole_states: bool = True
     stop_requested: Callable[[], bool] = lambda: False
+    _wanted: Wanted | None = field(default=None, kw_only=True, repr=False)
 
 
 @dataclass(frozen=True)

@@ -14,6 +14,7 @@ from ..capabilities import ClockChoice
 from ..checkpointing import Checkpointing, RunStorage
 from ..local.engine import Rounds, Virtual
 from ..local.waiting import Mode
+from ..pause import Resume, Timing, Wanted, saved_state
 from ..published import PublishedBatches
 from ..usage import is_simulated
 from .checkpointing import ClusterCheckpointing
@@ -82,7 +83,10 @@ class Cluster(BuiltInEngine):
             return replace(virtual.traits, name="ray", in_process=False, ray_run=run)
         waits = self.mode == "synchronous"
         rate = None if waits else self._deployment.rate
-        return Traits(name="ray", graphs=self.graphs, waits=waits, in_process=False, ray_run=run, move_rate=rate)
+        timing = Timing(graphs=self.graphs) if waits and self._deployment.on_failure != "skip" else None
+        return Traits(
+            name="ray", graphs=self.graphs, waits=waits, in_process=False, ray_run=run, move_rate=rate, timing=timing
+        )
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the schedule for predictions. Real time has rounds in synchronous mode, and otherwise Poisson clocks.
@@ -120,6 +124,12 @@ class Cluster(BuiltInEngine):
         """
         before = self._deployment.persistence
         persistence = replace(before, kept=published or before.kept, say=say or before.say)
+        return replace(self, deployment=replace(self._deployment, persistence=persistence))
+
+    def _pausing(self, wanted: Wanted, resume: Resume | None) -> Self:
+        saved = None if resume is None else saved_state(resume)
+        progress = None if saved is None else {"simulation": saved, "time": saved["progress"]}
+        persistence = replace(self._deployment.persistence, resume=progress, whole_states=False, _wanted=wanted)
         return replace(self, deployment=replace(self._deployment, persistence=persistence))
 
     def _draw_releases(self, game: Game) -> None:

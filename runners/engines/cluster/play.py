@@ -18,7 +18,7 @@ import time
 import uuid
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import Literal
@@ -35,6 +35,7 @@ from ..local.simulation import Simulation
 from ..local.waiting import Mode, require_mode
 from ..measurements import Measurements
 from ..observation import Observation, require_whole
+from ..pause import Pause
 from ..usage import checked, is_simulated
 from .capacity import estimate_start, require_room
 from .deployment import Deployment, as_saved, packed
@@ -43,6 +44,7 @@ from .driver.layout import Layout
 from .driver.rounds import SynchronousPlay
 from .driver.supervisor import Supervisor
 from .gpu_use import gpu_notes, require_requested_gpus
+from .idle import IdleActors, end_idle_actors
 from .nodes import Node, StartEstimate
 from .placement import find_shortage
 from .provisioning import provide, require_whole_devices
@@ -76,7 +78,7 @@ def cluster(
     deadline: float | None = None,
     time_limit: float | None = None,
     clock: Literal["auto", "simulated", "real"] = "auto",
-) -> Iterator[Observation]:
+) -> Iterator[Observation | Pause]:
     """Plays a game in Ray actors, in real or in simulated time.
 
     In simulated time, `seed`, `moves`, `every`, `mode` and `graphs` have the same meaning as for `virtual`, and give
@@ -116,12 +118,13 @@ def cluster(
     if draws_secret_noise_in_play(game) and (simulated or mode == "synchronous"):
         deployment = replace(deployment, restarts=0)  # A rollback would repeat moves without charging them.
     measurements = measurements or Measurements()
-    if simulated:
+    if simulated or deployment.persistence._wanted is not None:  # Rounds that can pause need the scheduler too.
         timetable = Timetable(moves, 1.0 if every is None else every, measurements, keep_states, time_limit)
         require_times(moves, timetable.every, time_limit, mode)
         require_mode(mode, deadline, changing=graphs is not None)
         network = network or Network()
-        simulation = partial(Simulation, game, seed, network, graphs, timed=True, mode=mode, deadline=deadline)
+        mode = mode if simulated else "asynchronous"  # As in `rounds`, all clocks tick together.
+        simulation = partial(Simulation, game, seed, network, graphs, timed=simulated, mode=mode, deadline=deadline)
         yield from _in_simulated_time(game, seed, deployment, graphs, simulation, timetable)
         return
 
@@ -148,18 +151,29 @@ def _in_simulated_time(
     graphs: GraphSequence | None,
     new_simulation: Callable[..., Simulation],
     timetable: Timetable,
-) -> Iterator[Observation]:
+) -> Iterator[Observation | Pause]:
     resume = deployment.persistence.resume
     if resume is not None:
         require_resumable(resume, timetable.moves)
     # The actors are placed as for a new run, because each can load its players from any checkpoint.
     deployment = replace(deployment, rate=None, persistence=replace(deployment.persistence, resume=None))
     edges = () if graphs is None else edges_of(game, graphs)
-    with (
-        _provided(game, deployment, timetable.moves) as deployment,
-        ActorPool(Layout(game, seed, deployment, simulated=True, edges=edges)) as pool,
-    ):
-        yield from SimulatedRun(pool, new_simulation, timetable, resume)
+    while True:
+        with ExitStack() as stack:
+            fitted = stack.enter_context(_provided(game, deployment, timetable.moves))
+            pool = stack.enter_context(ActorPool(Layout(game, seed, fitted, simulated=True, edges=edges)))
+            for stop in stack.enter_context(closing(iter(SimulatedRun(pool, new_simulation, timetable, resume)))):
+                if isinstance(stop, Observation):
+                    yield stop
+                    continue
+                idle = IdleActors(stop, game.players, stack.close)
+                with idle.waiting() as pause:
+                    yield pause
+                if idle.state is not None:
+                    resume = {"simulation": idle.state}
+                    break
+            else:
+                return
 
 
 @contextmanager
@@ -167,7 +181,8 @@ def _provided(
     game: Game, deployment: Deployment, moves: int, graphs: GraphSequence | None = None
 ) -> Iterator[Deployment]:
     """Opens a Ray session with room for the actors, and yields the deployment that is fitted to its nodes."""
-    if deployment.on_failure == "restart" and deployment.storage is None:
+    end_idle_actors()
+    if deployment.on_failure == "restart" and deployment.storage is None and deployment.persistence._wanted is None:
         raise ValueError(
             "on_failure is restart, but there is no storage for checkpoints; set the deployment's storage, or use fail"
         )

@@ -33,6 +33,7 @@ from .capacity import wait_limit
 from .cluster_state import survey
 from .deployment import Deployment
 from .errors import LoopbackError, StartError, named
+from .idle import end_idle_actors
 from .nodes import Node, Request
 from .provisioning import provide
 
@@ -49,6 +50,7 @@ def ray_session(deployment: Deployment) -> Iterator[None]:
         StartError: no cluster answers at the address, or Ray does not start locally. The message gives a remedy.
         LoopbackError: this version of Ray cannot be restricted to the loopback interface; see `loopback`.
     """
+    end_idle_actors()
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")  # no telemetry
     os.environ.update(hip_variables(os.environ))
     import ray

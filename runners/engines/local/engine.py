@@ -13,9 +13,9 @@ from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of, training_lengthens_moves
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
-from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations_and_pauses, before_rounds
+from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from ..pause import Resume, Timing, Wanted
 from ..published import PublishedBatches
-from .loop import Resume
 from .simulation import Simulation
 from .waiting import Mode, require_mode
 
@@ -47,11 +47,12 @@ class Rounds(BuiltInEngine):
     resume: Resume | None = field(default=None, repr=False)
     on_round: Callable[[Simulation], None] | None = field(default=None, repr=False)
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
+    _wanted: Wanted | None = field(default=None, repr=False)
 
     @property
     def traits(self) -> Traits:
         """The properties of this engine that determine how a run is monitored and recorded."""
-        return Traits(name="rounds")
+        return Traits(name="rounds", timing=Timing())
 
     def _played(self, game: Game | FleetGame) -> Game | FleetGame:
         """Returns the game with the option `exchange` applied to its players."""
@@ -67,8 +68,8 @@ class Rounds(BuiltInEngine):
         return StandIn(Rounds()) if self.exchange == "data" else None
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
-        """Returns the object that saves and restores a run. It saves checkpoints before the moves of a round."""
-        return LocalCheckpointing(storage, self, hooks=before_rounds)
+        """Returns the object that saves and restores a run. It saves checkpoints at pauses."""
+        return LocalCheckpointing(storage, self)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`."""
@@ -128,6 +129,7 @@ class Virtual(BuiltInEngine):
     on_observation: Callable[[Simulation], None] | None = field(default=None, repr=False)
     on_pause: Callable[[Simulation], None] | None = field(default=None, repr=False)
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
+    _wanted: Wanted | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "deadline", quantity(self.deadline, "time", "deadline"))
@@ -148,6 +150,7 @@ class Virtual(BuiltInEngine):
             mean_outage=_mean_outage(network),
             time_limit=cast("float | None", self.time_limit),
             simulated=True,
+            timing=Timing(network, self.graphs, self.mode, cast("float | None", self.deadline), timed=True),
         )
 
     def played_schedule(self, game: Game) -> Schedule:
@@ -179,8 +182,8 @@ class Virtual(BuiltInEngine):
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
-        """Returns the object that saves and restores a run. It saves checkpoints at and between observations."""
-        return LocalCheckpointing(storage, self, hooks=at_observations_and_pauses)
+        """Returns the object that saves and restores a run. It saves checkpoints at pauses."""
+        return LocalCheckpointing(storage, self)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`."""

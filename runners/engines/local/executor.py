@@ -64,6 +64,9 @@ class Executor(Protocol):
     ) -> dict[str, Any]:
         """Measures the players that are not absent, and returns the results as fields of an `Observation`."""
 
+    def player_state(self, name: Hashable) -> State:
+        """Returns the state of one player."""
+
     def final_states(self) -> dict[Hashable, State]:
         """Returns `Observation.states`."""
 

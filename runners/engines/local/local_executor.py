@@ -120,6 +120,10 @@ class LocalExecutor:
             loop.finish("evaluating")
         return fields
 
+    def player_state(self, name: Hashable) -> State:
+        """Returns the state of one player."""
+        return self.nodes[name].state()
+
     def final_states(self) -> dict[Hashable, State]:
         """Returns the state of each player."""
         return {name: player.state() for name, player in self._players.items()}

@@ -1,7 +1,7 @@
 """The loops of `virtual` and `rounds`, which advance a `Simulation` from one observation to the next."""
 
 import math
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
@@ -17,15 +17,10 @@ from ....topology import GraphSequence
 from ...network.settings import Network
 from ..measurements import Measurements
 from ..observation import Observation, require_whole
+from ..pause import Pause, Resume, Wanted, saved_state
 from ..usage import checked
 from .simulation import Simulation
 from .waiting import Mode
-
-type Resume = Mapping[str, Any] | Callable[[], Mapping[str, Any]]
-"""A saved `Simulation.state()` to resume from, or a function that returns such a state.
-
-Passing a function allows the memory of the state to be freed once the state is loaded.
-"""
 
 
 @checked("virtual")
@@ -46,7 +41,8 @@ def virtual(
     on_observation: Callable[[Simulation], None] | None = None,
     on_pause: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
-) -> Iterator[Observation]:
+    _wanted: Wanted | None = None,
+) -> Iterator[Observation | Pause]:
     """Plays a game as a discrete-event simulation. `Virtual` calls this function, and documents the modes.
 
     Calls to models are deferred until their rows are needed, and at most for one unit of time. If neural networks
@@ -85,36 +81,16 @@ def virtual(
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
     timetable = Timetable(moves, every, measurements or Measurements(), keep_states, time_limit)
-    for observation in simulate(simulation, timetable, resume):
-        if observation is None:
-            if on_pause is not None:
-                on_pause(simulation)
+    for stop in timetable.stops(simulation, resume):
+        if isinstance(stop, Observation):
+            yield stop
+            if on_observation is not None and not simulation.is_at_limit:
+                on_observation(simulation)
             continue
-        yield observation
-        if on_observation is not None and not simulation.is_at_limit:
-            on_observation(simulation)
-
-
-def simulate(simulation: Simulation, timetable: Timetable, resume: Resume | None) -> Iterator[Observation | None]:
-    """Plays a simulation to its end, wherever its moves are computed.
-
-    Yields:
-        Each observation, and None at each pause between two observations. At both, the simulation can be saved.
-    """
-
-    def advance(until: float) -> Iterator[None]:
-        # A pause runs the deferred calls. Pauses are at fixed times, so that saving at one cannot change the results.
-        while simulation.time + 1 < until - 2e-9 * timetable.every:  # A later time would count as the observation.
-            simulation.advance(simulation.time + 1)
-            if simulation.is_at_limit:
-                return
-            yield None
-        simulation.advance(until)
-
-    simulation.time_limit = timetable.time_limit or math.inf
-    if resume is not None:
-        simulation.load(_saved_state(resume))
-    yield from timetable.observations(simulation, advance, resumed=resume is not None)
+        if on_pause is not None and simulation.time > simulation.observed and not stop.is_last:
+            on_pause(simulation)
+        if _wanted is not None and _wanted(stop):
+            yield stop
 
 
 @checked("rounds")
@@ -131,7 +107,8 @@ def rounds(
     resume: Resume | None = None,
     on_round: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
-) -> Iterator[Observation]:
+    _wanted: Wanted | None = None,
+) -> Iterator[Observation | Pause]:
     """Plays in rounds, in which all messages are delivered before any player moves. `Rounds` calls this function.
 
     Arguments:
@@ -163,23 +140,13 @@ def rounds(
 
     simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map)
     simulation.on_delivery = on_delivery
-
-    def advance(until: float) -> Iterator[None]:
-        for number in range(simulation.number, int(until) + 1):
-            if on_round is not None:
-                simulation.hear()
-                yield None
-            simulation.advance(number)
-
-    if resume is not None:
-        simulation.load({**_saved_state(resume), "every": every})
-    timetable = Timetable(moves, every, measurements or Measurements(), keep_states)
     try:
-        for observation in timetable.observations(simulation, advance, resumed=resume is not None):
-            if observation is not None:
-                yield observation
-            elif on_round is not None:
+        for stop in Timetable(moves, every, measurements or Measurements(), keep_states).stops(simulation, resume):
+            if on_round is not None and isinstance(stop, Pause) and not stop.is_last:
+                simulation.hear()
                 on_round(simulation)
+            if isinstance(stop, Observation) or (_wanted is not None and _wanted(stop)):
+                yield stop
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
 
@@ -194,27 +161,37 @@ class Timetable:
     keep_states: bool
     time_limit: float | None = None
 
-    def observations(
-        self, simulation: Simulation, advance: Callable[[float], Iterator[None]], *, resumed: bool
-    ) -> Iterator[Observation | None]:
-        """Calls `advance` with the time of each observation, and yields its pauses and then the observation."""
-        if not resumed:
-            simulation.open(self.every)
-            yield simulation.observe(simulation.began, self.measurements, first=True)
-        last = simulation.time >= self.moves
+    def stops(self, simulation: Simulation, resume: Resume | None) -> Iterator[Observation | Pause]:
+        """Plays a simulation to its end, wherever its moves are computed, and yields its observations and pauses."""
+        simulation.every = self.every
+        simulation.time_limit = self.time_limit or math.inf
+        if resume is None:
+            simulation.open()
+            yield simulation.observe(self.measurements, first=True)
+        else:
+            simulation.load(saved_state(resume))
+            if simulation.is_new_branch:
+                yield simulation.observe(None)
+        last = simulation.observed >= self.moves
         while not last:
             # The run has come as far as its moves or its time limit say, whichever is nearer to its end.
-            before = max(simulation.observations * simulation.every, simulation.scaled_clock(self.moves))
-            yield from advance(min(simulation.next_observation, float(self.moves)))
+            before = max(simulation.observations * self.every, simulation.scaled_clock(self.moves))
+            yield from self._advance(simulation, min(simulation.next_observation, float(self.moves)))
+            last = simulation.time >= self.moves or simulation.is_at_limit
+            if last:
+                yield from simulation.pause(is_last=True)
             simulation.read_clock()
             now = max(simulation.time, simulation.scaled_clock(self.moves))
-            last = simulation.time >= self.moves or simulation.is_at_limit
             due = self.measurements if last or self.measurements.due(before, now, self.moves) else None
-            yield simulation.observe(simulation.began, due, last=last, keep_states=self.keep_states)
+            yield simulation.observe(due, last=last, keep_states=self.keep_states)
 
-
-def _saved_state(resume: Resume) -> Mapping[str, Any]:
-    return resume() if callable(resume) else resume
+    def _advance(self, simulation: Simulation, until: float) -> Iterator[Pause]:
+        """Plays up to the next observation, and pauses first and at each whole unit of time."""
+        nearly = until - 2e-9 * self.every  # A later time would count as that of the observation.
+        while simulation.time < nearly and not simulation.is_at_limit:
+            yield from simulation.pause(is_last=False)
+            whole = math.floor(simulation.time + 1e-9) + 1.0
+            simulation.advance(whole if whole < nearly else until)
 
 
 def require_times(moves: int, every: float, time_limit: float | None, mode: Mode) -> None:

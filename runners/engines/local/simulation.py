@@ -11,8 +11,9 @@ the `DeferredCalls` block ends, or as soon as their values are needed. `Request.
 
 import math
 import time as wall
+from array import array
 from collections import Counter, deque
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache, partial
 from typing import Any, final
 
@@ -26,10 +27,12 @@ from ....games import Game
 from ....games.phases import present_game
 from ....topology import GraphSequence
 from ....topology._support.phrases import error_text
+from ....topology._support.values.mappings import by_position
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
 from ..measurements import Measurements
-from ..observation import Observation
+from ..observation import ANSWERED, Observation
+from ..pause import Pause, Timing
 from .event_queue import MOVE
 from .executor import Executor, OnDelivery
 from .local_executor import LocalExecutor
@@ -59,6 +62,12 @@ class Simulation:
     every = 1.0
     """The time between observations."""
 
+    observed = 0.0
+    """The `time` of the last observation."""
+
+    is_new_branch = False
+    """Whether the state is that of a fork whose settings have changed, and has not been observed since."""
+
     time_limit = math.inf
     """The simulated time after which no event is processed, in the unit of the network."""
 
@@ -78,27 +87,11 @@ class Simulation:
     ) -> None:
         require_mode(mode, deadline, changing=graphs is not None)
         require_parts(game)
-        server = server_of(game)
-        edges = _possible_edges(game, network, graphs)
-        network.require_players(list(game.graph), edges)
-        if server is not None:
-            edges = {edge for player in game.graph for edge in ((player, server), (server, player))}
-
-        self._executor: Executor = executor or LocalExecutor(game, seed, len(edges), each=each, alone=alone)
+        edges = len(_possible_edges(game, network, graphs))
+        self._executor: Executor = executor or LocalExecutor(game, seed, edges, each=each, alone=alone)
         self._nodes = self._executor.nodes
         self.players = {name: player for name, player in self._nodes.items() if not player.serves}
-        self._world = World(
-            game.graph if server is None else [*game.graph, server],
-            edges,
-            seed,
-            network.with_server(server),
-            graphs,
-            self._executor.moves_of,
-            mode,
-            deadline,
-            server=server,
-            work_of=partial(_work_of, self._executor, network) if timed else None,
-        )
+        self._world = world_of(game, seed, Timing(network, graphs, mode, deadline, timed), self._executor)
         self._executor.watch(self._world.offline)
 
         self._unit = network.compute.average if timed else None
@@ -106,7 +99,10 @@ class Simulation:
         self._observed_at = 0.0  # The time on the clock at the last observation.
         self.began = wall.perf_counter()
         self._graphs = graphs
-        self._placements = None if graphs is None else _placements(game, graphs, seed)
+        self._placements = None if graphs is None else placements_of(game, graphs, seed)
+        self._positions = by_position(game.graph) if timed and game.exchange is None else {}
+        self._fresh = {player for player, spec in game.specs.items() if spec.gossip.fresh}
+        self._sendings = array("d")  # The rows of `Observation._sendings` since the last observation.
         self._connect()
 
     @property
@@ -139,12 +135,20 @@ class Simulation:
     def _move(self, names: Sequence[Hashable], *, first: bool) -> None:
         for name, messages, requests in self._executor.move(names, first):
             self._world.send(name, messages)
+            if self._positions:
+                self._log_sending(name, len(messages) if name in self._fresh else bool(messages))
             if requests:
                 self._world.request(name, requests)
 
-    def _answer(self, requests: Iterable[tuple[Hashable, Hashable]]) -> None:
+    def _answer(self, requests: Sequence[tuple[Hashable, Hashable]]) -> None:
         for neighbour, messages, _ in self._executor.answer(requests):
             self._world.send(neighbour, messages, answer=True)
+        for _, neighbour in requests if self._positions else ():
+            self._log_sending(neighbour, ANSWERED)
+
+    def _log_sending(self, name: Hashable, pushed: int) -> None:
+        time = self._world.time * (self._unit or 1.0)
+        self._sendings.extend((self._positions[name], self._executor.moves_of(name), pushed, time))
 
     def _connect(self) -> None:
         """Updates the neighbours and weights of all players to the current graph."""
@@ -180,16 +184,22 @@ class Simulation:
     @property
     def observations(self) -> int:
         """The number of observations so far, not counting the initial one before the first move."""
-        return int(np.floor(self.time / self.every + 1e-9))
+        return math.floor(self.observed / self.every + 1e-9)
 
     @property
     def next_observation(self) -> float:
         """The time of the next observation."""
         return (self.observations + 1) * self.every
 
-    def open(self, every: float) -> None:
-        """Makes the first publication of every present player, and sets the time between observations."""
-        self.every = every
+    @property
+    def simulated_time(self) -> float | None:
+        """The time on the clock in the unit of the network, or None if the simulation is not timed."""
+        if self._unit is None:
+            return None
+        return self.time_limit if self.is_at_limit else self._world.time * self._unit
+
+    def open(self) -> None:
+        """Makes the first publication of every present player."""
         self._play(self._world.open())
         self.began = wall.perf_counter()
 
@@ -219,37 +229,45 @@ class Simulation:
         """Returns the share of the time limit that had passed at the last `read_clock`, multiplied by `moves`."""
         return moves * self._observed_at * (self._unit or 1.0) / self.time_limit
 
+    def pause(self, *, is_last: bool) -> Iterator[Pause]:
+        """Yields a pause, and stops the wall clock of the run until the caller continues."""
+        seconds = wall.perf_counter() - self.began
+
+        def state() -> dict[str, Any]:
+            return self.state() | {"seconds": seconds}
+
+        yield Pause(self.time, self.simulated_time, is_last, state, self._executor.player_state)
+        self.began = wall.perf_counter() - seconds
+
     def observe(
         self,
-        began: float,
         measurements: Measurements | None,
         *,
         first: bool = False,
         last: bool = False,
         keep_states: bool = False,
     ) -> Observation:
-        """Returns an observation of all players, with a measurement of the present players if `measurements` is given.
-
-        `began` is the wall-clock time at which play started.
-        """
+        """Returns an observation of all players, with a measurement of the present ones if `measurements` is given."""
         answers = {}
         if measurements is not None:
             absent = () if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
             answers = self._executor.measure(measurements, absent, first=first, last=last)
         views = self._executor.views(self._world.has_read)
-        simulated_time = None
-        if self._unit is not None:
-            simulated_time = self.time_limit if self.is_at_limit else self._world.time * self._unit
+        sendings = np.array(self._sendings) if self._positions else None
+        self._sendings = array("d")
+        self.observed = self.time
+        self.is_new_branch = False
         return Observation(
             time=self.time,
-            seconds=wall.perf_counter() - began,
+            seconds=wall.perf_counter() - self.began,
             messages=self.counts["delivered"],
             bytes=self.counts["bytes"],
             players=views,
             undelivered=self.counts["lost"] + self.counts["missed"] + self.counts["replaced"],
             has_measurement=measurements is not None,
             states=self._executor.final_states() if last and keep_states else {},
-            simulated_time=simulated_time,
+            simulated_time=self.simulated_time,
+            _sendings=sendings,
             **answers,
         )
 
@@ -257,7 +275,8 @@ class Simulation:
         """Returns the complete state, including messages in transit. Players are identified by index."""
         return {
             **self._world.state(),
-            "every": self.every,
+            "observed": self.observed,
+            "sendings": np.array(self._sendings),
             "observed_at": self._observed_at,
             "seconds": wall.perf_counter() - self.began,
             **self._executor.state(),
@@ -278,7 +297,9 @@ class Simulation:
             ) from error
 
     def _restore(self, state: Mapping[str, Any]) -> None:
-        self.every = state["every"]
+        self.observed = state.get("observed", state["progress"])
+        self.is_new_branch = state.get("is_new_branch", False)
+        self._sendings = array("d", state.get("sendings", ()))
         self.began = wall.perf_counter() - state["seconds"]
         self._observed_at = state["observed_at"]
         self._world.load(state, self._executor.restore_payload)
@@ -286,13 +307,34 @@ class Simulation:
         self._executor.load(state)
 
 
+def world_of(game: Game, seed: int, timing: Timing, executor: Executor | None = None) -> World:
+    """Returns the scheduler of a game. Without an executor, it serves only to hold and to change a saved state."""
+    network = timing.network
+    server = server_of(game)
+    return World(
+        game.graph if server is None else [*game.graph, server],
+        _possible_edges(game, network, timing.graphs),
+        seed,
+        network.with_server(server),
+        timing.graphs,
+        (lambda player: 0) if executor is None else executor.moves_of,
+        timing.mode,
+        timing.deadline,
+        server=server,
+        work_of=partial(_work_of, executor, network) if timing.timed and executor is not None else None,
+    )
+
+
 def _possible_edges(game: Game, network: Network, graphs: GraphSequence | None) -> set[tuple[Hashable, Hashable]]:
-    """Returns every pair (sender, receiver) that is an edge at some time."""
+    """Returns every pair (sender, receiver) that is an edge at some time, after checking those of the network."""
     edges = edges_of(game, graphs)
     if graphs is not None and graphs.recurrence is not None and network.link_churn is not None:
         # Include every edge that the recurring graphs can have, so that the random link failures do not depend on the
         # length of the run.
         edges |= {(a, b) for a, b in graphs.recurrence.mean_graph().edges if a != b}
+    network.require_players(list(game.graph), edges)
+    if (server := server_of(game)) is not None:
+        return {edge for player in game.graph for edge in ((player, server), (server, player))}
     return edges
 
 
@@ -303,7 +345,8 @@ If a run cycles through at most this many graphs, the blueprints of each graph a
 """
 
 
-def _placements(game: Game, graphs: GraphSequence, seed: int) -> Placements:
+def placements_of(game: Game, graphs: GraphSequence, seed: int) -> Placements:
+    """Returns the edges of all players in each graph of a sequence."""
     built = lru_cache(_CACHED_GRAPHS)(lambda graph, absent: blueprints(present_game(game, graph, absent), seed))
     return Placements(lambda k: built(graphs.graphs[k], graphs.absent[k]), graphs.absent)
 

@@ -61,3 +61,29 @@ class Transfer:
         """Restores a transfer from its `state()`."""
         sender, receiver = names[content[0]], names[content[1]]
         return Transfer(sender, receiver, payload(sender, content[2:]) if content[2:] else None, *fields)
+
+
+def with_payloads(
+    state: Mapping[str, Any], convert: Callable[[int, int, Sequence[Any]], Sequence[Any]]
+) -> dict[str, Any]:
+    """Returns the state of a `World` with another form of each message in transit.
+
+    `convert` gets the indices of the sender and the receiver, and the `Payload.state()`.
+    """
+
+    def converted(content: Sequence[Any]) -> list[Any]:
+        sender, receiver, *payload = content
+        return [sender, receiver, *(convert(sender, receiver, payload) if payload else ())]
+
+    def of_transfers(saved: Sequence[Any]) -> list[Any]:
+        return [[converted(content), fields] for content, fields in saved]
+
+    queue = [[*event, kind, converted(data) if kind == "deliver" else data] for *event, kind, data in state["queue"]]
+    changed = {**state, "queue": queue}
+    if waiting := state.get("waiting"):
+        changed["waiting"] = waiting | {"held": of_transfers(waiting["held"])}
+    if shared := state.get("shared"):
+        changed["shared"] = shared | {
+            "connections": [[*one[:2], of_transfers(one[2])] for one in shared["connections"]]
+        }
+    return changed

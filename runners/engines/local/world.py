@@ -38,7 +38,7 @@ _LEAST_PROGRESS = 1e-6
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 _KINDS[SERVE] = "request"
 
-_PLAYERS_IN = {"move": 1, "event": 1, "link": 2, "churn": 1, "graph": 0}
+_PLAYERS_IN = {"move": 1, "event": 1, "link": 2, "churn": 1, "come": 1, "graph": 0}
 """For each kind of event, how many leading fields of its data are names of players.
 
 A checkpoint stores these players by their indices.
@@ -94,6 +94,7 @@ class World:
         self._server = server
         self._work_of = work_of
         self.progress = self.graph_at = 0.0
+        self._lead = 0.0  # How far asynchronous progress is ahead of the clock, if a fork has changed the schedule.
         self.counts = Counter[str]()
         self._network = network
         self._graphs = graphs
@@ -187,9 +188,11 @@ class World:
                 self._queue.time = limit
                 progress = min(progress, max(waiting.mean_rounds, self.progress + _LEAST_PROGRESS))
         else:
-            progress = min(progress, limit)
-            yield from self.until(progress, OBSERVE)
-            self._queue.time = progress
+            time = min(progress - self._lead, limit)
+            progress = min(progress, limit + self._lead)
+            # With a lead, the times of moves and of observations are rounded differently.
+            yield from self.until(time + ROUNDING if self._lead else time, OBSERVE)
+            self._queue.time = max(time, self._queue.time)
         self.progress = progress
 
     def until(self, time: float, priority: int) -> Iterator[Event]:
@@ -398,8 +401,8 @@ class World:
     def _change(self, kind: str, data: Sequence[Any]) -> Iterator[Event]:
         """Applies one change to the network.
 
-        The change is a planned event, a random failure or recovery of a player or a link, or a switch to the next
-        graph.
+        The change is a planned event, a random failure or recovery of a player or a link, a switch to the next graph,
+        or the start of a player after a fork.
         """
         if kind == "event":
             player, what = data
@@ -419,6 +422,8 @@ class World:
             edge = tuple(data)
             self._transport.cut ^= {edge}
             self._flip_later(churn.down if edge in self._transport.cut else churn.up, "link", *edge)
+        elif kind == "come" and data[0] not in self._away:
+            yield from self._come(data)
         elif kind == "graph" and self._graphs is not None:
             yield from self._change_graph(self._graphs, *data)
 
@@ -449,6 +454,7 @@ class World:
         state = {
             "time": self.time,
             "progress": self.progress,
+            "lead": self._lead,
             "graph_at": self.graph_at,
             "counts": dict(self.counts),
             "queue": [[at, what, k, kind, data] for k, (at, what, kind, data, _) in enumerate(events)],
@@ -512,6 +518,7 @@ class World:
         """Restores the `state()` of a world with the same game, seed and network."""
         names = list(self._order)
         self.progress = state["progress"]
+        self._lead = state.get("lead", 0.0)
         self.graph_at = state["graph_at"]
         self.counts.clear()
         self.counts.update(state["counts"])

@@ -66,13 +66,16 @@ For each record, the table has one row per pair of a player and a neighbour. Onl
 defence are included.
 """
 
-MOVE_SCHEMA = pa.schema([("time", _REAL), ("heard", pa.list_(pa.int32()))])
+MOVE_SCHEMA = pa.schema([("time", _REAL), ("heard", pa.list_(pa.int32())), ("sendings", pa.list_(_REAL))])
 """The schema of the table `moves`, which logs the messages that each move used.
 
 The table has one row per record. Each row covers the moves since the previous record. The column `heard` concatenates
 the logs of all players into one list. Each player's log begins with its number of moves and the length of one log
 entry. One entry per move follows, in the format of `agents.metrics.views.take_moves`. The column is null if the engine
 does not report these logs.
+
+In simulated time, `sendings` has four numbers for each move and each answer to a request: the position of the player,
+its number of moves, the number of distinct messages that it pushed (or -1 for an answer), and the simulated time.
 """
 
 MEAN_SCHEMA = pa.schema([("time", _REAL), ("mean", pa.list_(_REAL))])

@@ -17,7 +17,7 @@ from ...convergence.measurement import Measurement
 from ...convergence.trace import RECORD_METRICS, Record
 from ...convergence.weight_trace import shares_of
 from ...engines.observation import PlayerArrays
-from ...storage.growing_table import GrowingTable, table_parts
+from ...storage.growing_table import GrowingTable, MemoryTable, table_parts
 from ...storage.paths import RunPath, run_path
 from .record_schemas import FIGURES, RECEIVED, SCHEMAS, SCORE_COLUMNS, VARIETY, columns_of
 
@@ -35,7 +35,7 @@ class RecordWriter:
     and the error of an absent player are unknown too, and are passed in as NaN.
 
     Arguments:
-        directory: a local folder, which is created if necessary.
+        directory: a local folder, which is created if necessary, or None to keep the tables in memory.
         players: the names of the players, in the order of the records.
         rows: the number of rows to keep in each table, as `flush` returned it. Later rows are removed.
         resume: whether to continue after the last complete record. Without `rows` or `resume`, old records are removed.
@@ -52,7 +52,7 @@ class RecordWriter:
 
     def __init__(
         self,
-        directory: RunPath | str,
+        directory: RunPath | str | None,
         players: Sequence[Any],
         *,
         rows: Mapping[str, int] | None = None,
@@ -63,24 +63,26 @@ class RecordWriter:
         metrics: Sequence[str] = (),
         means: bool = False,
     ) -> None:
-        directory = run_path(directory)
-        directory.mkdir(parents=True, exist_ok=True)
+        folder = None if directory is None else run_path(directory)
+        if folder is not None:
+            folder.mkdir(parents=True, exist_ok=True)
+            rows = _rows_to_keep(folder, len(players)) if resume else rows
         self._players = players
         self._timed = timed
         self._spent = PRIVACY if private else ()
         self._figures = (*FIGURES, *metrics)
-        if resume:
-            rows = _rows_to_keep(directory, len(players))
         added = {
             "run": {"honest_error_rms": pa.float64()} if hostile else {},
             "players": columns_of(self._spent),
             "measurements": dict.fromkeys(metrics, pa.float64()),
         }
-        self._tables = {}
+        self._schemas = {}
+        self._tables: dict[str, GrowingTable | MemoryTable] = {}
         for name, schema in SCHEMAS.items():
             if means or name not in ("means", "embeddings"):
-                schema = pa.schema([*schema, *added.get(name, {}).items()])
-                self._tables[name] = GrowingTable(directory, name, schema, (rows or {}).get(name, 0))
+                self._schemas[name] = schema = pa.schema([*schema, *added.get(name, {}).items()])
+                kept = (rows or {}).get(name, 0)
+                self._tables[name] = MemoryTable(schema) if folder is None else GrowingTable(folder, name, schema, kept)
 
     def __enter__(self) -> RecordWriter:
         return self
@@ -88,12 +90,25 @@ class RecordWriter:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def write(self, record: Record, *, means: bool = True) -> None:
-        """Appends a record. If `means` is False, it gets no row in the table `means`."""
+    def extend(self, tables: Mapping[str, pa.Table]) -> None:
+        """Appends the rows of another run's tables. Columns that they lack are null."""
+        for name, schema in self._schemas.items():
+            for part in table_parts(tables, name, schema):
+                for batch in part.to_batches():
+                    self._tables[name].add({column: batch[column] for column in schema.names})
+
+    def in_memory(self) -> dict[str, pa.Table]:
+        """Returns the tables that are kept in memory and have rows."""
+        return {name: one.table() for name, one in self._tables.items() if isinstance(one, MemoryTable) and one.rows}
+
+    def write(self, record: Record, *, means: bool = True, sendings: NDArray[np.float64] | None = None) -> None:
+        """Appends a record. Without `means`, it gets no row in the table `means`. For `sendings`, see `MOVE_SCHEMA`."""
         if not isinstance(record.players, PlayerArrays):
             table = ViewTable.of(record.players)
             self._write_players(record, table)
-            self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(table.heard)]})
+            self._tables["moves"].add(
+                {"time": [record.time], "heard": [_pack_heard(table.heard)], "sendings": [sendings]}
+            )
         elif len(record.players) <= MOST_PLAYERS:
             self._write_players(record, ViewTable.of(record.players))
         self._write_shares(record)

@@ -1,7 +1,7 @@
 """Reads the record tables of a run."""
 
 import itertools
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from typing import Any, NamedTuple
@@ -18,7 +18,7 @@ from ...convergence.trace import Record
 from ...engines.observation import PlayerArrays
 from ...storage.directory import format_of, require_readable
 from ...storage.formats import numbered_parts
-from ...storage.growing_table import RecordsError, read_table, table_parts
+from ...storage.growing_table import RecordsError, Tables, read_table, table_parts
 from ...storage.paths import RunPath, listing
 from ...storage.stored import Stored, directory_of, holds_run, holds_study
 from .record_schemas import (
@@ -125,20 +125,21 @@ def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
     return np.unique(np.linspace(0, count - 1, min(count, most)).round().astype(np.int64))
 
 
-def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterator[Record]:
+def read_trace(directory: Tables, names: Sequence[str] | None = None) -> Iterator[Record]:
     """Yields the stored records of an interrupted run in order, as its monitor produced them.
 
     The records hold the number of rejected messages, but not the reasons for the rejections.
 
     Arguments:
-        directory: the folder of records.
+        directory: the folder of records, or its tables.
         names: the names of the expected players, in order. None uses the players of the first record.
 
     Raises:
         FileNotFoundError: there are no records.
         RecordsError: the records are damaged, or belong to other players.
     """
-    run = read_records(directory, "run").to_pylist()
+    stored = read_table(directory, "run", RUN_SCHEMA) if isinstance(directory, Mapping) else read_records(directory)
+    run = stored.to_pylist() if stored else []
     records = _by_record(table_parts(directory, "players", PLAYER_SCHEMA), names)
     moves = (row for part in table_parts(directory, "moves", MOVE_SCHEMA) for row in part["heard"])
     means, shares, embeddings = (_by_time(directory, name, run) for name in ("means", "shares", "embeddings"))
@@ -153,7 +154,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
             _unpack(next(means), "mean", (len(views), -1)),
             {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
             rejected=views["rejected"].fill_null(0).to_numpy(),
-            heard=_unpack_heard(next(moves, None), len(views)),
+            heard=unpack_heard(next(moves, None), len(views)),
             **{age.name: views[age.name].to_numpy() for age in STALENESS},
         )
         embedded = next(embeddings)
@@ -173,7 +174,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
         )
 
 
-def _by_time(directory: RunPath, name: str, run: Iterable[dict[str, Any]]) -> Iterator[pa.Table]:
+def _by_time(directory: Tables, name: str, run: Iterable[dict[str, Any]]) -> Iterator[pa.Table]:
     """Yields the rows of a table at the time of each row of the table `run`. Both are sorted by time."""
     parts = table_parts(directory, name, SCHEMAS[name])
     rest = SCHEMAS[name].empty_table()
@@ -194,7 +195,7 @@ def _with_shares(views: Sequence[Any], rows: pa.Table, names: Sequence[str]) -> 
     return [replace(view, shares=shares.get(name)) for name, view in zip(names, views, strict=True)]
 
 
-def read_measurements(directory: RunPath) -> Iterator[Measurement]:
+def read_measurements(directory: Tables) -> Iterator[Measurement]:
     """Yields the stored measurements of a run in order."""
     stored = (row for part in table_parts(directory, "measurements", MEASUREMENT_SCHEMA) for row in part.to_pylist())
     for time, group in itertools.groupby(stored, key=itemgetter("time")):
@@ -260,7 +261,7 @@ def _names_of_record(rows: pa.Table) -> tuple[str, ...]:
     return tuple(rows["player"].unique().to_pylist())
 
 
-def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
+def unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
     """Unpacks the message logs of one row of the table `moves`, and returns the log rows of each player.
 
     The result is None if the logs were not recorded.

@@ -119,7 +119,7 @@ def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> No
     players = {}
     for player, state in last.personal_states.items():
         space, label = personal_variables(game.specs[player])
-        players[str(player)] = {"space": described(space), "label": label, **index_entry(state)}
+        players[str(player)] = {"space": described(space), "label": label, **index_entry(run / PERSONAL_MODELS, state)}
     counts = {}
     for player, spec in game.specs.items():
         if (own := class_counts(spec.parts, stored_label(spec))) is not None:

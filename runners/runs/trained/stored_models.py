@@ -69,7 +69,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
                 "label": stored_label(spec),
                 "commons": spec.commons,
                 "encoders": dict(spec.encoders),
-                **index_entry(state),
+                **index_entry(run / MODELS, state),
             }
         )
     described = [[asdict(variable) for variable in space] for space in spaces]

@@ -14,7 +14,7 @@ from nashgossip.runners.experiments.engine_settings import collapse_clock, in_on
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.runs.session import new_run
+from nashgossip.runners.runs.creation import new_run
 from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.planning.trials import plan_trials
 from nashgossip.topology import UnknownNameError

@@ -18,8 +18,9 @@ from nashgossip.games.releases.secret_noise import SecretGenerator
 from nashgossip.runners import build_game, load_experiment, read_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.runs.creation import new_run
 from nashgossip.runners.runs.run import Run
-from nashgossip.runners.runs.session import Session, new_run
+from nashgossip.runners.runs.session import Session
 from nashgossip.runners.storage.releases import RELEASES
 from nashgossip.runners.storage.tree_files import read_tree
 

@@ -5,7 +5,7 @@ import linecache
 import os
 import sys
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, replace
@@ -50,8 +50,10 @@ _BEFORE_USE: dict[str, CodeIdentity] = {}
 A call can change global variables, such as a cache. That is no edit, and it lasts as long as the process.
 """
 
+type Identified = Sequence[tuple[Any, bool, CodeIdentity]]
+"""The arguments and the result of each call of `identify` within `accepting_side_effects`."""
+
 _IDENTIFIED: ContextVar[list[tuple[Any, bool, CodeIdentity]]] = ContextVar("identified code")
-"""Within `accepting_side_effects`, the arguments and the result of each call of `identify`."""
 
 
 def identify(code: Any, *, is_trained: bool = False) -> CodeIdentity:
@@ -83,11 +85,14 @@ def accept_side_effects(code: Any, before: CodeIdentity, *, is_trained: bool = F
 
 
 @contextmanager
-def accepting_side_effects() -> Iterator[None]:
-    """Applies `accept_side_effects` to all code that is identified within the block."""
-    token = _IDENTIFIED.set([])
+def accepting_side_effects(earlier: Identified = ()) -> Iterator[Identified]:
+    """Applies `accept_side_effects` to all code that is identified within the block, and yields a list of that code.
+
+    `earlier` is such a list from another block, whose code is called again in this one.
+    """
+    token = _IDENTIFIED.set(list(earlier))
     try:
-        yield
+        yield _IDENTIFIED.get()
     finally:
         for code, is_trained, before in reversed(_IDENTIFIED.get()):
             accept_side_effects(code, before, is_trained=is_trained)

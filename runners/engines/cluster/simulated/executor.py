@@ -28,6 +28,7 @@ from .attempt import Attempt
 from .dispatcher import Dispatcher, Sending
 from .message_handle import MessageHandle
 from .pending_views import PendingViews
+from .whole_state import gathered
 
 
 @final
@@ -153,6 +154,13 @@ class ActorExecutor:
         self._collect_published()
         return self._queries.measure(self._attempt.query, absent, first=first, last=last)
 
+    def player_state(self, name: Hashable) -> State:
+        """Fetches the state of one player."""
+        self._dispatcher.drain()
+        home = self._layout.homes[name]
+        state: State = self._attempt.ask(SimulatedPlay.player_state, lambda index: (name,), on=[home])[home]
+        return state
+
     def final_states(self) -> dict[Hashable, State]:
         """Fetches the state of each player."""
         return self._queries.states(self._attempt.query)
@@ -175,15 +183,25 @@ class ActorExecutor:
         self._attempt.ask(SimulatedPlay.save, lambda index: (number, time))
         self._checkpoint = {"number": number, "time": time, "homes": list(self._layout.homes.values())}
 
+    def whole_state(self, scheduler: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+        """Adds all players and messages to the state of the simulation, which `scheduler` returns."""
+        self.catch_up()
+        self._collect_published()
+        return gathered(scheduler(), self._attempt.ask(SimulatedPlay.state).values())
+
     def state(self) -> dict[str, Any]:
         """Returns the scheduler's counters, and where `save` has put the players."""
         return {"actors": {**self._checkpoint, "moves": list(self._moves.values()), "serial": self._serial}}
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Lets each actor load its players, from whichever actors have saved them."""
+        """Lets each actor load its players, from whichever actors have saved them, or from the entry `workers`."""
         saved = state["actors"]
         self._moves = dict(zip(self._moves, saved["moves"], strict=True))
         self._serial = saved["serial"]
+        self._dispatcher.drain()  # The players need the edges of the saved graph.
+        if "workers" in state:
+            self._attempt.ask(SimulatedPlay.take, lambda index: (state["workers"][index],))
+            return
         origins: dict[int, set[int]] = {index: set() for index in self._layout.indices}
         for home, origin in zip(self._layout.homes.values(), saved["homes"], strict=True):
             origins[home].add(origin)
@@ -191,7 +209,6 @@ class ActorExecutor:
         def arguments(index: int) -> tuple[Any, ...]:
             return saved["number"], [self._layout.store(origin) for origin in sorted(origins[index])]
 
-        self._dispatcher.drain()  # The players need the edges of the saved graph.
         for times in self._attempt.ask(SimulatedPlay.load, arguments).values():
             if times != {saved["time"]}:
                 raise CheckpointError(f"the players were saved at the times {sorted(times)}, expected {saved['time']}")

@@ -5,7 +5,7 @@ import itertools
 import math
 import time
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import Any, cast, final
@@ -13,9 +13,10 @@ from typing import Any, cast, final
 import numpy as np
 
 from ....storage.checkpoints import CheckpointError
-from ...local.loop import Timetable, simulate
+from ...local.loop import Timetable
 from ...local.simulation import Simulation
 from ...observation import Observation
+from ...pause import Pause
 from ..capacity import start_limit
 from ..driver.actors import ActorPool, Rollback, reason_of
 from ..driver.failures import FailurePolicy
@@ -26,6 +27,7 @@ from ..ray_internals import warnings_of_ray
 from .attempt import Attempt
 from .executor import ActorExecutor
 from .pending_views import PendingViews
+from .whole_state import scattered
 
 _OBSERVATIONS_AHEAD = 2
 """The number of observations that the scheduler may pass before the slowest actor has reached them."""
@@ -42,9 +44,12 @@ class SimulatedRun:
     run can be extended. When a process dies, the scheduler and all actors roll back to the newest checkpoint. The
     repeated events have identical results, so their observations are not yielded again.
 
+    A run that pauses has no storage. The caller saves the states of its pauses, and the newest serves for a rollback.
+
     Arguments:
         new_simulation: a function that builds the simulation from the keyword argument `executor`.
-        resume: the `Persistence.resume` of the run, which `require_resumable` has checked.
+        resume: the `Persistence.resume` of the run, which `require_resumable` has checked. Its `simulation` may be the
+            state of a `Pause`.
     """
 
     def __init__(
@@ -66,14 +71,14 @@ class SimulatedRun:
         self._number = -1  # The number of that checkpoint.
         self._rollbacks = 0  # The rollbacks since it was saved.
         self._yielded = -math.inf  # The time up to which the caller has all observations.
+        self._paused = -math.inf  # The time of the last pause that was yielded.
         self._next_save = -math.inf
         if resume is not None:
             self._saved = resume["simulation"]
-            self._number = resume["checkpoint"]
-            self._yielded = resume["time"]
+            self._number = resume.get("checkpoint", -1)
             self._next_save = time.monotonic() + self._deployment.checkpoint_seconds
 
-    def __iter__(self) -> Iterator[Observation]:
+    def __iter__(self) -> Generator[Observation | Pause]:
         layout = self._pool.layout
         with warnings_of_ray(self._journal.warned):
             self._pool.admit(layout.indices, np.zeros(len(layout.homes), np.int64))
@@ -110,27 +115,48 @@ class SimulatedRun:
             self._journal.tell("back", actor=self._policy.away.pop(), incarnation=attempt.number)
         return ActorExecutor(attempt, self._queries)
 
-    def _play(self, attempt: Attempt) -> Iterator[Observation]:
+    def _play(self, attempt: Attempt) -> Iterator[Observation | Pause]:
         persistence = self._deployment.persistence
         executor = self._begin(attempt)
         simulation = self._new_simulation(executor=executor)
         pending: deque[Observation] = deque()
-        for observation in simulate(simulation, self._timetable, copy.deepcopy(self._saved)):
-            if observation is not None and observation.time > self._yielded:
-                pending.append(observation)
-            if simulation.time >= self._timetable.moves or simulation.is_at_limit:
+        was_measured = False
+        for stop in self._timetable.stops(simulation, self._to_resume()):
+            if isinstance(stop, Observation):
+                was_measured = stop.has_measurement
+                if stop.time > self._yielded:
+                    pending.append(stop)
                 continue
-            was_measured = observation is not None and observation.has_measurement
             yield from self._complete(pending, simulation, leave=_OBSERVATIONS_AHEAD)
 
-            must_save = self._must_save(simulation, observed=observation is not None)
+            must_save = self._deployment.storage is not None and (stop.is_last or time.monotonic() >= self._next_save)
             if must_save or was_measured or persistence.stop_requested():
                 yield from self._complete(pending, simulation, leave=0)
                 if persistence.on_observation is not None:
                     persistence.on_observation(partial(self._save, executor, simulation))
+            was_measured = False
             if must_save:
                 self._save(executor, simulation)
+            is_new = stop.time > self._paused and stop.time >= self._yielded
+            if is_new and persistence._wanted is not None and persistence._wanted(stop):
+                yield from self._complete(pending, simulation, leave=0)
+                self._paused = stop.time
+                yield replace(stop, state=partial(self._whole_state, executor, stop))
         yield from self._complete(pending, simulation, leave=0)
+
+    def _to_resume(self) -> Mapping[str, Any] | None:
+        if self._saved is None or "actors" in self._saved:
+            return copy.deepcopy(self._saved)
+        scheduler, workers = scattered(self._saved, list(self._pool.layout.homes.values()))
+        return copy.deepcopy(scheduler) | {"workers": workers}
+
+    def _whole_state(self, executor: ActorExecutor, pause: Pause) -> dict[str, Any]:
+        try:
+            self._saved = state = executor.whole_state(pause.state)
+        except Rollback as error:
+            raise PlayerLostError("a process died while the game was paused, so its state is lost") from error
+        self._rollbacks = 0
+        return state
 
     def _complete(self, pending: deque[Observation], simulation: Simulation, *, leave: int) -> Iterator[Observation]:
         """Yields the observations whose views have arrived, and waits for more until at most `leave` are pending."""
@@ -143,10 +169,6 @@ class SimulatedRun:
             )
             self._yielded = observation.time
             yield observation
-
-    def _must_save(self, simulation: Simulation, *, observed: bool) -> bool:
-        is_before_end = observed and simulation.next_observation >= self._timetable.moves
-        return self._deployment.storage is not None and (is_before_end or time.monotonic() >= self._next_save)
 
     def _save(self, executor: ActorExecutor, simulation: Simulation) -> None:
         records_are_ahead = simulation.time < self._yielded
@@ -180,7 +202,7 @@ def require_resumable(resume: Mapping[str, Any], moves: int) -> None:
     """Raises `CheckpointError` unless a checkpoint is from simulated time, and from before the end."""
     if "simulation" not in resume:
         raise CheckpointError("the checkpoint is from real time, expected one from simulated time; keep the clock")
-    if resume["time"] >= moves:
+    if resume["simulation"].get("observed", resume["time"]) >= moves:
         raise CheckpointError(
             f"the checkpoint is of time {resume['time']}, expected one before the end at {moves}; there is nothing to "
             "resume"

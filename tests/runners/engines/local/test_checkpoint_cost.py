@@ -64,7 +64,7 @@ def test_each_message_is_saved_once_also_after_resuming(
 ) -> None:
     game, store = complete_game(encoding), CheckpointStore(tmp_path, "store")
     first, resumed = (Simulation(game, 0, network, mode=mode) for _ in range(2))
-    first.open(1.0)
+    first.open()
     first.advance(3.0)
     with sharing_rows():
         store.save(first.state(), 0)
@@ -80,7 +80,7 @@ def test_each_message_is_saved_once_also_after_resuming(
 
 def test_state_for_a_user_can_be_changed_without_changing_the_game() -> None:
     simulation = Simulation(complete_game(), 0, Network())
-    simulation.open(1.0)
+    simulation.open()
     simulation.advance(2.0)
     before = frozen(simulation.state()["players"])
     simulation.state()["players"][0]["mailbox"]["received"][0][0]["arrays"]["x"][:] = 0.0

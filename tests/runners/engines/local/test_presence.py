@@ -63,7 +63,7 @@ def later_graph() -> GraphSequence:
 def test_links_that_only_a_later_graph_has_churn_too() -> None:
     """As for a graph that stays, a quarter of what is sent arrives with 1 up and 3 down."""
     simulation = Simulation(game_on(ring()), 0, Network(link_churn=Churn(1.0, 3.0)), later_graph())
-    simulation.open(1.0)
+    simulation.open()
     simulation.advance(400.5)
     links, counts = N * (N - 1), simulation.counts
     assert counts["delivered"] + counts["lost"] == 400 * links + 2 * N
@@ -93,7 +93,7 @@ def test_later_links_go_on_exactly_after_a_resume(tmp_path: Path) -> None:
 def test_an_edge_of_a_later_graph_may_have_a_link_of_its_own() -> None:
     lossy = Network(links={(0, 4): Link(loss=1.0)})
     simulation = Simulation(game_on(ring()), 0, lossy, later_graph())
-    simulation.open(1.0)
+    simulation.open()
     simulation.advance(10.5)
     assert simulation.counts["lost"] == 10
     with pytest.raises(ValueError, match="names edges that are not in the graph: 0→4$"):

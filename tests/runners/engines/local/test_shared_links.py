@@ -18,7 +18,7 @@ def arrivals(graph, network, until, gossip=None):
     simulation = Simulation(noisy(attach_alpha(graph, 0.3), gossip or Gossip(every=None)), 0, network)
     seen = []
     simulation.on_delivery = lambda a, b, message: seen.append((simulation._world.time, a, b, message.sequence))
-    simulation.open(1.0)
+    simulation.open()
     simulation.advance(until)
     return seen, simulation
 

@@ -122,7 +122,7 @@ def whole(run: Any) -> list[Any]:
 
 def simulated(game: Game, network: Network, until: float, *, seed: int = 0) -> Simulation:
     simulation = Simulation(game, seed, network)
-    simulation.open(1.0)
+    simulation.open()
     simulation.advance(until)
     return simulation
 

@@ -325,13 +325,13 @@ def test_an_interrupted_run_with_them_leaves_the_same_records() -> None:
     game = small(ATTACKS, GUARDED)
     whole, half = Simulation(game, 5, Network()), Simulation(game, 5, Network())
     for one in (whole, half):
-        one.open(1.0)
+        one.open()
         one.advance(6.0)
     rest = Simulation(game, 5, Network())
     rest.load(half.state())
     for one in (whole, rest):
         one.advance(12.0)
-    seen = [one.observe(0.0, None) for one in (whole, rest)]
+    seen = [one.observe(None) for one in (whole, rest)]
     assert [v.shares for v in seen[0].players] == [v.shares for v in seen[1].players]
     assert [v.rejected for v in seen[0].players] == [v.rejected for v in seen[1].players]
     assert (np.asarray(seen[0].means) == np.asarray(seen[1].means)).all()

@@ -95,7 +95,7 @@ def test_what_an_experiment_describes_can_be_played(tmp_path: Path) -> None:
     game = build_game(plan)
     assert isinstance(game, Game)
     simulation = Simulation(game, 0, build_network(plan, game.players), build_changes(plan, game, 20.0))
-    simulation.open(1.0)
+    simulation.open()
     simulation.advance(10.0)
     assert simulation.counts["delivered"] > 0
 

@@ -1,0 +1,1 @@
+"""Games that a program can pause, inspect, change and fork."""

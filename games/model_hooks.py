@@ -28,6 +28,19 @@ def implements[Hooks](model: object, protocol: Callable[[], Hooks]) -> TypeGuard
     return all(hasattr(model, name) for name in _members(protocol))
 
 
+class WrapsUsersModel(Protocol):
+    """A model that trains an object of another library or of the user's. That is None until it has been fitted."""
+
+    _wrapped: Any
+
+
+def users_model(model: object) -> Any:
+    """Returns the object that a model wraps, or else the model."""
+    while implements(model, WrapsUsersModel) and model._wrapped is not None:
+        model = model._wrapped
+    return model
+
+
 # --- predictions ------------------------------------------------------------------------------------------------------
 
 

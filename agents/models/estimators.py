@@ -100,6 +100,10 @@ class _Refitted(ABC):
         else:
             self._fit(copy.deepcopy(state["training"]), int(state["seed"]))
 
+    @property
+    def _wrapped(self) -> Any:
+        return self._fitted
+
     def _require_fitted(self) -> None:
         if self._fitted is None:
             raise not_learned("model")
@@ -297,7 +301,7 @@ class _Synthesizer:
             fitted.fit(frame)
             return fitted
 
-        self._fitted = seeded_result(seed, fit)
+        self._fitted = self._wrapped = seeded_result(seed, fit)
         if not scaled:
             return
         drawn = self.sample(_TRIAL_ROWS, np.random.default_rng(seed))

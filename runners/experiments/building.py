@@ -118,7 +118,7 @@ def game_and_data(experiment: Experiment, read: SpecReader | None = None) -> Bui
             experiment, specs = read_summaries(experiment, read, may_draw=not draws_later)
         if folder is not None:
             specs |= {player: with_release(specs[player], one) for player, one in read_releases(folder, specs).items()}
-        graph = _final_graph(experiment, graph, specs)
+        graph = graph_of_players(experiment, graph, specs)
         derived = derive_settings(experiment, graph, specs)
         if draws_later:
             return game_and_data(derived.applied_to(experiment), read)._replace(derived=derived)
@@ -218,7 +218,8 @@ def _build_fleet(experiment: Experiment, game: Game | FleetGame) -> Fleet:
     return Fleet(schedule, play.every or 1.0, play.precision, play.workers)
 
 
-def _final_graph(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Any:
+def graph_of_players(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Any:
+    """Returns the weighted graph of an experiment, given its `topology_graph` and its players."""
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = designed_graph(experiment, specs) if data_inputs(experiment.topology) else graph.copy()
     for player, spec in specs.items():

@@ -66,7 +66,7 @@ def specs_and_data(
         budgets = budgets_of(experiment, players)
     specs, prepared = _models_and_rows(experiment, players, wanted, budgets.keys(), checks=checks)
     parts = {} if prepared is None else prepared.parts
-    specs = _with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
+    specs = with_behaviour(experiment, players, specs, {players[k]: part for k, part in parts.items()}, budgets)
     if experiment.data.stream is not None and experiment.data.stream.shared:
         specs = _with_shared_rows(specs)
     personal = personal_sections(experiment, players)
@@ -145,7 +145,7 @@ def _models_and_rows(
     return _black_box_specs(experiment, players, prepared, with_budget), prepared
 
 
-def _with_behaviour(
+def with_behaviour(
     experiment: Experiment,
     players: Sequence[Hashable],
     specs: Mapping[Hashable, PlayerSpec],

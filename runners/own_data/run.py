@@ -1,19 +1,23 @@
-"""Plays a game on a user's data."""
+"""Starts or plays a game on a user's data."""
 
 import contextlib
 from collections.abc import Hashable
 from pathlib import Path
 from typing import Any
 
+from ...games import FleetGame, Game
 from ...games.data.sources.parsed import parsing_once
 from ...topology._support.user_code.identity import accepting_side_effects
 from ..experiments.drafting.draft import Draft, draft_experiment
-from ..experiments.files.python_values import Settings
-from ..running import finished, open_run, plan_run, play_experiment
-from ..runs.progress import optional_display
+from ..experiments.experiment import Experiment
+from ..experiments.files.loading import load_experiment
+from ..experiments.files.python_values import Settings, overrides_of
+from ..live.game import LiveGame, continued
+from ..running import plan_run
 from ..runs.run import Run
-from ..runs.session import Session
 from ..storage.paths import RunPath, run_path
+from ..storage.stored import holds_run
+from ..studies.definition.graph_choices import graph_settings
 from .arguments import data_and_settings, explaining_options, tell_assumptions
 from .options import recipe_settings, with_options
 
@@ -64,18 +68,56 @@ def run_data(
         ModelError: a model failed.
         OSError: a part of the run cannot be written. The run can be resumed later.
     """
-    with contextlib.ExitStack() as stack:
-        with explaining_options(), parsing_once():
-            source, given, changes = data_and_settings(data, label, player, graph, settings)
-            draft = draft_experiment(source, with_options([*recipe_settings(epsilon), *given], changes))
-            require_outside_data(draft, out)
-            tell_assumptions(draft.notes, shown=progress)
-            stack.enter_context(accepting_side_effects())
-            planned = plan_run(stack, draft, out)
-            run = open_run(stack, planned, out)
-        with optional_display(wanted=progress, logs_notes=True) as display:
-            play_experiment(Session(planned.ready, run, display), planned.without_budget)
-    return finished(run)
+    arguments = {"label": label, "player": player, "graph": graph, "epsilon": epsilon, "settings": settings}
+    return start(data, **arguments, out=out, progress=progress).finish()
+
+
+def start(
+    data: Any,
+    *,
+    label: Hashable = None,
+    player: Hashable = None,
+    graph: Any = None,
+    epsilon: float | None = None,
+    settings: Settings = (),
+    out: RunPath | str | None = None,
+    progress: bool = True,
+) -> LiveGame:
+    """Returns a game that you can advance, inspect and fork. `start(…).finish()` is the same as `run_data(…)`.
+
+    Arguments:
+        data: data as for `run_data`, an `Experiment`, or a stored run or its directory. A stored run is not changed.
+            The game continues from its newest checkpoint, which for a finished run is its end. `graph` and `settings`
+            are then those of a fork, so `start(run, settings={"play.moves": 20})` extends a run.
+        label, player, graph, epsilon, settings, progress: as for `run_data`.
+        out: the run directory, which must be new. The game is then saved as it is played. Without it, nothing is
+            written until `finish`, which creates a directory in `runs`.
+
+    Raises:
+        ValueError: the data is ambiguous, a setting is invalid, or the run cannot be continued. The message gives a
+            remedy.
+    """
+    if isinstance(data, Game | FleetGame):
+        raise TypeError("start takes data, an experiment or a run; to step through a Game object, use Playthrough")
+    is_stored = isinstance(data, Run) or (isinstance(data, str | RunPath) and holds_run(run_path(data)))
+    if (is_stored or isinstance(data, Experiment)) and (label, player, epsilon) != (None, None, None):
+        raise TypeError("label, player and epsilon describe data, but a run or an experiment has its own; omit them")
+    if is_stored:
+        return continued(Run.existing(data), progress=progress).fork(graph=graph, settings=settings, out=out)
+
+    with contextlib.ExitStack() as stack, explaining_options(), parsing_once():
+        source: Experiment | Draft
+        if isinstance(data, Experiment):
+            of_graph = {} if graph is None else graph_settings(graph)
+            source = load_experiment(data, [*of_graph.items(), *overrides_of(settings)])
+        else:
+            layout, given, changes = data_and_settings(data, label, player, graph, settings)
+            source = draft_experiment(layout, with_options([*recipe_settings(epsilon), *given], changes))
+            require_outside_data(source, out)
+            tell_assumptions(source.notes, shown=progress)
+        with accepting_side_effects() as identified:
+            planned = plan_run(stack, source, out)
+        return LiveGame(planned, identified, stack.pop_all(), out=out, progress=progress)
 
 
 def require_outside_data(draft: Draft, out: RunPath | str | None) -> None:

@@ -8,11 +8,9 @@ from ...games.privacy import PrivacyError
 from ...topology._support.notes import has_kind
 from ..experiments.experiment import inputs_of, releases_folder
 from ..experiments.files.overwriting import check_directory
-from ..experiments.files.plain_yaml import read_yaml
 from ..experiments.prepare import Prepared
-from ..storage.formats import LAST_WITH_RULES, StoredRules, is_outdated
-from ..storage.paths import RunPath
 from .directory import RunDirectoryError
+from .outdated import refusal, stored_rules
 from .provenance import ROWS_HASH, rows_hash
 from .run import Run
 
@@ -71,20 +69,3 @@ def require_same_texts(run: Run, preprocessors: Iterable[Preprocessor]) -> None:
     notes = [note for preprocessor in preprocessors for note in preprocessor.template.notes]
     if any(has_kind(note, "normalised") for note in notes) and ROWS_HASH not in run.about:
         raise RunDirectoryError(refusal(run.path, "its texts were not normalised"))
-
-
-def stored_rules(file: RunPath) -> StoredRules | None:
-    """Returns the rules in the valid definition of a run or a study, or None if it has the current format."""
-    content = read_yaml(file.read_text("utf-8"), stored=True)
-    experiment = content.get("experiment", content)
-    if isinstance(experiment, dict) and is_outdated(experiment):
-        return StoredRules(experiment, file.parent)
-    return None
-
-
-def refusal(where: RunPath, reason: str) -> str:
-    """Returns the error message for a run or a study that the current code cannot continue."""
-    return (
-        f"this version can open {where}, but cannot continue it or use its data, because {reason}; nothing was "
-        f"changed. Use nashgossip 0.10.0 (commit {LAST_WITH_RULES}) for it, or play anew in another directory"
-    )

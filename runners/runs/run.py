@@ -1,7 +1,7 @@
 """Reading a run: its experiment, records and results."""
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -14,7 +14,10 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from ...games.data.spec import OWN_FILES
+from ...games.game import ROWS_OF, Game
+from ...games.model_hooks import users_model
 from ...topology import read_graph
+from ...topology._support.user_code.identity import accepting_side_effects
 from ...topology.graph import DiGraph
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
@@ -24,9 +27,9 @@ from ..answers.frames import SCORE_COLUMNS, score_rows, sources_frame
 from ..answers.in_python import as_html, as_text
 from ..answers.wording import outcome_label
 from ..convergence.measurement import Measurement
-from ..engines.clocks import Clock
+from ..engines.clocks import ROUNDS, Clock
 from ..experiments.experiment import Experiment, bound_to_run
-from ..experiments.files.loading import as_written, load_experiment
+from ..experiments.files.loading import as_written, load_experiment, load_stored
 from ..scoring.honest_scores import without_scores
 from ..scoring.player_scores import PlayerScore, with_population_columns
 from ..scoring.resemblance import Resemblance
@@ -458,6 +461,8 @@ class Run:
                 with `all`, and likewise for other metrics. `accuracy` and `gain_accuracy` may refer to different rows.
                 Each of your own player metrics is a column of `outcome`, of `players`, and as the mean over the honest
                 players, of `run`. It is missing between measurements.
+                `messages` has a row whenever a `move` of a `player` used a `message` of a `sender`; see
+                docs/reference/runs.md#messages.
 
         Raises:
             ValueError: there is no such table, or a table of the end is requested before the run has ended.
@@ -470,8 +475,11 @@ class Run:
                 together = self.expected.to_pandas().query("player == ''").set_index("time")["rms"]
                 frame["predicted_error_rms"] = frame["time"].map(together.to_dict())
             return frame
+        if name == "messages":
+            return self._messages()
         if name not in ("outcome", "scores", "sources"):
-            raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights, scores, sources")
+            names = "run, players, outcome, weights, scores, sources, messages"
+            raise ValueError(f"frame is {name!r}, expected one of: {names}")
         if self.players is None:
             raise ValueError(f"the run in {self.path} has not ended, so it has no outcome; use frame 'players'")
         if name == "sources":
@@ -480,6 +488,44 @@ class Run:
         if name == "scores":
             return pd.DataFrame(score_rows(cast("Answer", self._answer()), self.players), columns=SCORE_COLUMNS)
         return pd.DataFrame(with_population_columns(self.players))
+
+    def _messages(self) -> Any:
+        from ..experiments.prepare import prepare  # These imports take long, and few runs need them.
+        from .message_log import logged_moves, messages_frame, used_messages
+        from .snapshot import Lineage
+
+        experiment, graph = self.experiment, self.graph
+        if graph is None or experiment.play.runner == "fleet" or experiment.play.exchange != "data":
+            raise ValueError("messages are logged only if players exchange generated rows, and not on fleet")
+        lineage = Lineage.read(self.folder, self.about)
+        graphs = None
+        if experiment.changes.kind != "none" or experiment.changes.events or experiment.changes.events_file:
+            ready = prepare(load_stored(self.folder), examined=False)
+            graph = cast("Game", ready.game).graph
+            graphs = (ready.engine if lineage.origin is None else lineage.origin.engine(ready.engine)).traits.graphs
+        table = self._table("moves")
+        logs = logged_moves(table, len(graph))
+        used = used_messages(logs, graph, graphs, experiment.gossip, lineage)
+        has_rounds = lineage.forks or self.clock == Clock(ROUNDS)
+        sites = [str(graph.nodes[node].get(ROWS_OF, node)) for node in graph]
+        return messages_frame(table, logs, used, sites, experiment.network.compute.average if has_rounds else None)
+
+    @accepting_side_effects()
+    def model(self, site: Hashable) -> Any:
+        """Returns the trained generator of a player: your own module or object, or else the built-in model.
+
+        `site` is the name of its site, or else of its node. The module that defines your model must be trusted; see
+        `topology.trust`. `generate` returns rows in your names and units, and `load_personal` a player's predictor.
+
+        Raises:
+            ValueError: the run has stored no models, or has no such player.
+        """
+        from .trained.stored_models import player_named, stored_players  # It imports the models, which take long.
+
+        player = player_named(site, stored_players(self)[1])
+        if player.state is None:
+            raise ValueError(f"player {player.title} has learned nothing; choose another one")
+        return users_model(player.model())
 
     def _table(self, name: str) -> pa.Table | None:
         """Returns a record table, or None if it has no rows."""

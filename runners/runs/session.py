@@ -1,12 +1,15 @@
 """Plays an experiment, at once or from pause to pause, and writes its records and results."""
 
 import contextlib
+import math
 from collections import deque
 from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any, cast
+
+import pyarrow as pa
 
 from ...agents.metrics.finishing import Finishing
 from ...agents.releases import draws_secret_noise_in_play
@@ -42,7 +45,7 @@ from ..storage.atomic import write_whole
 from ..storage.checkpoints import CheckpointError
 from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent, write_format, write_note
-from ..storage.growing_table import RecordsError, Tables
+from ..storage.growing_table import RecordsError, Tables, read_table
 from ..storage.model_files import HeldState, store_model
 from ..storage.paths import RunPath
 from .continuing import require_same_run, require_same_texts
@@ -58,6 +61,7 @@ from .optional_steps import OptionalSteps
 from .play_progress import showing_play
 from .progress import Progress
 from .provenance import ROWS_HASH, Request, requests_in, rows_hash
+from .record_tables.record_schemas import SCHEMAS
 from .record_tables.records import read_measurements, read_trace
 from .recorder import Recorder
 from .run import Run
@@ -374,10 +378,18 @@ class Session:
         history = self._recorder.history().until(checkpoint["rows"], checkpoint["play"]["observed"])
         return Snapshot(checkpoint, history, self.lineage, self._steps._before)
 
+    def table(self, name: str) -> pa.Table | None:
+        """Returns a record table so far, or None if it has no rows."""
+        tables = cast("Snapshot", self._start).history.tables if self._recorder is None else self._recorder.tables
+        return read_table(tables, name, SCHEMAS[name])
+
     @property
-    def tables(self) -> Tables:
-        """The record tables so far."""
-        return cast("Recorder", self._recorder).tables
+    def ended(self) -> bool:
+        """Whether all moves are made."""
+        if self.pause is None:
+            return False
+        at_limit = (self.pause.simulated_time or 0.0) >= (self._traits.time_limit or math.inf)
+        return self.pause.is_last or at_limit or self.pause.time >= self._experiment.play.moves
 
     def _checkpoint(self, pause: Pause) -> dict[str, Any]:
         assert self._recorder is not None

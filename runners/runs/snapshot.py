@@ -2,7 +2,7 @@
 
 import copy
 from collections.abc import Hashable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, final
 
@@ -17,6 +17,7 @@ from ..storage.tree_files import read_tree, write_tree
 from .directory import RunDirectoryError
 from .history import History
 from .provenance import FORKS
+from .record_tables.records import unpack_heard
 
 _ORIGIN = "fork.safetensors"
 
@@ -40,15 +41,31 @@ class Snapshot:
         """Returns the pause at this moment, given the players of the game."""
         return Pause.of_state(self.checkpoint["play"], players, self.checkpoint["simulated_time"])
 
+    def before_observation(self) -> Snapshot:
+        """Returns the snapshot without any record of this very moment, so that the next run makes it again."""
+        state, now = self.checkpoint["play"], self.checkpoint["time"]
+        tables = dict(self.history.tables)
+        if "moves" not in tables or tables["moves"]["time"][-1].as_py() < now:
+            return self
+        moves = tables["moves"]
+        logs = unpack_heard(moves["heard"][-1], len(state["heard"])) or state["heard"]
+        state = {**state, "heard": logs, "sendings": np.array(moves["sendings"][-1].as_py() or (), np.float64)}
+        state["observed"] = moves["time"][-2].as_py() if len(moves) > 1 else 0.0
+        for name in tables.keys() - {"measurements"}:
+            tables[name] = tables[name][: int(np.searchsorted(tables[name]["time"], now))]
+        rows = {name: len(table) for name, table in tables.items()}
+        history = replace(self.history, tables={name: table for name, table in tables.items() if table})
+        return replace(self, checkpoint={**self.checkpoint, "play": state, "rows": rows}, history=history)
+
 
 @final
 @dataclass(frozen=True, eq=False)
 class Lineage:
-    """The forks at which the settings of a run changed. It is empty for most runs.
+    """The forks at which the play of a run changed. It is empty for most runs.
 
     Arguments:
         forks: an entry of `about.json` for each fork, oldest first; see docs/reference/runs.md.
-        origin: the state at the last fork that changed the play, or None.
+        origin: the state at the last fork, or None.
         used_messages: the result of `used_messages` for the moves before that fork.
     """
 
@@ -60,15 +77,14 @@ class Lineage:
         """Stores the lineage in the folder of a run."""
         if self.origin is not None:
             write_tree(run / _ORIGIN, {"origin": self.origin.state(), "used_messages": self.used_messages})
-        if self.forks:
             write_note(run, FORKS, list(self.forks))
 
     @staticmethod
     def read(run: Path, about: Mapping[str, Any]) -> Lineage:
         """Reads the lineage of a run, given its `about.json`, or raises `RunDirectoryError`."""
         forks = about.get(FORKS, ())
-        if not any(fork["changes_play"] for fork in forks):
-            return Lineage(forks)
+        if not forks:
+            return Lineage()
         try:
             tree = read_tree(run / _ORIGIN)
         except Exception as error:  # Damaged bytes can cause any exception.

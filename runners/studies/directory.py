@@ -13,7 +13,7 @@ from typing import Any
 from ...topology._support.json_text import load_json, load_record
 from ...topology._support.permissions import make_private
 from ..experiments.experiment import DESCRIPTIVE_KEYS
-from ..runs.continuing import stored_rules
+from ..runs.outdated import stored_rules
 from ..runs.provenance import about
 from ..runs.writer import parquet_bytes
 from ..storage.atomic import write_whole

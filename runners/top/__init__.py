@@ -21,6 +21,7 @@ if TYPE_CHECKING:
         read_study,
         run_data,
         run_experiment,
+        start,
         study,
         study_data,
     )
@@ -41,6 +42,7 @@ _PLACES = {
         "read_study",
         "run_data",
         "run_experiment",
+        "start",
         "study",
         "study_data",
     ),
@@ -66,6 +68,7 @@ __all__ = [
     "read_study",
     "run_data",
     "run_experiment",
+    "start",
     "study",
     "study_data",
 ]

@@ -40,7 +40,7 @@ class TrainedOnRelease:
     )
 
     def __init__(self, make_generator: Callable[[], GenerativeModel], make_releaser: Callable[[], Any]) -> None:
-        self._generator = make_generator()
+        self._generator = self._wrapped = make_generator()
         self._delegated_releaser = make_releaser()
         self.space: Space = self._generator.space
         self.accountant = accountant_of(self._delegated_releaser)

@@ -56,13 +56,16 @@ class SourceEstimator:
 
         centre = self.sites.mean(axis=0)
         spread = math.sqrt(((self.sites - centre) ** 2).sum(axis=1).mean())
-        heavy = 1e4  # This weight of a further equation makes the shares sum to 1.
-        design = np.vstack([(self.sites - centre).T / spread, np.full(len(self.sites), heavy)])
-        estimates = np.full((1 + len(self.sites), len(means)), np.nan)
+        count = len(self.sites)
+        ridge = 1e-5 * np.eye(count)  # Without it, the solver may cycle if a player equals a site.
+        estimates = np.full((1 + count, len(means)), np.nan)
         for i in np.flatnonzero(np.nan_to_num(means).any(axis=1)):
-            target = np.append((means[i] @ self.whitening - centre) / spread, heavy)
-            shares, estimates[0, i] = nnls(design, target)
-            estimates[1:, i] = shares / shares.sum()
+            offsets = (self.sites - means[i] @ self.whitening).T / spread
+            # The minimiser of |offsets · u|² + (Σ u − 1)² is a multiple of the minimiser on the simplex.
+            design = np.vstack([offsets, ridge, np.ones(count)])
+            shares = nnls(design, np.append(np.zeros(len(design) - 1), 1.0))[0]
+            shares /= shares.sum()
+            estimates[:, i] = np.linalg.norm(offsets @ shares), *shares
         return estimates
 
     @property

@@ -5,13 +5,13 @@ changes: they then begin again. Messages in transit keep their arrival, unless t
 edge, the receiver requests a message at once, so that its next move has the weights of the new graph.
 """
 
-from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping
 from operator import itemgetter
 from typing import Any, NamedTuple
 
 from ....agents import Message, State, blueprints
 from ....agents.placement import Placement
-from ....games import Game
+from ....games import Game, Space
 from ....topology._support.values.mappings import without
 from ..pause import Timing
 from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, REQUEST, SERVE, TRANSMIT
@@ -20,8 +20,8 @@ from .transfers import Transfer
 from .waiting import GlobalBarrier
 from .world import World
 
-type _Senders = Mapping[Hashable, Sequence[Hashable]]
-"""The senders of each player, in the order of its mailbox."""
+type _Senders = Mapping[Hashable, Mapping[Hashable, Space]]
+"""The senders of each player in the order of its mailbox, with the variables of their messages."""
 
 
 class Stage(NamedTuple):
@@ -57,15 +57,19 @@ def senders_in(stage: Stage, seed: int, graph_at: float) -> _Senders:
     """Returns the current and the former senders of each player and any server, in the graph of the time `graph_at`."""
     graphs = stage.timing.graphs
     if graphs is None:
-        return {one.name: list(one.neighbours) for one in blueprints(stage.game, seed)}
+        return {one.name: _spaces(one.neighbours) for one in blueprints(stage.game, seed)}
     placements: Mapping[Hashable, Placement] = placements_of(stage.game, graphs, seed).at(graphs.number_at(graph_at))
-    senders: dict[Hashable, Sequence[Hashable]] = dict.fromkeys(stage.game.players, ())
+    senders: dict[Hashable, Mapping[Hashable, Space]] = {player: {} for player in stage.game.players}
     for name, placement in placements.items():
-        senders[name] = [*placement.blueprint.neighbours, *placement.former_neighbours]
+        senders[name] = _spaces({**placement.blueprint.neighbours, **placement.former_neighbours})
     return senders
 
 
-def _with_senders(saved: State, before: Sequence[Hashable], after: Sequence[Hashable]) -> State:
+def _spaces(edges: Mapping[Hashable, Any]) -> dict[Hashable, Space]:
+    return {sender: edge.space for sender, edge in edges.items()}
+
+
+def _with_senders(saved: State, before: Collection[Hashable], after: Collection[Hashable]) -> State:
     """Returns the state of a player whose mailbox has other senders, and whose next move has the new weights."""
     mailbox = dict(saved["mailbox"])
     for key in mailbox.keys() - {"counts"}:
@@ -149,7 +153,7 @@ class _Handover:
         saved["last_arrival"] = [[a, b, at * self._scale] for a, b, at in saved["last_arrival"]]
         if not self._keeps_links:
             saved["shared"] = {"links": [], "connections": []}
-        new._transport.load(saved | {"cut": []}, list(new._order), Message.from_state)
+        new._transport.load(saved | {"cut": []}, Message.from_state)
         for transfer in self._transmitting():
             if self._keeps_links and not self._has_edge(transfer):
                 new._transport.cut.add((transfer.sender, transfer.receiver))

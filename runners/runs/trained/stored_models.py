@@ -4,7 +4,8 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from dataclasses import asdict, dataclass
 from functools import partial
 from operator import itemgetter
-from typing import Any
+from pathlib import Path
+from typing import Any, Protocol
 
 import numpy as np
 
@@ -30,9 +31,8 @@ from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
 from ...storage.model_files import index_entry, state_of
 from ...storage.paths import RunPath
-from ..continuing import refusal, stored_rules
 from ..directory import MODELS, RunDirectoryError
-from ..run import Run
+from ..outdated import refusal, stored_rules
 from .conditions import rows_given
 from .preprocessors import read_columns, read_preprocessors, require_same_columns
 from .synthetic import GenerationError
@@ -43,6 +43,19 @@ _GENERATE = 1041
 
 _AT_ONCE = 10_000
 """The number of rows that a model generates in one call."""
+
+
+class StoredRun(Protocol):
+    """The properties of `Run` that locate its models."""
+
+    @property
+    def path(self) -> RunPath: ...
+    @property
+    def folder(self) -> Path: ...
+    @property
+    def experiment(self) -> Experiment: ...
+    @property
+    def ended(self) -> bool: ...
 
 
 @allocating_in_bulk()
@@ -82,7 +95,7 @@ def stored_label(spec: PlayerSpec) -> str | None:
 
 
 def stored_players(
-    run: Run, needs: tuple[str, ...] = ("model.",)
+    run: StoredRun, needs: tuple[str, ...] = ("model.",)
 ) -> tuple[Experiment, list[StoredPlayer], tuple[Column, ...], list[str]]:
     """Returns a run's experiment, its trained players, its table columns, and notes for the user.
 
@@ -194,7 +207,7 @@ def _model_state(player_state: Mapping[str, Any] | None) -> Any:
 
 
 def _from_models(
-    run: Run, experiment: Experiment, tree: Mapping[str, Any]
+    run: StoredRun, experiment: Experiment, tree: Mapping[str, Any]
 ) -> tuple[list[StoredPlayer], tuple[Column, ...]]:
     """Restores the players and the table columns of a run from its stored models.
 
@@ -241,7 +254,7 @@ def _new_model(
     return model
 
 
-def _from_checkpoints(run: Run) -> tuple[list[StoredPlayer], tuple[Column, ...]]:
+def _from_checkpoints(run: StoredRun) -> tuple[list[StoredPlayer], tuple[Column, ...]]:
     """Restores the players and the table columns from the newest checkpoints of a run.
 
     This is used for a run that has no folder `models`, such as an unfinished one.

@@ -7,7 +7,7 @@ from typing import Any
 from ....topology._support.values.mappings import by_key
 from ...experiments.files.input_record import forget_checksums
 from ...experiments.files.loading import experiment_of
-from ...runs.continuing import refusal, stored_rules
+from ...runs.outdated import refusal, stored_rules
 from ...storage.paths import RunPath, listing, run_path
 from ...storage.stored import holds_study
 from ..definition.loading import dump_study, load_study, parse_study

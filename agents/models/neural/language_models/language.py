@@ -204,6 +204,10 @@ class LanguageModel(TorchModel[nn.Module]):
         self._decoder.configure(options, self._text.size, self._context, cumulative=cumulative)
         _require_causal(self.network, self._tokens, name, self.device)
 
+    @property
+    def _wrapped(self) -> Any:
+        return self.network
+
     @classmethod
     def from_options(cls, space: Space, *, model: str | Mapping[str, Any], **options: Any) -> Self:
         """Builds the model from the options of an experiment, in which `model` may name a `tiny_language_model`."""

@@ -158,6 +158,10 @@ class ModuleModel:
         self._try_module()
         self._start()
 
+    @property
+    def _wrapped(self) -> Any:
+        return self.network
+
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes gradient steps on minibatches from the sources.
 

@@ -10,6 +10,7 @@ import pytest
 from nashgossip import read_run, run_data
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Virtual, play
+from nashgossip.runners.convergence.mmd.sources import SourceEstimator
 from nashgossip.runners.reports.plots.matrices import draw_sources
 from nashgossip.topology import attach_alpha, influence, membership
 
@@ -45,6 +46,15 @@ def test_asynchronous_moves_and_a_player_that_leaves_are_predicted():
     frame = play(game, Virtual(graphs=membership(game.graph, [(4.0, 3, "leave")])), moves=10).frame("sources")
     assert list(last_matrix(frame).index) == ["0", "1", "2"]
     np.testing.assert_allclose(frame.share, frame.predicted, atol=TOLERANCE)
+
+
+@pytest.mark.parametrize("seed", [16158, 19552, 22660])
+def test_a_player_that_equals_a_site_has_all_its_data_from_there(seed):
+    """Under a budget, every player begins so. With these seeds, an active-set solver without a ridge cycles."""
+    rng = np.random.default_rng(seed)
+    sites = np.outer(rng.normal(size=4), rng.normal(size=16)) + 0.2 * rng.normal(size=(4, 16))
+    estimates = SourceEstimator(range(4), np.eye(16), sites).estimate(sites)
+    assert estimates == pytest.approx(np.vstack([np.zeros(4), np.eye(4)]), abs=1e-7)
 
 
 def test_a_player_without_rows_is_no_source():

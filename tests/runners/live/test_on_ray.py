@@ -1,0 +1,31 @@
+"""Games on Ray pause, fork and continue with the results of one call."""
+
+import pytest
+
+import nashgossip as ng
+
+from ...ray_runs import ray_session
+from .games import HALVES, NETWORK, assert_same_run, clinics, records
+
+pytestmark = pytest.mark.slow
+CLOCKS = {"rounds": {"play.mode": "synchronous"}, "simulated time": NETWORK}
+
+
+@pytest.mark.parametrize("settings", CLOCKS.values(), ids=CLOCKS)
+def test_pauses_forks_and_continued_runs_on_ray(settings):
+    on_ray = settings | {"play.runner": "ray", "cluster.players_per_actor": 2}
+    with ray_session():
+        whole = clinics(on_ray).finish()
+        game = clinics(on_ray).advance(2)
+        assert len(game.generate("Oslo", 5)) == 5
+        copy, cut = game.fork(), game.fork(graph=HALVES)
+        assert_same_run(copy.advance(1).finish(), whole)  # The actors of the paused game make room for it.
+        assert game.messages("Oslo").keys() == {"Bern", "Riga"}
+        assert_same_run(game.advance(1).finish(), whole)
+        cut_run = cut.finish()
+        assert_same_run(ng.start(whole, progress=False).finish(), whole)
+        longer = ng.start(whole, settings={"play.moves": 8}, progress=False).finish()
+
+    here = settings if "network.loss" in settings else {}
+    assert records(cut_run)["embeddings"] == records(clinics(here).advance(2).fork(graph=HALVES).finish())["embeddings"]
+    assert records(longer)["embeddings"] == records(clinics(here | {"play.moves": 8}).finish())["embeddings"]

@@ -21,15 +21,15 @@ def means_of(game):
 
 @pytest.mark.parametrize("settings", [{}, NETWORK], ids=["rounds", "network"])
 def test_each_half_of_a_cut_graph_reaches_its_own_equilibrium_as_predicted(settings):
-    game = gaussians(settings | {"play.moves": 60, "play.samples": 5000, "data.spread": 40.0})
+    game = gaussians(settings | {"play.moves": 60, "play.samples": 50_000})
     anchors = means_of(game)
     cut = game.advance(20).fork(graph=TRIANGLES)
     mixing = np.kron(np.eye(2), 0.35 * (1 - np.eye(3)))
     equilibrium = np.linalg.solve(np.eye(6) - mixing, 0.3 * anchors)
     distance = np.sqrt(((means_of(cut) - equilibrium) ** 2).mean())
     run = cut.finish()
-    assert distance > 0.3
-    assert np.abs(means_of(cut) - equilibrium).max() < 0.05
+    assert distance > 0.07
+    assert np.abs(means_of(cut) - equilibrium).max() < 0.012
     errors = run.frame().set_index("time")["error_rms"]
     assert errors[20] == pytest.approx(distance)
     assert errors[:19].equals(game.frame().set_index("time")["error_rms"][:19])

@@ -23,7 +23,9 @@ def test_pauses_forks_and_continued_runs_on_ray(settings):
         assert game.messages("Oslo").keys() == {"Bern", "Riga"}
         assert_same_run(game.advance(1).finish(), whole)
         cut_run = cut.finish()
-        assert_same_run(ng.start(whole, progress=False).finish(), whole)
+        again = records(ng.start(whole, progress=False).finish())
+        # Actors in real time save their last checkpoint after the last measurement, which then draws other rows.
+        assert {name for name, table in records(whole).items() if again[name] != table} <= {"measurements"}
         longer = ng.start(whole, settings={"play.moves": 8}, progress=False).finish()
 
     here = settings if "network.loss" in settings else {}

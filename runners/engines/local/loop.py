@@ -90,7 +90,7 @@ def virtual(
         if on_pause is not None and simulation.time > simulation.observed and not stop.is_last:
             on_pause(simulation)
         if _wanted is not None and _wanted(stop):
-            yield stop
+            yield from simulation.wait_at(stop)
 
 
 @checked("rounds")
@@ -142,11 +142,14 @@ def rounds(
     simulation.on_delivery = on_delivery
     try:
         for stop in Timetable(moves, every, measurements or Measurements(), keep_states).stops(simulation, resume):
-            if on_round is not None and isinstance(stop, Pause) and not stop.is_last:
+            if isinstance(stop, Observation):
+                yield stop
+                continue
+            if on_round is not None and not stop.is_last:
                 simulation.hear()
                 on_round(simulation)
-            if isinstance(stop, Observation) or (_wanted is not None and _wanted(stop)):
-                yield stop
+            if _wanted is not None and _wanted(stop):
+                yield from simulation.wait_at(stop)
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
 
@@ -179,7 +182,7 @@ class Timetable:
             yield from self._advance(simulation, min(simulation.next_observation, float(self.moves)))
             last = simulation.time >= self.moves or simulation.is_at_limit
             if last:
-                yield from simulation.pause(is_last=True)
+                yield simulation.pause(is_last=True)
             simulation.read_clock()
             now = max(simulation.time, simulation.scaled_clock(self.moves))
             due = self.measurements if last or self.measurements.due(before, now, self.moves) else None
@@ -189,7 +192,7 @@ class Timetable:
         """Plays up to the next observation, and pauses first and at each whole unit of time."""
         nearly = until - 2e-9 * self.every  # A later time would count as that of the observation.
         while simulation.time < nearly and not simulation.is_at_limit:
-            yield from simulation.pause(is_last=False)
+            yield simulation.pause()
             whole = math.floor(simulation.time + 1e-9) + 1.0
             simulation.advance(whole if whole < nearly else until)
 

@@ -14,6 +14,7 @@ import time as wall
 from array import array
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import Any, final
 
@@ -229,14 +230,14 @@ class Simulation:
         """Returns the share of the time limit that had passed at the last `read_clock`, multiplied by `moves`."""
         return moves * self._observed_at * (self._unit or 1.0) / self.time_limit
 
-    def pause(self, *, is_last: bool) -> Iterator[Pause]:
+    def pause(self, *, is_last: bool = False) -> Pause:
+        """Returns the pause at the current time."""
+        return Pause(self.time, self.simulated_time, is_last, self.state, self._executor.player_state)
+
+    def wait_at(self, pause: Pause) -> Iterator[Pause]:
         """Yields a pause, and stops the wall clock of the run until the caller continues."""
         seconds = wall.perf_counter() - self.began
-
-        def state() -> dict[str, Any]:
-            return self.state() | {"seconds": seconds}
-
-        yield Pause(self.time, self.simulated_time, is_last, state, self._executor.player_state)
+        yield replace(pause, state=lambda: pause.state() | {"seconds": seconds})
         self.began = wall.perf_counter() - seconds
 
     def observe(

@@ -141,7 +141,8 @@ class SimulatedRun:
             if is_new and persistence._wanted is not None and persistence._wanted(stop):
                 yield from self._complete(pending, simulation, leave=0)
                 self._paused = stop.time
-                yield replace(stop, state=partial(self._whole_state, executor, stop))
+                for pause in simulation.wait_at(stop):
+                    yield replace(pause, state=partial(self._whole_state, executor, pause))
         yield from self._complete(pending, simulation, leave=0)
 
     def _to_resume(self) -> Mapping[str, Any] | None:

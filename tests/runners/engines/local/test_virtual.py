@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from copy import deepcopy
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import networkx as nx
@@ -15,7 +16,8 @@ from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable, predict
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Measurements, Observation, Virtual, play, rounds
-from nashgossip.runners.engines.local.loop import Simulation, virtual
+from nashgossip.runners.engines.local.loop import Simulation, Timetable, virtual
+from nashgossip.runners.engines.pause import Pause
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network, Partition, schedule_of
 from nashgossip.topology import GraphSequence, attach_alpha, failing_edges, generate_graph
@@ -227,20 +229,36 @@ def test_a_run_resumes_exactly_at_every_observation(policy: str, tmp_path: Path)
         "keep_states": True,
         "graphs": graphs,
     }
-    settings |= {"network": NASTY}
+    settings |= {"network": NASTY, "every": 1.25}
     saved: list[Any] = []
 
     def save(simulation: Simulation) -> None:
         saved.append(through_a_file(simulation.state(), tmp_path))
 
-    run = whole(virtual(game, every=1.25, on_observation=save, **settings))
+    run = whole(virtual(game, on_observation=save, **settings))
     assert len(saved) == len(run) == 9
     for k, state in enumerate(saved):
         assert whole(virtual(game, resume=state, **settings)) == run[k + 1 :]
 
 
+def test_the_wall_clock_stops_only_while_the_caller_waits_at_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On Ray, the driver also waits for its actors at pauses, and that time belongs to the run."""
+    now = 0.0
+    monkeypatch.setattr("nashgossip.runners.engines.local.simulation.wall", SimpleNamespace(perf_counter=lambda: now))
+    simulation = Simulation(noisy(), 0, Network())
+    for stop in Timetable(2, 1.0, Measurements(), keep_states=False).stops(simulation, None):
+        if isinstance(stop, Pause):
+            now += 1.0
+            for pause in simulation.wait_at(stop):
+                now += 100.0
+                assert pause.state()["seconds"] == pause.time + 1.0
+    assert stop.seconds == 3.0
+
+
 def test_what_is_loaded_is_what_was_saved(tmp_path: Path) -> None:
-    first = simulated(noisy(), NASTY, 4.5, seed=2)
+    first = simulated(noisy(), NASTY, 4.0, seed=2)
+    first.observe(None)
+    first.advance(4.5)
     kinds = {kind for _, _, _, kind, _ in first.state()["queue"]}
     assert {"move", "deliver", "churn", "link", "event"} <= kinds
     second = Simulation(noisy(), 2, NASTY)

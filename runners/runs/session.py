@@ -247,9 +247,9 @@ class Session:
         files = RunWriter(self.run)
         with contextlib.ExitStack() as stack:
             stack.callback(files.save)
-            stack.enter_context(self._noting_stop())
             stack.enter_context(self._open)
             stack.enter_context(self._playing())
+            stack.enter_context(self._noting_stop())  # A failure before this point has repeated no move.
             assert self._steps is not None
             assert self._recorder is not None
             assert self._observers is not None
@@ -267,8 +267,9 @@ class Session:
             outcome = self._write_results(self._steps)
             if not self._optional.refused:
                 files.mark_complete()
-                for place in {self.run.folder, self.run.path}:  # Actors write directly to a URL.
-                    remove_older_checkpoints(place)
+                with self._optional.attempt("older checkpoints were not removed"):
+                    for place in {self.run.folder, self.run.path}:  # Actors write directly to a URL.
+                        remove_older_checkpoints(place)
             self._observers.close(outcome)
             return outcome
 

@@ -205,19 +205,25 @@ def test_a_run_at_a_url_uploads_its_releases_before_play(tmp_path):
 
 @pytest.mark.parametrize("saves", [True, False])
 def test_dp_sgd_resumes_only_if_no_step_is_repeated(monkeypatch, saves):
-    record = Session._record
+    play_until = Session._play_until
 
     def stop(*arguments):
         if saves:
             signal.raise_signal(signal.SIGINT)
-        record(*arguments)
+        play_until(*arguments)
+        raise KeyboardInterrupt
+
+    def interrupt(*arguments, **options):
         raise KeyboardInterrupt
 
     model = "model={kind: dependency-network, options: {networks: {hidden: 4}, sweeps: 0, batch: 20, steps: 1}}"
     with monkeypatch.context() as patch:
-        patch.setattr(Session, "_record", stop)
+        patch.setattr(Session, "_play_until", stop)
         command("run", "plan.yaml", "--out", "run", settings=[model, "play.measure=0", "play.moves=3"], status=130)
     if saves:
+        with monkeypatch.context() as patch:  # An attempt that fails before its first move costs nothing.
+            patch.setattr("nashgossip.runners.runs.session.introduce", interrupt)
+            command("resume", "run", status=130)
         command("resume", "run")
         assert read_run("run").summary["privacy"]["not_covered"] == []
     assert "would exceed ε" in command("resume", "run", "--moves", "4", status=2)

@@ -44,7 +44,8 @@ def test_simulated_time_is_prepared_like_virtual(settings):
     assert there.timing_notes[1:] == here.timing_notes
     assert ignored_in(there.review) == ignored_in(here.review) == {}
     as_virtual = {"name": "virtual", "in_process": True, "ray_run": None, "graphs": here.engine.graphs}
-    assert replace(there.engine.traits, **as_virtual) == here.engine.traits
+    timing = there.engine.traits.timing._replace(graphs=here.engine.graphs)  # Sequences are compared by identity.
+    assert replace(there.engine.traits, timing=timing, **as_virtual) == here.engine.traits
     assert Clock.of(there.engine) == Clock.of(here.engine)
     assert there.engine.played_schedule(there.game) == here.engine.played_schedule(here.game)
     assert collapse_clock(there.experiment) == collapse_clock(here.experiment)

@@ -40,7 +40,8 @@ from nashgossip.runners.reports.plots.matrices import draw_influence
 from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.runners.reports.run_page import chosen_records, players_table, render_report
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, RunWriter
-from nashgossip.runners.runs.samples import draw_sheet, read_sheets, write_sheet
+from nashgossip.runners.runs.history import ObservedFile
+from nashgossip.runners.runs.samples import SHEETS, draw_sheet, read_sheets, sheet_name
 from nashgossip.runners.runs.writer import parquet_bytes
 from nashgossip.runners.storage.journal import Journal
 from nashgossip.topology import UnknownNameError, attach_alpha, influence, write_graph
@@ -313,7 +314,7 @@ def test_sheets_show_colours_and_nothing_where_there_are_no_images(tmp_path: Pat
     assert (sheet.time, sheet.players) == (2.5, ("a",))
     seen = np.asarray(Image.open(io.BytesIO(sheet.png)).convert("RGB"))
     assert {tuple(c) for c in seen.reshape(-1, 3).tolist()} == {(255, 0, 0), (255, 255, 255)}
-    write_sheet(sheet, tmp_path)
+    ObservedFile(sheet.time, sheet_name(sheet, SHEETS), sheet.png).write(tmp_path)
     assert (tmp_path / "sheets" / "000000002.5000.png").is_file()
     assert read_sheets(tmp_path) == [sheet]
     family = Gaussian((2,))

@@ -15,6 +15,8 @@ from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
 from nashgossip.runners.answers.columns import PLAYER_COLUMNS
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RunDirectoryError, RunWriter
+from nashgossip.runners.runs.history import ObservedFile
+from nashgossip.runners.runs.samples import written
 from nashgossip.topology import read_graph
 
 PLAN = load_experiment("ring", ["moves=5", "samples=20"])
@@ -107,19 +109,24 @@ def test_figures_that_are_not_finite_are_null(tmp_path: Path, outcome: Outcome) 
     assert (players[0]["regret"], players[0]["held_out"], players[0]["error"]) == (None, None, None)
 
 
+def write_texts(run: Path, time: float, texts: list[str]) -> None:
+    samples = {"p": Space((text_variable(8),)).batch({"text": encode_texts(texts, 8)})}
+    ObservedFile.of_texts(time, written(samples, None)).write(run)
+
+
 def test_texts_with_line_separators_of_unicode_are_read_back(tmp_path: Path) -> None:
     run, texts = Run(tmp_path), ["a\u2028b", "c\x85d"]
-    RunWriter(run).keep_written(1.0, {"p": Space((text_variable(8),)).batch({"text": encode_texts(texts, 8)})}, None)
+    write_texts(tmp_path, 1.0, texts)
     assert run.written == {1.0: {"p": texts}}
 
 
 def test_a_half_written_line_of_texts_costs_no_other(tmp_path: Path) -> None:
     """As a kill or a full disk leaves it, here in the midst of a letter."""
-    run, file = Run(tmp_path), tmp_path / "written.jsonl"
-    samples = {"p": Space((text_variable(8),)).batch({"text": encode_texts(["за"], 8)})}
-    RunWriter(run).keep_written(0.0, samples, None)
-    RunWriter(run).keep_written(1.0, samples, None)
+    file = tmp_path / "written.jsonl"
+    (tmp_path / "experiment.yaml").write_text(dump_experiment(PLAN))
+    write_texts(tmp_path, 0.0, ["за"])
+    write_texts(tmp_path, 1.0, ["за"])
     file.write_bytes(file.read_bytes()[:-6])
-    assert run.written == {0.0: {"p": ["за"]}}
-    RunWriter(run).keep_written(1.0, samples, None)
-    assert run.written == {0.0: {"p": ["за"]}, 1.0: {"p": ["за"]}}
+    assert Run.existing(tmp_path).written == {0.0: {"p": ["за"]}}
+    write_texts(tmp_path, 1.0, ["за"])
+    assert Run.existing(tmp_path).written == {0.0: {"p": ["за"]}, 1.0: {"p": ["за"]}}

@@ -127,7 +127,7 @@ def test_new_runs_and_trials_try_a_fit_but_a_stored_run_resumes(monkeypatch):
     trials = study({"name": "broken", "experiment": settings, "seeds": 1}, jobs=1).frame()
     assert "cannot be used" in trials["error"][0]
     with monkeypatch.context() as patch:  # Version 0.6.0 tried no fit.
-        patch.setattr("nashgossip.runners.runs.session.require_fit", lambda game: None)
+        patch.setattr("nashgossip.runners.running.require_fit", lambda game: None)
         run_experiment(settings, out="run", progress=False)
     assert CliRunner().invoke(app, ["resume", "run", "--moves", "2"]).exit_code == 0
 

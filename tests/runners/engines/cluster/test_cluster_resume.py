@@ -21,7 +21,7 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.interruption import interruptible
 from nashgossip.runners.runs.record_tables.record_writer import RecordWriter
 from nashgossip.runners.runs.run import Run
-from nashgossip.runners.runs.session import checkpointing_of
+from nashgossip.runners.runs.session import storage_of
 from nashgossip.runners.storage import read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 
@@ -207,7 +207,7 @@ def test_a_sigint_at_the_last_moment_finds_nothing_to_save_and_the_run_ends(desk
             settings = [f"play.mode={mode}", "play.rate=20", "play.moves=6", "cluster.players_per_actor=4"]
             plan = load_experiment(str(desk / "stopped.yaml"), settings)
             game, directory = build_game(plan), Run(desk / mode)
-            checkpointing = checkpointing_of(plan, directory, prepare(plan, game=game, examined=False).engine)
+            checkpointing = prepare(plan, game=game, examined=False).engine.checkpointing(storage_of(plan, directory))
             assert checkpointing is not None
             with RecordWriter(directory.records, game.players) as writer, interruptible() as stop_requested:
 

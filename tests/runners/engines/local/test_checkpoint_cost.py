@@ -12,10 +12,15 @@ import pytest
 from nashgossip.agents import blueprints
 from nashgossip.agents.saved_rows import sharing_rows
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
-from nashgossip.runners import Link, Network, Rounds, Virtual
+from nashgossip.runners import Link, Network, run_experiment
 from nashgossip.runners.engines import checkpointing
-from nashgossip.runners.engines.checkpointing import RunStorage
 from nashgossip.runners.engines.local.loop import Simulation
+from nashgossip.runners.experiments.files.loading import load_stored
+from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.playing import Step
+from nashgossip.runners.runs.progress import optional_display
+from nashgossip.runners.runs.recorder import Recorder
+from nashgossip.runners.runs.session import Session
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha
 
@@ -38,12 +43,6 @@ def complete_game(encoding: Any = "plain") -> Game:
 def messages_in(store: CheckpointStore) -> int:
     """Returns the size of the newest checkpoint, in whole messages."""
     return max(store.folder.iterdir()).stat().st_size // MESSAGE
-
-
-def storage_in(folder: Path, moves: int, interval: float = 1e9) -> RunStorage:
-    return RunStorage(
-        name="run", moves=moves, interval=interval, folder=folder, path=folder, upload=dict, last_totals=dict
-    )
 
 
 @pytest.mark.slow_after(1)
@@ -99,41 +98,57 @@ async def test_an_actor_saves_each_message_once_also_after_resuming(tmp_path: Pa
     assert list(map(messages_in, stores)) == sizes
 
 
-@pytest.mark.parametrize("engine", [Rounds(), Virtual()], ids=["rounds", "virtual"])
+@pytest.mark.parametrize("runner", ["rounds", "virtual"])
 def test_a_resumed_run_frees_the_messages_of_its_checkpoint(
-    engine: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    runner: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    game, load, loaded = complete_game(), CheckpointStore.load, []
-    list(engine.checkpointing(storage_in(tmp_path, 3)).engine(dict, bool)(game, seed=0, moves=3))
+    run = run_experiment("ring", settings=[f"runner={runner}", "moves=3", "play.every=1"], out=tmp_path / "run")
+    load, write = CheckpointStore.load, Recorder.write
+    loaded, is_held = [], {}
 
-    def watched(store: CheckpointStore, number: int) -> Any:
+    def watched_load(store: CheckpointStore, number: int) -> Any:
         tree = load(store, number)
-        loaded.append(weakref.ref(tree["play"]["players"][0]["mailbox"]["received"][0][0]["arrays"]["x"]))
+        if "play" in tree:
+            loaded.append(weakref.ref(tree["play"]["players"][0]["mailbox"]["received"][0][0]["arrays"]["x"]))
         return tree
 
-    monkeypatch.setattr(CheckpointStore, "load", watched)
-    saving = engine.checkpointing(storage_in(tmp_path, 9))
-    saving.restore(pytest.fail)
-    assert loaded[0]() is not None
-    observations = saving.engine(dict, bool)(game, seed=0, moves=9)
-    assert [next(observations).time for _ in range(3)] == [3, 4, 5]
-    assert loaded[0]() is None
+    def watched_write(recorder: Recorder, step: Step) -> None:
+        is_held[step.record.time] = loaded[-1]() is not None
+        write(recorder, step)
+
+    monkeypatch.setattr(CheckpointStore, "load", watched_load)
+    monkeypatch.setattr(Recorder, "write", watched_write)
+    with optional_display(wanted=False) as progress:
+        session = Session(prepare(load_stored(run.folder, ["moves=5"])), run, progress)
+        session.restore(changed=True)
+        assert loaded[-1]() is not None
+        session.play()
+    assert list(is_held) == [3, 4, 5]
+    assert not is_held[5]
 
 
-@pytest.mark.parametrize(("saving_takes", "checkpoints"), [(0.5, 20), (2.0, 5)])
+@pytest.mark.parametrize(("saving_takes", "checkpoints"), [(0.5, 21), (2.0, 5)])
 def test_a_slow_checkpoint_delays_the_next(
     saving_takes: float, checkpoints: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A round takes 4 s, and the interval is 1 s. A checkpoint of 2 s is followed by five rounds, or by the last."""
+    """A round takes 4 s, and the interval is 1 s. A checkpoint of 2 s is followed by five rounds, or by the end."""
     now, saved = 0.0, 0
+    flush, write = Recorder.flush, Recorder.write
 
-    def flush() -> dict[str, int]:
+    def slow_flush(recorder: Recorder) -> dict[str, int]:
         nonlocal now, saved
-        now, saved = now + saving_takes, saved + 1
-        return {}
+        now += saving_takes
+        saved += 1
+        return flush(recorder)
+
+    def slow_write(recorder: Recorder, step: Step) -> None:
+        nonlocal now
+        now += 4.0
+        write(recorder, step)
 
     monkeypatch.setattr(checkpointing, "time", SimpleNamespace(monotonic=lambda: now))
-    engine = Rounds().checkpointing(storage_in(tmp_path, 20, interval=1.0)).engine(flush, bool)
-    for _ in engine(complete_game(), seed=0, moves=20):
-        now += 4.0
+    monkeypatch.setattr(Recorder, "flush", slow_flush)
+    monkeypatch.setattr(Recorder, "write", slow_write)
+    settings = ["runner=rounds", "moves=20", "play.every=1", "play.checkpoint_seconds=1"]
+    run_experiment("ring", settings=settings, out=tmp_path / "run")
     assert saved == checkpoints

@@ -149,7 +149,7 @@ class _Handover:
         saved["last_arrival"] = [[a, b, at * self._scale] for a, b, at in saved["last_arrival"]]
         if not self._keeps_links:
             saved["shared"] = {"links": [], "connections": []}
-        new._transport.load(saved | {"cut": []}, list(new._order), Message.from_state)
+        new._transport.load(saved | {"cut": []}, Message.from_state)
         for transfer in self._transmitting():
             if self._keeps_links and not self._has_edge(transfer):
                 new._transport.cut.add((transfer.sender, transfer.receiver))

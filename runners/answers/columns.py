@@ -128,7 +128,8 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     taken = {"trial", "point", "replicate", "shares", "regret_error", "gain_note", "bits_together"}
     taken |= {"predicted_error_rms", *RECORD_METRICS}
     taken |= {column.name.replace(".", "_") for column in RUN_COLUMNS if column.single}
-    taken |= {one.name for one in (*PLAYER_COLUMNS, *COUNTERS, *population_columns())}
+    columns: list[Any] = [*PLAYER_COLUMNS, *COUNTERS, *population_columns()]
+    taken |= {one.name for one in columns}
     taken |= {one.name for one in (*fields(Scores), *fields(Variety))}
     if names and not any(map(numeric_target, specs)):
         taken -= set(REGRESSION_COLUMNS)

@@ -167,7 +167,7 @@ def draw_marks(panel: Axes, timelines: Sequence[Timeline], colours: Sequence[Any
     differ = any(row != rows[0] for row in rows)
     for k, marks in enumerate(rows if differ else rows[:1]):
         level = 1 - k * min(0.03, 0.25 / len(rows))  # The first row is on the edge, where no legend hides it.
-        style = {"transform": height, "clip_on": False, "color": colours[k] if differ else "0.3"}
+        style: dict[str, Any] = {"transform": height, "clip_on": False, "color": colours[k] if differ else "0.3"}
         for kind, start, end in marks:
             if differ and kind == "partition":
                 panel.plot([start, end], [level, level], linewidth=2, solid_capstyle="butt", **style)

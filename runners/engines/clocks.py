@@ -149,7 +149,7 @@ class Timeline:
         moments = [("fork", time) for time in forks]
         moments += [("down", change["time"]) for change in changes if change["left"]]
         moments += [("up", change["time"]) for change in changes if change["joined"]]
-        marks = [(kind, *np.interp([time, time], times, positions).tolist()) for kind, time in moments]
+        marks: list[Any] = [(kind, *np.interp([time, time], times, positions).tolist()) for kind, time in moments]
         simulated = np.array(records["simulated_time"], float)
         for one in outages:
             if one["start"] < simulated[-1]:

@@ -12,7 +12,7 @@ from ...network.settings import Link, Network
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
 from ..local.engine import Virtual
-from ..local.loop import Resume
+from ..pause import Resume
 from ..published import PublishedBatches
 from .simulation import FleetRun, fleet_schedule, prediction_schedule
 

@@ -17,9 +17,9 @@ from ....topology._support.machine_limits import usable_cpus
 from ....topology._support.phrases import error_text
 from ...storage.checkpoints import CheckpointError
 from ..capabilities import MOST_MEASURED
-from ..local.loop import Resume
 from ..measurements import Measurements
 from ..observation import Observation, PlayerArrays
+from ..pause import Resume
 from ..usage import checked
 from .clocks import ROUNDING, Clocks
 from .rounds import Rounds

@@ -10,8 +10,8 @@ from ...local.transfers import with_payloads
 
 def gathered(scheduler: Mapping[str, Any], workers: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     """Returns the `Simulation.state()` that has all players and messages, given the state of each actor's `Worker`."""
-    players = {}
-    contents = {}
+    players: dict[int, tuple[Any, Any]] = {}
+    contents: dict[tuple[int, ...], Sequence[Any]] = {}
     for worker in workers:
         players |= {position: (saved, log) for position, saved, log in worker["players"]}
         contents |= {tuple(key): content for _, keys, content in worker["messages"] for key in keys}

@@ -92,7 +92,8 @@ def branch_of(ready: Prepared, code: Code, settings: Sequence[Override]) -> Bran
         ExperimentError: a key cannot change in a fork or has no effect, or the graph has other players.
     """
     old, game = ready.experiment, cast("Game", ready.game)
-    if old.play.runner == "rounds" and needs_simulation(given_by(settings, written_content(old))):
+    traits = ready.engine.traits
+    if traits.in_process and not traits.simulated and needs_simulation(given_by(settings, written_content(old))):
         settings = ["play.runner=virtual", *settings]
     new = with_all_given(load_experiment(old, settings)) if settings else old
     new_code, redefined = _code_after(code, new)

@@ -344,7 +344,7 @@ def require_pauses(ready: Prepared) -> None:
         raise ExperimentError("with data.where=players, models stay with their players; this game can only finish")
     if ready.engine.traits.timing is not None:
         return
-    if play.runner == "ray":
+    if not ready.engine.traits.in_process:
         remedy = "set play.clock=simulated, or play.mode=synchronous without cluster.on_failure=skip"
         raise ExperimentError(f"a game in real time cannot pause, be inspected or be forked, but only finish; {remedy}")
     raise ExperimentError(

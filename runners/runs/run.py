@@ -18,7 +18,7 @@ from ...games.game import ROWS_OF, Game
 from ...games.model_hooks import users_model
 from ...topology import read_graph
 from ...topology._support.user_code.identity import accepting_side_effects
-from ...topology.graph import DiGraph
+from ...topology.graph import DiGraph, first_names
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..answers.content import Answer
@@ -45,7 +45,7 @@ from .directory import DRIVER_SCORES, INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFIL
 from .directory import RunDirectoryError as RunDirectoryError
 from .frames import RECORD_FRAMES, record_frame
 from .length import position_of
-from .provenance import FINDINGS, IGNORED
+from .provenance import FINDINGS, FORKS, IGNORED
 from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SCHEMAS, SOURCE_SCHEMA
 from .record_tables.records import WholeRows, read_measurements, read_whole_rows
 from .trained.names import stored_models
@@ -111,6 +111,9 @@ class Run:
     def _shown(self) -> tuple[str, dict[str, str]]:
         has_report = (self.folder / "report.html").is_file()
         place = {"report": str(self.path / "report.html")} if has_report else {"directory": str(self.path)}
+        if forks := self.about.get(FORKS):
+            time, keys = forks[-1]["time"], first_names(list(forks[-1]["changes"]), 4)
+            place = {"fork": f"{keys} changed at time {time:g}; the status and the theory begin there"} | place
         try:
             answer = self._answer()
         except (RecordsError, RunDirectoryError) as error:  # The headline is still worth showing.
@@ -494,8 +497,8 @@ class Run:
         from .message_log import logged_moves, messages_frame, used_messages
         from .snapshot import Lineage
 
-        experiment, graph = self.experiment, self.graph
-        if graph is None or experiment.play.runner == "fleet" or experiment.play.exchange != "data":
+        experiment, graph, table = self.experiment, self.graph, self._table("moves")
+        if graph is None or table is None or experiment.play.exchange != "data":
             raise ValueError("messages are logged only if players exchange generated rows, and not on fleet")
         lineage = Lineage.read(self.folder, self.about)
         graphs = None
@@ -503,7 +506,6 @@ class Run:
             ready = prepare(load_stored(self.folder), examined=False)
             graph = cast("Game", ready.game).graph
             graphs = (ready.engine if lineage.origin is None else lineage.origin.engine(ready.engine)).traits.graphs
-        table = self._table("moves")
         logs = logged_moves(table, len(graph))
         used = used_messages(logs, graph, graphs, experiment.gossip, lineage)
         has_rounds = lineage.forks or self.clock == Clock(ROUNDS)

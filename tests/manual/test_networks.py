@@ -1,5 +1,7 @@
 """The guides to topology studies and to asynchronous convergence."""
 
+import re
+import sys
 from pathlib import Path
 
 import pytest
@@ -34,6 +36,18 @@ def test_the_guide_to_algorithms(folder):
     for study in ("own-send", "own-rule"):
         assert read_study(f"runs/{study}").frame("answer")["pooled_mean"].notna().tolist() == [True, True]
     assert read_run("runs/intermittent").summary["honest_error"]["players"] == 12
+
+
+@pytest.mark.slow
+def test_the_guide_to_pauses_and_forks(capsys):
+    walk("guides/debugging.md", smaller={'"play.samples": 2000': '"play.samples": 500, "after_play": []'})
+
+    page = sys.modules["page"]
+    assert Path("healing.png").is_file()
+    assert page.runs["wait"].frame("players").query("time == 2").set_index("player")["error"].idxmax() == "Graz"
+    assert re.search(r"'Graz': np.float64\((99|100)\.", capsys.readouterr().out)
+    errors = {name: run.frame().set_index("simulated_time")["error_rms"] for name, run in page.runs.items()}
+    assert errors["complete graph"][24] < errors["slow links"][24] < errors["wait"][24]
 
 
 @pytest.mark.slow

@@ -49,6 +49,7 @@ def test_the_readme_shows_no_command_that_is_not_tried():
             ("Oslo", "Kiel", "Gent"),
             {
                 '"steps": 150}': '"steps": 20}, "play.moves": 2',
+                "advance(moves=2)": "advance(moves=0)",
                 '"play.moves": 4': '"play.moves": 1, "play.samples": 300',
             },
             marks=pytest.mark.slow,
@@ -65,6 +66,7 @@ def test_the_readme(clinics, smaller):
     page = sys.modules["page"]
     assert Path("convergence.png").is_file()
     assert Path("smokers.pdf").is_file()
+    assert Path("forks.png").is_file()
     assert list(page.synthetic) == list(page.patients)
     assert page.study.frame("answer")["trials"].tolist() == [3, 3]
     assert (page.guesses.idxmax(axis=1) == page.y[1200:]).mean() > 0.5

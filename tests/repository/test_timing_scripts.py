@@ -270,6 +270,11 @@ def test_simulated_estimate():
 
 
 @pytest.mark.exhaustive
+def test_forks():
+    text = output("forks", "--seeds", "1", "--moves", "4", "--branches", "2", "--whole", "1", "--models", "module")
+    assert count("branches #% of the CPU time; move by move #", text) == 1
+
+
 def test_curve(output_here):
     data = "data={source: digits, test_share: 0.2, split: {kind: iid}}"
     small = data, "topology.arguments.n=5", "play.moves=2", "model.personal.options.steps=2"

@@ -1,4 +1,4 @@
-"""Runs docs/tutorials/first-study.md and the README's torch module from the wheel, in a Jupyter kernel elsewhere.
+"""Runs the first study, the README's torch module and the guide to forks from the wheel, in a Jupyter kernel.
 
     python tests/tools/in_jupyter.py FOLDER
 
@@ -21,6 +21,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 
 MOST_LINES = 40
+MOST_LINES_TO_FORKS = 20
 
 BEFORE = """
 import sys, nashgossip.runners
@@ -53,6 +54,11 @@ def main() -> None:
     assert lines <= MOST_LINES, f"the guide has {lines} lines of code, expected at most {MOST_LINES}"
     cells = [(BEFORE, 0), *((code, code.count("plt.subplots")) for code in guide), *AFTER]
     cells.append((f"import nashgossip as ng\n{module}", 0))  # Ray actors must find a class that a cell defines.
+    forks = python_blocks("docs/guides/debugging.md")
+    assert len(list(filter(None, "".join(forks).splitlines()))) <= MOST_LINES_TO_FORKS
+    cells += [(code.replace("examples/", f"{ROOT}/examples/"), 0) for code in forks]
+    cells.append(("game", 0))
+    cells.append(("ng.draw_convergence(runs)", 1))
     os.environ.pop("PYTHONPATH", None)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)

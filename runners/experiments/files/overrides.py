@@ -153,6 +153,8 @@ def unknown_key(key: str) -> str:
     """Returns the error message for an unknown key, which suggests the nearest valid key if there is one."""
     if key in _SYNONYMS:
         return f"unknown key {key!r}; did you mean {_SYNONYMS[key]!r}?"
+    if key in _keys(Experiment):
+        return f"{key} is partly dotted inside a section; write the whole key at the top level, or nest all its parts"
     names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
     near, last = difflib.get_close_matches(key, names, n=1, cutoff=0.4), key.rsplit(".", 1)[-1]
     if key.count(".") == 1 and len(elsewhere := [name for name in _keys(Experiment) if name.endswith(f".{last}")]) == 1:

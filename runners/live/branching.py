@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, cast
 import networkx as nx
 
 from ...games import Game
+from ...games.privacy import PrivacyError
 from ...topology._support.ignored import collecting_ignored
 from ...topology._support.user_code.identity import CodeIdentity
 from ...topology.graph import name_some
@@ -29,6 +30,7 @@ from ..experiments.files.python_values import overrides_of
 from ..experiments.players import with_behaviour
 from ..experiments.prepare import Prepared, prepare
 from ..experiments.sections.data.players import names_in
+from ..experiments.sections.privacy.scope import exclusions_of_settings
 from ..experiments.sections.topology.graph import data_inputs, topology_graph
 from ..experiments.sections.topology.overlays import designed_graph
 
@@ -90,6 +92,7 @@ def branch_of(ready: Prepared, code: Code, settings: Sequence[Override]) -> Bran
 
     Raises:
         ExperimentError: a key cannot change in a fork or has no effect, or the graph has other players.
+        PrivacyError: a new setting would use private rows outside their budget.
     """
     old, game = ready.experiment, cast("Game", ready.game)
     traits = ready.engine.traits
@@ -102,6 +105,8 @@ def branch_of(ready: Prepared, code: Code, settings: Sequence[Override]) -> Bran
         return Branch(ready, new_code, {})
     require_game(new)
     require_play(new)
+    if new.privacy.has_budget and (uncovered := {*exclusions_of_settings(new)} - {*exclusions_of_settings(old)}):
+        raise PrivacyError(f"a fork cannot weaken the guarantee: {min(uncovered)}")
     if any(_is_in(key, ["topology"]) for key in changes):
         new = _on_same_nodes(new, game)
     new = with_sites(new, {str(player): spec.owner for player, spec in game.specs.items()})

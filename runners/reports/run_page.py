@@ -38,7 +38,7 @@ from ..experiments.sections.changes.building import shown_graph
 from ..experiments.sections.changes.keys import RECURRING_KINDS
 from ..runs.axes import timeline_of
 from ..runs.length import length_text
-from ..runs.provenance import FORKS, OUTAGES, ROWS_HASH
+from ..runs.provenance import FORKS, OUTAGES, ROWS_HASH, fork_line
 from ..runs.record_tables.record_schemas import BAND
 from ..runs.record_tables.records import evenly_spaced
 from ..runs.run import Run
@@ -131,7 +131,7 @@ def page_of(
         other_scores=score_columns([one for one in answer.scores if one not in answer.comparisons]),
         charts=score_charts(answer),
         samples=png_url(samples.read_bytes()) if samples.is_file() else None,
-        facts={**models, **answer.lines},
+        facts={**models, **answer.lines, **fork_line(view.about or {})},
         played=[*(played or _played(view)), *_weights(view)],
         diagnosis=view.diagnosis,
         troubles=_troubles_table(view),

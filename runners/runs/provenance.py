@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 
 from ...games import Batch, FleetGame, Game, PlayerSpec
+from ...topology._support.phrases import first_names
 from ..storage.credentials import without_credentials, without_folders
 from ..storage.directory import FORMAT
 
@@ -120,3 +121,11 @@ def _contents(batch: Batch, spec: PlayerSpec) -> Iterator[bytes]:
         yield repr((name, values.shape)).encode()
         if name not in spec.encoders:
             yield values.astype(np.float32 if values.dtype.kind == "f" else values.dtype, copy=False).tobytes()
+
+
+def fork_line(about: Mapping[str, Any]) -> dict[str, str]:
+    """Returns the line that tells the reader of a branch's results about its last fork, by its title."""
+    if not (forks := about.get(FORKS)):
+        return {}
+    keys = first_names(list(forks[-1]["changes"]), 4)
+    return {"fork": f"{keys} changed at time {forks[-1]['time']:g}; the status and the theory begin there"}

@@ -18,7 +18,7 @@ from ...games.game import ROWS_OF, Game
 from ...games.model_hooks import users_model
 from ...topology import read_graph
 from ...topology._support.user_code.identity import accepting_side_effects
-from ...topology.graph import DiGraph, first_names
+from ...topology.graph import DiGraph
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..answers.content import Answer
@@ -45,7 +45,7 @@ from .directory import DRIVER_SCORES, INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFIL
 from .directory import RunDirectoryError as RunDirectoryError
 from .frames import RECORD_FRAMES, record_frame
 from .length import position_of
-from .provenance import FINDINGS, FORKS, IGNORED
+from .provenance import FINDINGS, IGNORED, fork_line
 from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SCHEMAS, SOURCE_SCHEMA
 from .record_tables.records import WholeRows, read_measurements, read_whole_rows
 from .trained.names import stored_models
@@ -111,9 +111,7 @@ class Run:
     def _shown(self) -> tuple[str, dict[str, str]]:
         has_report = (self.folder / "report.html").is_file()
         place = {"report": str(self.path / "report.html")} if has_report else {"directory": str(self.path)}
-        if forks := self.about.get(FORKS):
-            time, keys = forks[-1]["time"], first_names(list(forks[-1]["changes"]), 4)
-            place = {"fork": f"{keys} changed at time {time:g}; the status and the theory begin there"} | place
+        place = fork_line(self.about) | place
         try:
             answer = self._answer()
         except (RecordsError, RunDirectoryError) as error:  # The headline is still worth showing.

@@ -129,6 +129,7 @@ def test_a_branch_of_a_branch_knows_both_forks():
     game = clinics(NETWORK).advance(2).fork(graph=HALVES).advance(2)
     run = game.fork(graph=nx.complete_graph(SITES)).fork(settings={"network.loss": 0}).finish()
     assert [fork["time"] for fork in run.about["forks"]] == [2, 4, 4]
+    assert "network.loss changed at time 4" in str(run)
     assert run.times.tolist() == list(range(7))
     used = run.frame("messages")
     assert not used.duplicated(["player", "move", "sender"]).any()
@@ -185,6 +186,8 @@ def test_branches_and_continued_runs_share_one_private_release():
     runs.append(ng.start(runs[0], settings={"play.moves": 8}, progress=False).finish())
     assert len({(run.path / "releases.safetensors").read_bytes() for run in runs}) == 1
     assert_same_run(runs[1], runs[2])
+    with pytest.raises(PrivacyError, match="judge"):
+        game.fork(settings={"verifier.kind": "judge", "play.moves": 9})
 
 
 @pytest.mark.slow

@@ -21,7 +21,7 @@ def exclusions(experiment: Experiment, spec: PlayerSpec, part: Part | None) -> t
     return (
         *(inference.caveat() for inference in inferred if inference is not None),
         *_of_empty_rows(spec, part),
-        *_of_settings(experiment),
+        *exclusions_of_settings(experiment),
     )
 
 
@@ -50,7 +50,7 @@ def _is_optional(part: Part, variable: Variable) -> bool:
     return key_of(variable.name) in {key_of(name) for name, declared in columns.items() if declared.fill is None}
 
 
-def _of_settings(experiment: Experiment) -> Iterator[str]:
+def exclusions_of_settings(experiment: Experiment) -> Iterator[str]:
     """Yields the sentences that do not depend on the data."""
     if any(one.kind == "judge" for one in (experiment.verifier, *experiment.verifier.players.values())):
         yield "ε does not cover a verifier of kind judge, which learns from all rows; use another kind."

@@ -30,7 +30,7 @@ from nashgossip.runners import (
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import Simulation
 from nashgossip.runners.engines.checkpointing import Interrupted
-from nashgossip.runners.runs.session import Session
+from nashgossip.runners.runs.recorder import Recorder
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.studies.columns.metric_references import stored_entries
 from nashgossip.topology import attach_alpha, membership
@@ -404,7 +404,7 @@ def test_interrupted_run_resumes_to_the_same_files(engine, tmp_path, monkeypatch
     experiment["play"]["metrics"] = {"calls": methods.Calls}
     whole = run_experiment(experiment, out=str(tmp_path / "whole"), progress=False)
 
-    keep = Session._keep_samples
+    keep = Recorder.keep_samples
 
     def interrupt(self, observed):
         if observed.time == 9:
@@ -412,7 +412,7 @@ def test_interrupted_run_resumes_to_the_same_files(engine, tmp_path, monkeypatch
         keep(self, observed)
 
     with monkeypatch.context() as patch, pytest.raises(Interrupted):  # noqa: PT012
-        patch.setattr(Session, "_keep_samples", interrupt)
+        patch.setattr(Recorder, "keep_samples", interrupt)
         run_experiment(experiment, out=str(tmp_path / "cut"), progress=False)
     done = cli("resume", tmp_path / "cut", "--trust", MODULE, "--json")
     assert "starts from the beginning" not in done.output

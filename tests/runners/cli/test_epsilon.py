@@ -109,7 +109,7 @@ def test_too_few_rows_are_reported_once_before_the_first_move(monkeypatch):
         print("first move", file=sys.stderr)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(Session, "_record", stop)
+    monkeypatch.setattr(Session, "_play_until", stop)
     result = call("run", "rows.csv", "--epsilon", "0.01", "--set", "data.classes=[a, b]", *SMALL)
     before, _ = result.stderr.split("first move")
     (warning,) = [line for line in before.splitlines() if line.startswith("warning:")]

@@ -280,10 +280,12 @@ def test_a_run_killed_before_its_first_checkpoint_is_played_from_its_beginning(d
 
 
 @pytest.mark.slow
-def test_a_damaged_checkpoint_is_passed_over(desk: Path) -> None:
+def test_a_damaged_checkpoint_is_passed_over(desk: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     run, every_time = desk / "run", "--set=play.checkpoint_seconds=1e-9"
     changes = [f"--set={change}" for change in SHORT]
-    assert call("run", "nasty.yaml", "--out", "run", every_time, *changes).exit_code == 0
+    with monkeypatch.context() as patch:  # A killed run still has two checkpoints.
+        patch.setattr("nashgossip.runners.runs.session.remove_older_checkpoints", lambda run: None)
+        assert call("run", "nasty.yaml", "--out", "run", every_time, *changes).exit_code == 0
     shutil.copytree(run, desk / "whole")
     (run / "summary.json").unlink()
     newest = run / "checkpoints" / f"{saved(run):09d}.safetensors"
@@ -294,6 +296,7 @@ def test_a_damaged_checkpoint_is_passed_over(desk: Path) -> None:
     assert re.search(r"checkpoint \S*/run/checkpoints/\d{9}\.safetensors cannot be read: .*; it is skipped", told)
     assert "starts from the beginning" not in told
     require_same(run, desk / "whole")
+    assert CheckpointStore(run, "checkpoints").numbers() == [20]
 
 
 @pytest.mark.usefixtures("pictures")

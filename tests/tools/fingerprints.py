@@ -35,7 +35,7 @@ CASES = {
     "decreasing-step rounds": "decreasing-step --runner rounds --set moves=60",
     "poisoned rounds": "poisoned --runner rounds --set moves=40",
     "defences rounds": "poisoned --runner rounds --set moves=20 --set defence.clip=0.1 --set defence.screen.limit=0.2",
-    "private rounds": "private --runner rounds --set moves=40",
+    "private rounds": "private --runner rounds --set moves=40 --set privacy.secret=false",
     "tables rounds": "tables --set moves=60 --set play.samples=200",
     "hospitals rounds": "hospitals --set moves=20 --set play.samples=200 --set play.measure=500 --set measurements=3",
     "fleet": "fleet --set topology.arguments.n=2000 --set moves=30",

@@ -1,7 +1,7 @@
 """Short representations of objects that hold arrays, or values for each player."""
 
 from collections.abc import Mapping
-from dataclasses import fields
+from dataclasses import fields, is_dataclass
 from typing import Any
 
 from .phrases import counted
@@ -20,7 +20,7 @@ def short_repr(record: Any, *properties: str) -> str:
     >>> short_repr(namedtuple("Move", "time rows senders loss")(1 / 3, np.ones((5, 2)), ["Oslo", "Bern"], None))
     '<Move: time=0.3333, rows=array(5, 2), senders=2 items>'
     """
-    names = record._fields if hasattr(record, "_fields") else [field.name for field in fields(record) if field.repr]
+    names = [field.name for field in fields(record) if field.repr] if is_dataclass(record) else record._fields
     texts = {name: _brief(getattr(record, name)) for name in (*names, *properties) if not name.startswith("_")}
     return f"<{type(record).__name__}: {', '.join(f'{name}={text}' for name, text in texts.items() if text)}>"
 

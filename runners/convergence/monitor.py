@@ -96,6 +96,7 @@ class Monitor:
         self.began = 0.0 if origin is None else origin.time
         self.newest: Record | None = None  # Like `last`, but counted from the start of the run.
         self._first: Record | None = None  # The record at the fork.
+        self._pooled_alone: float | None = None  # In a branch, the `pooled_mean` before the first move.
         self._rounded: dict[float, float] = {}  # The times that subtracting and adding `began` would change.
         if origin is not None:
             self.log.skipped[:] = origin.moves
@@ -118,11 +119,13 @@ class Monitor:
 
     def remember(self, record: Record) -> None:
         """Adds a stored record of this run to the trace, after the record has been read back from disk."""
+        if record.time == 0 and self.began:
+            self._pooled_alone = record.pooled_mean
         if record.time >= self.began:
             self.late_means.add(record.time - self.began, None)
             self._keep(replace(record, time=record.time - self.began), record.time)
         elif record.time == 0 and self.meter is not None:  # Its first messages define the equilibrium of a branch too.
-            self.meter.read(record, self.log.offsets)
+            self._pooled_alone = self.meter.read(record, self.log.offsets).pooled_mean
 
     def whole_time(self, time: float) -> float:
         """Converts the time of a record in the trace to the time since the start of the run."""
@@ -195,7 +198,8 @@ class Monitor:
         earlier = [record.error_rms for record in self.trace.together if record.time < records[0].time]
         if np.isfinite(np.array(earlier, float)).any():  # A release without this distance has begun the run.
             return {"first": math.nan, "mean": mean, "worst": worst}
-        return {"first": cast("float", records[0].pooled_mean), "mean": mean, "worst": worst}
+        first = self._pooled_alone if self.began else records[0].pooled_mean
+        return {"first": cast("float", first), "mean": mean, "worst": worst}
 
     def _present_at(self, time: float) -> NDArray[np.bool_] | None:
         phases = self.reference.phases

@@ -11,6 +11,7 @@ from ...games import Game
 from ...games.privacy import PrivacyError
 from ...topology._support.ignored import collecting_ignored
 from ...topology._support.user_code.identity import CodeIdentity
+from ...topology._support.values.mappings import without
 from ...topology.graph import name_some
 from ..engines.capabilities import EXECUTION_KEYS
 from ..experiments.building import graph_of_players
@@ -96,9 +97,14 @@ def branch_of(ready: Prepared, code: Code, settings: Sequence[Override]) -> Bran
     """
     old, game = ready.experiment, cast("Game", ready.game)
     traits = ready.engine.traits
-    if traits.in_process and not traits.simulated and needs_simulation(given_by(settings, written_content(old))):
+    written = written_content(old)
+    if traits.in_process and not traits.simulated and needs_simulation(given_by(settings, written)):
         settings = ["play.runner=virtual", *settings]
     new = with_all_given(load_experiment(old, settings)) if settings else old
+    if dropped := without(old.play.metrics, *new.play.metrics):  # The records keep their columns.
+        new = with_all_given(
+            load_experiment(new, [(f"play.metrics.{name}", written["play"]["metrics"][name]) for name in dropped])
+        )
     new_code, redefined = _code_after(code, new)
     changes = _changes(old, new, redefined, [setting_key(one) for one in settings])
     if not changes:
@@ -151,10 +157,8 @@ def _code_after(before: Code, experiment: Experiment) -> tuple[Code, list[str]]:
 def _changes(old: Experiment, new: Experiment, redefined: Collection[str], named: Collection[str]) -> dict[str, Any]:
     """Returns `Branch.changes`, given the keys that the settings have `named`."""
     before, after = (dotted_settings(written_content(one)) for one in (old, new))
-    changes = {key: after.get(key) for key in after | before if (before.get(key) or 0) != (after.get(key) or 0)}
-    changes |= {
-        key: after[key] for key in after.keys() & before.keys() if (before[key] is None) != (after[key] is None)
-    }
+    changes = {key: value for key, value in after.items() if value != before.get(key, {}) and value != {}}
+    changes |= {key: None for key in before.keys() - after.keys() if not any(overlap(key, one) for one in changes)}
     for key, value in after.items():
         if isinstance(value, str) and value in redefined:
             if not is_among(key.removesuffix(".kind"), named):

@@ -5,6 +5,7 @@ import math
 import weakref
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import replace
+from numbers import Real
 from typing import Any, Self, cast, final
 
 from ...agents import GenerativeModel
@@ -19,6 +20,7 @@ from ...topology._support.units import quantity
 from ...topology._support.user_code.identity import Identified, accepting_side_effects
 from ..engines.checkpointing import Interrupted
 from ..engines.clocks import Clock
+from ..engines.observation import require_whole
 from ..engines.pause import Pause
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.code_record import code_identities, plug_ins
@@ -143,8 +145,8 @@ class LiveGame:
             moves = 1
         duration = quantity(time, "time", "time")
         for name, value in (("moves", moves), ("time", duration)):
-            if value is not None and not value >= 0:
-                raise ValueError(f"{name} is {value}, expected at least 0; to go back, fork the game earlier")
+            if value is not None and not (isinstance(value, Real) and float(value) >= 0):
+                raise ValueError(f"{name} is {value!r}, expected a number of at least 0; a game cannot go back")
         now = self._pause()
         if duration is not None and now.simulated_time is None:
             raise ValueError("this game has no simulated clock; advance it by moves, or give it a network")
@@ -221,7 +223,8 @@ class LiveGame:
         return users_model(self._model(self._player(site)))
 
     def generate(self, site: Hashable, rows: int = 1000, *, seed: int = 0) -> Rows:
-        """Returns rows from a player's generator in your names and units, before any `gossip.send` changes them."""
+        """Returns rows from a player's generator in your names and units. The same seed gives the same rows."""
+        require_whole(rows=rows)
         player, game = self._player(site), self._game
         stored = players_of(game, [None] * len(game.players))[game.players.index(player)]
         batch = replace(stored, state=self._model(player).state()).generate(rows, seed)

@@ -34,7 +34,7 @@ def stored_snapshot(run: Run, ready: Prepared, progress: Progress) -> Snapshot:
         actors = [store for store in stores_in(common.parent) if store.folder != common.folder]
         saved = newest_intact(common, warn, actors)
         if saved is None:
-            raise CheckpointError(f"{run.path} has no intact checkpoint; to play it again, pass its `experiment`")
+            raise CheckpointError(f"{run.path} has no intact checkpoint; play it with: nashgossip resume {run.path}")
         trees = [store.load(saved["number"]) for store in actors if saved["number"] in store.numbers()]
         totals = saved["totals"]
         if "simulation" in totals:

@@ -47,7 +47,7 @@ def data_and_settings(
     if isinstance(data, str | os.PathLike):
         source = Path(data).expanduser()
         if not source.exists():
-            raise ExperimentError(f"there is no file or folder {data}; `run_experiment` plays built-in experiments")
+            raise ExperimentError(f"there is no file or folder {data}; `load_experiment` loads built-in experiments")
         training = replace(training, source="table" if source.suffix.lower() in TABLE_SUFFIXES else None)
     elif is_by_site(data, roles, has_label=training.label is not None):
         if player is not None:

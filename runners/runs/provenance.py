@@ -128,4 +128,4 @@ def fork_line(about: Mapping[str, Any]) -> dict[str, str]:
     if not (forks := about.get(FORKS)):
         return {}
     keys = first_names(list(forks[-1]["changes"]), 4)
-    return {"fork": f"{keys} changed at time {forks[-1]['time']:g}; the status and the theory begin there"}
+    return {"fork": f"{keys} changed at time {forks[-1]['time']:g}; the status and the theory count from there"}

@@ -288,8 +288,10 @@ class Session:
             yield self._play_until
 
     def close(self) -> None:
-        """Ends the engine of a run that waits, and closes its records."""
-        self._open.close()
+        """Saves a run that waits if it has a directory, ends its engine, and closes its records."""
+        with self._open, self._optional.attempt("the paused game was not saved"):
+            if self.pause is not None and self._checkpointing is not None:
+                self._save(self.pause)
 
     @contextlib.contextmanager
     def _playing(self) -> Iterator[None]:

@@ -37,6 +37,7 @@ def test_each_half_of_a_cut_graph_reaches_its_own_equilibrium_as_predicted(setti
     assert expected.index[0] == 20
     assert errors[20:].between(expected["low"] - 1e-9, expected["high"] + 1e-9).mean() > 0.85
     assert run.outcome == "converged"
+    assert run.summary["pooled"]["first"] == game.frame()["pooled_mean"][0]
     assert [(fork["time"], "topology.file" in fork["changes"]) for fork in run.about["forks"]] == [(20, True)]
 
 
@@ -88,6 +89,7 @@ def test_a_branch_keeps_the_past_differs_afterwards_and_continues_from_its_direc
     assert_same_run(branch.finish(), twin)
 
     plain = game.finish()
+    assert twin.summary["pooled"]["first"] == plain.summary["pooled"]["first"]  # It stands for training alone.
     before, after = (records(run)["embeddings"]["estimates"] for run in (plain, twin))
     assert before != after
     errors = [run.frame("players").query("time < 3")[["player", "moves", "error"]] for run in (plain, twin)]
@@ -136,11 +138,19 @@ def test_a_branch_of_a_branch_knows_both_forks():
     assert game.frame("messages").equals(used[: len(game.frame("messages"))])
 
 
+def test_a_fork_removes_the_function_of_one_site():
+    game = clinics({"model.players": {"Oslo": {"send": halves_rows}}}).advance(2)
+    repaired = game.fork(settings={"model.players": {}})
+    assert [len(one.advance(2).messages("Bern")["Oslo"]) for one in (game, repaired)] == [50, 100]
+
+
 def test_a_forgotten_metric_is_added_without_changing_the_play():
     game = clinics().advance(3)
     run = game.fork(settings={"play.metrics": {"made": moves_made}}).finish()
     assert run.frame("outcome")["made"].tolist() == [6] * 4
     assert "forks" not in run.about
+    both = ng.start(run, settings={"play.metrics": {"again": moves_made}, "play.moves": 7}, progress=False).finish()
+    assert both.frame("outcome")[["made", "again"]].eq(7).all(axis=None)
     assert records(run)["embeddings"] == records(game.finish())["embeddings"]
 
 
@@ -152,6 +162,7 @@ def test_a_forgotten_metric_is_added_without_changing_the_play():
         ({"settings": {"data.test_share": 0.3}}, "cannot change .?data.test_share"),
         ({"settings": {"privacy.epsilon": 1}}, "cannot change .?privacy.epsilon"),
         ({"settings": {"gossip.memory": 3}}, "cannot change .?gossip.memory"),
+        ({"settings": {"gossip.memory": "accumulate"}}, "cannot change .?gossip.memory"),
         ({"settings": {"network.los": 0.1}}, "did you mean"),
         ({"settings": {"play.moves": 2}}, "set play.moves above 2"),
         ({"settings": {"play.time_limit": 1}}, "set play.time_limit above 2"),

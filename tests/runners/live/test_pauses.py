@@ -64,7 +64,7 @@ def test_advance_stops_at_the_first_pause_that_meets_an_argument():
     assert not game.ended
     assert game.advance(100).ended
     assert game.advance().time == 12
-    with pytest.raises(ValueError, match="moves is -1, expected at least 0"):
+    with pytest.raises(ValueError, match="moves is -1, expected a number of at least 0"):
         game.advance(-1)
     with pytest.raises(ValueError, match="no simulated clock"):
         gaussians().advance(time=3)
@@ -91,7 +91,7 @@ def test_nothing_is_written_before_the_end_and_then_one_checkpoint_is_kept(capsy
 
 
 def test_a_game_with_a_directory_is_continued_from_it_after_it_was_dropped():
-    game = clinics(NETWORK | {"play.checkpoint_seconds": 1e-9}, out="first").advance(3)
+    game = clinics(NETWORK, out="first").advance(3)
     del game
     again = ng.start("first", progress=False)
     assert again.time == 3

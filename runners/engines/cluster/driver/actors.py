@@ -139,7 +139,7 @@ class ActorPool:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for handle in self.handles.values():
+        for handle in self.handles.values() if ray.is_initialized() else ():  # The call would start another Ray.
             with contextlib.suppress(Exception):
                 ray.kill(handle)
 

@@ -25,6 +25,7 @@ from ..engines.pause import Pause
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.code_record import code_identities, plug_ins
 from ..experiments.files.loading import load_stored
+from ..experiments.files.overrides import setting_key
 from ..experiments.files.python_values import Settings, overrides_of
 from ..experiments.prepare import Prepared, prepare
 from ..experiments.sections.player_names import node_named
@@ -77,7 +78,7 @@ class LiveGame:
         self._run = None if out is None else self._open(out)
         self._result: Run | None = None
         self._stored: Snapshot | None = None
-        with self._display() as display:
+        with optional_display(wanted=False) as display:  # Each call brings its own.
             self._session = Session(self._ready, self._run, display, requests=planned.requests, start=snapshot)
         stack.callback(self._session.close)
 
@@ -322,11 +323,15 @@ class LiveGame:
         return run
 
 
-def continued(run: Run, *, progress: bool) -> LiveGame:
-    """Returns a game at the newest checkpoint of a stored run, without a directory."""
+def continued(run: Run, settings: Settings, *, progress: bool) -> LiveGame:
+    """Returns a game at the newest checkpoint of a stored run, without a directory.
+
+    Of the `settings`, only the address of a cluster applies, which the user must confirm.
+    """
+    address = [one for one in overrides_of(settings) if setting_key(one) == "cluster.address"]
     require_same_rules(run, resumes=True)
     with accepting_side_effects() as identified:
-        experiment = load_stored(run.folder, ["observe={}"], to_play=True)  # Its trackers belong to the stored run.
+        experiment = load_stored(run.folder, ["observe={}", *address], to_play=True)  # Trackers stay behind.
         code = code_identities(experiment)
         if experiment.data.where == "players":
             raise ExperimentError(f"the models of {run.path} stayed with their players; use nashgossip resume")

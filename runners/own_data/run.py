@@ -103,7 +103,7 @@ def start(
     if (is_stored or isinstance(data, Experiment)) and (label, player, epsilon) != (None, None, None):
         raise TypeError("label, player and epsilon describe data, but a run or an experiment has its own; omit them")
     if is_stored:
-        return continued(Run.existing(data), progress=progress).fork(graph=graph, settings=settings, out=out)
+        return continued(Run.existing(data), settings, progress=progress).fork(graph=graph, settings=settings, out=out)
 
     with contextlib.ExitStack() as stack, explaining_options(), parsing_once():
         source: Experiment | Draft

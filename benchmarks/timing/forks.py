@@ -1,6 +1,6 @@
 """The cost of branches and of pauses, relative to whole runs, for the default table model and for a torch module.
 
-    python benchmarks/timing/forks.py [--seeds 3] [--moves 80] [--branches 20] [--models trees module]
+    python benchmarks/timing/forks.py [--seeds 3] [--moves 80] [--branches 20] [--models NAME ...]
 
 Eight clinics gossip asynchronously. The branches give the last quarter of the game different rates of loss. They are
 compared with whole runs that have these rates from the start. Both are finished and stored, without steps after play.
@@ -40,7 +40,10 @@ class Autoencoder(torch.nn.Module):
         return self.decoder(torch.randn(n, 4))
 
 
-MODELS = {"trees": {}, "module": {"model.kind": Autoencoder, "model.options.steps": 50}}
+MODELS = {
+    "trees": {},
+    "module": {"model.kind": Autoencoder, "model.options.steps": 50},
+}
 
 
 def main() -> None:
@@ -71,17 +74,20 @@ def compare(settings: dict[str, Any], options: argparse.Namespace) -> str:
         for loss in losses:
             game.fork(settings=loss).finish()
 
-    def move_by_move() -> None:
-        game = start(settings | losses[0])
-        while not game.ended:
-            game.advance()
-        game.finish()
-
-    whole = [seconds(lambda loss=loss: start(settings | loss).finish()) for loss in losses[: options.whole]]
-    cpu, wall = (sum(one) / len(whole) for one in zip(*whole, strict=True))
+    whole = [seconds(lambda loss=loss: start(settings | loss).finish())[0] for loss in losses[: options.whole]]
+    cpu = sum(whole) / len(whole)
     share = seconds(branches)[0] / (cpu * len(losses))
-    stepwise = seconds(move_by_move)[1] / wall
-    return f"a run takes {cpu:.1f} s; branches {share:.0%} of the CPU time; move by move {stepwise:.2f}"
+    return f"a run takes {cpu:.1f} s; branches {share:.0%} of the CPU time; move by move {stepwise(settings):.2f}"
+
+
+def stepwise(settings: dict[str, Any]) -> float:
+    """Divides the wall time of single moves by that of calls of ten moves. They alternate, to share any load."""
+    single, long = start(settings).advance(0), start(settings).advance(0)
+    totals = [0.0, 0.0]
+    while not long.ended:
+        totals[0] += seconds(lambda: [single.advance() for _ in range(10)])[1]
+        totals[1] += seconds(lambda: long.advance(10))[1]
+    return totals[0] / totals[1]
 
 
 def start(settings: dict[str, Any]) -> Any:

@@ -61,6 +61,7 @@ FUNCTIONS = {
     "run_experiment": (lambda home, out: runners.run_experiment("ring", out=out.parent), "about.json"),
     "study": (lambda home, out: runners.study(home / "sweep.yaml", out=out.parent), "points.parquet"),
     "run_data": (lambda home, out: runners.run_data(home / "train.csv", out=out.parent), "about.json"),
+    "start": (lambda home, out: runners.start(home / "run", out=out.parent).finish(), "about.json"),
     "study_data": (lambda home, out: runners.study_data(home / "train.csv", out=out.parent), "points.parquet"),
     "compare": (lambda home, out: runners.compare([home / "run"] * 2, out=out.parent), "points.parquet"),
 }

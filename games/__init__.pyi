@@ -38,7 +38,6 @@ from .theory.equilibrium import equilibrium as equilibrium
 from .theory.equilibrium import nash_conv as nash_conv
 from .theory.equilibrium import nash_gap as nash_gap
 from .theory.equilibrium import regrets as regrets
-from .theory.graph_design.design import optimise_graph as optimise_graph
 from .theory.model_collapse.collapse import best_real_share as best_real_share
 from .theory.prediction import Prediction as Prediction
 from .theory.prediction import predict as predict

@@ -32,6 +32,7 @@ from .experiments.files.loading import load_experiment as load_experiment
 from .exports.convergence import draw_convergence as draw_convergence
 from .exports.paper import save_for_paper as save_for_paper
 from .exports.report import write_report as write_report
+from .forecasts.designing import Design as Design
 from .live.game import LiveGame as LiveGame
 from .network.durations import Duration as Duration
 from .network.routes import Routes as Routes
@@ -39,6 +40,7 @@ from .network.settings import Churn as Churn
 from .network.settings import Link as Link
 from .network.settings import Network as Network
 from .network.settings import Partition as Partition
+from .own_data.design import design as design
 from .own_data.run import run_data as run_data
 from .own_data.run import start as start
 from .own_data.study import forecast as forecast

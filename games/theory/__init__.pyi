@@ -6,7 +6,6 @@ from .costs import predict_privacy as predict_privacy
 from .covariance import expected_regrets as expected_regrets
 from .equilibrium import ClosedForm as ClosedForm
 from .equilibrium import NoClosedFormError as NoClosedFormError
-from .graph_design.design import Design as Design
 from .joint_tables import TableConvergenceError as TableConvergenceError
 from .joint_tables import closed_form_of as closed_form_of
 from .joint_tables import table_equilibrium as table_equilibrium

@@ -14,7 +14,7 @@ from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, validate
 from ..answers.findings import sentence_of
 from ..answers.label_flow import label_flow
-from ..convergence.forecast.expected_run import ExpectedRun
+from ..convergence.forecast.expected_run import ExpectedRun, Target
 from ..convergence.forecast.simulating import NoForecastError
 from ..convergence.graph_summary import array_figures, graph_figures
 from ..convergence.reference.long_run import LONG_RUN_NOTES
@@ -33,7 +33,7 @@ from ..experiments.sections.topology.graph import (
     weighted_graph,
 )
 from ..forecasts.forecasting import forecast_run, setting_forecast
-from ..forecasts.result import Forecast
+from ..forecasts.result import Forecast, with_common_target
 from ..storage.paths import run_path
 from .message_advice import advice_parts, advise_message_size, require_players
 from .output.forecast import forecast_parts
@@ -155,12 +155,13 @@ def _forecast(term: Terminal, ready: Prepared, target_error: float | None) -> _F
     """Forecasts a game of black-box players. The result is None for other games, and if there is no forecast."""
     if not isinstance(ready.game, Game) or not needs_embedding(ready.game):
         return None
+    target = Target.of(target_error, None)
     try:
-        run, linear = forecast_run(ready, target_error)
+        run, linear = forecast_run(ready, target)
     except NoForecastError as error:
         term.say(f"there is no forecast, because {error}")
         return None
-    return _Forecast(Forecast((), [setting_forecast(ready, run, target_error, {})]), run, linear)
+    return _Forecast(Forecast((), with_common_target([setting_forecast(ready, run, target, {})])), run, linear)
 
 
 def _say_notes(term: Terminal, graph: Any, experiment: Experiment) -> None:

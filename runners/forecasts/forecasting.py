@@ -9,11 +9,10 @@ from ...agents.garbage import allocating_in_bulk
 from ...games import Game
 from ...games.data.sources.parsed import forget_parsed, parsing_once
 from ...games.game import title_of
-from ...games.theory.message_size import require_target_error
 from ...topology._support.values.mappings import only
 from ...topology.graph import first_names
 from ..convergence.diagnosis.comparison import is_certain
-from ..convergence.forecast.expected_run import ExpectedRun
+from ..convergence.forecast.expected_run import ExpectedRun, Target
 from ..convergence.forecast.simulating import NoForecastError
 from ..experiments.conditions import Review, require_effect, review_settings
 from ..experiments.experiment import Experiment
@@ -32,7 +31,7 @@ from ..studies.directory import REVIEW
 from ..studies.planning.trials import Trial, plan_trials
 from ..studies.planning.within_budgets import fitted_to_budgets
 from ..studies.ranking.unlike import ROWS, row_notes
-from .result import Forecast, SettingForecast
+from .result import Forecast, SettingForecast, with_common_target
 
 _MOST_SEEDED = 300
 """A game of more players is forecast with one seed, because the mean over its players hardly depends on the seed."""
@@ -45,6 +44,7 @@ def forecast_study(
     *,
     settings: Settings = (),
     target_error: float | None = None,
+    target_pooled: float | None = None,
     seed: int | None = None,
     address: str | None = None,
 ) -> Forecast:
@@ -53,8 +53,7 @@ def forecast_study(
     Raises:
         StudyError: the study is invalid, or none of its settings can be forecast.
     """
-    if target_error is not None:
-        require_target_error(target_error)
+    target = Target.of(target_error, target_pooled)
     request = read_request(source, out=None, settings=settings, measure=(), objective=None, seed=seed)
     reviews: list[Review] = []
     with reporting_all_problems(source, request.file):
@@ -65,14 +64,14 @@ def forecast_study(
     require_effect(unused_settings(request, reviews))
     if address is not None:
         trials = [trial.with_settings(override_text("cluster.address", address)) for trial in trials]
-    points, results = _forecast_trials(base, trials, target_error)
+    points, results = _forecast_trials(base, trials, target)
     require_effect(unused_settings(request, [result[REVIEW] for result in results]))
-    return Forecast(list(file.vary), points, row_notes(list(file.vary), results))
+    return Forecast(list(file.vary), with_common_target(points), row_notes(list(file.vary), results))
 
 
 @parsing_once()
 def _forecast_trials(
-    base: Mapping[str, Any], trials: Sequence[Trial], target: float | None
+    base: Mapping[str, Any], trials: Sequence[Trial], target: Target
 ) -> tuple[list[SettingForecast], list[dict[str, Any]]]:
     """Returns the forecast of each point, and the rows and the review of each trial, as in its result.
 
@@ -115,7 +114,7 @@ def _forecast_trials(
     raise errors[0]
 
 
-def _forecast_trial(experiment: Experiment, trial: Trial, target: float | None) -> tuple[Prepared, ExpectedRun]:
+def _forecast_trial(experiment: Experiment, trial: Trial, target: Target) -> tuple[Prepared, ExpectedRun]:
     with reading(experiment) as reader:
         ready = prepare_for_forecast(experiment, reader, lambda ready: fitted_to_budgets(trial.budgets, ready)[0])
         return ready, forecast_run(ready, target)[0]
@@ -131,17 +130,17 @@ def _pooled_rows(ready: Prepared) -> dict[str, Any]:
 
 
 @allocating_in_bulk()
-def forecast_run(ready: Prepared, target: float | None) -> tuple[ExpectedRun, Game]:
+def forecast_run(ready: Prepared, target: Target) -> tuple[ExpectedRun, Game]:
     """Returns the expected run of a prepared experiment, and its linear game. It may raise `NoForecastError`."""
     experiment = ready.experiment
     linear = linear_game_of(experiment, ready.game, remote_deployment(experiment))
     assert isinstance(ready.game, Game)  # Arrays have no linear game.
-    return expected_run_of(experiment, ready.game, linear, ready.engine, target), linear
+    return expected_run_of(
+        experiment, ready.game, linear, ready.engine, None if target.is_pooled else target.distance
+    ), linear
 
 
-def setting_forecast(
-    ready: Prepared, run: ExpectedRun, target: float | None, values: Mapping[str, Any]
-) -> SettingForecast:
+def setting_forecast(ready: Prepared, run: ExpectedRun, target: Target, values: Mapping[str, Any]) -> SettingForecast:
     """Combines the expected run of one seed with what its prepared experiment says about it."""
     game = ready.game
     assert isinstance(game, Game)  # Arrays have no expected run.

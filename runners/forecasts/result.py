@@ -1,7 +1,7 @@
 """The forecast of a study, as a ranking in words and as frames."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from html import escape
 from typing import Any
@@ -11,7 +11,7 @@ import numpy as np
 from ...games.families.base import Array
 from ...topology._support.values.mappings import by_key
 from ..answers.wording import amount_text
-from ..convergence.forecast.expected_run import ExpectedRun
+from ..convergence.forecast.expected_run import ExpectedRun, Target, common_target
 from ..engines.clocks import Clock, mixed_clocks_note, shared_axis
 from ..plain_values import finite
 from ..reports.numbers import ROUNDING, size_text, with_error
@@ -50,7 +50,7 @@ class SettingForecast:
     Arguments:
         values: the value of each varied key.
         runs: the expected run of each seed. It is empty if there is a `reason`.
-        target: the target distance, or None for a quarter of each run's first distance.
+        target: the distance for which the time, the moves and the bytes are given.
         seeds: the seed of each run.
         is_random: whether the seed determines more than the choice of the test rows.
         rows: the rows of a message.
@@ -62,7 +62,7 @@ class SettingForecast:
 
     values: Mapping[str, Any]
     runs: Sequence[ExpectedRun] = ()
-    target: float | None = None
+    target: Target = field(default_factory=Target)
     seeds: Sequence[int] = ()
     is_random: bool = False
     rows: int = 0
@@ -115,6 +115,7 @@ class SettingForecast:
             "moves": mean("moves"),
             "bytes": mean("bytes"),
             "predicted_error_rms": mean("distances"),
+            "pooled_mean": mean("pooled_curve"),
         }
 
     @property
@@ -147,7 +148,11 @@ class SettingForecast:
         """Returns a clause that says why the setting has no time to the target, which `goal` names."""
         if not any(run.bytes.any() for run in self.runs):
             return "no message arrives"
-        if self.figures["noise_floor"] is not None and any(run.target(self.target) <= run.floor for run in self.runs):
+        if self.target.is_pooled:
+            return f"the players end at a distance of {self.curve['pooled_mean'][-1]:.2g} from the pooled data"
+        if self.figures["noise_floor"] is not None and any(
+            (self.target.distance or 0) <= run.floor for run in self.runs
+        ):
             return f"the noise floor is above {goal}; more play.samples lower it, unless the graph keeps changing"
         return f"the players do not reach {goal} within the forecast of {len(self.curve['time']) - 1} moves"
 
@@ -158,11 +163,20 @@ class SettingForecast:
             "pooled_mean": float(run.pooled.mean()),
             "pooled_worst": float(run.pooled.max()),
         }
-        if run.bytes.any():  # Isolated players would win every ranking.
-            figures["time_to_target"] = run.at_target(run.times, self.target)
-            figures["moves_to_target"] = run.at_target(run.moves, self.target)
-            figures["bytes_to_target"] = run.at_target(run.bytes, self.target)
+        if run.bytes.any() and (record := run.record_at(self.target)) is not None:  # Isolated players would always win.
+            for name, values in (("time", run.times), ("moves", run.moves), ("bytes", run.bytes)):
+                figures[f"{name}_to_target"] = float(values[record])
         return figures
+
+
+def with_common_target(settings: Sequence[SettingForecast]) -> list[SettingForecast]:
+    """Gives settings without a target their `common_target`. Each ends where its farthest seed does."""
+    known = [one for one in settings if one.runs]
+    if known[0].target.distance is not None:
+        return list(settings)
+    curves = [[run.pooled_curve for run in one.runs] for one in known]
+    ways = [(min(curve[0] for curve in own), max(curve[-1] for curve in own)) for own in curves]
+    return [replace(one, target=Target(common_target(ways))) for one in settings]
 
 
 @dataclass(frozen=True, eq=False)
@@ -216,9 +230,10 @@ class Forecast:
         return [{**one.values, **one.figures} for one in self.fastest_first()]
 
     def fastest_first(self) -> list[SettingForecast]:
-        """Returns all settings. Those that do not reach the target come last."""
+        """Returns all settings. Those that miss the target come last, the nearest to the pooled data first."""
         ranked = self._ranked(self._speed_column)
-        return ranked + [one for one in self.settings if one not in ranked]
+        nearest = [one for one in self._ranked("pooled_mean") if one not in ranked]
+        return ranked + nearest + [one for one in self.settings if not one.runs]
 
     def summary(self) -> dict[str, Any]:
         """Returns the answer, the points and the curves as plain values for JSON."""
@@ -249,7 +264,8 @@ class Forecast:
 
     def _ranked(self, column: str) -> list[SettingForecast]:
         known = [one for one in self.known if one.figures[column] is not None]
-        return sorted(known, key=lambda one: one.figures[column])
+        ties = (column, self._speed_column, "bytes_to_target", "pooled_mean")
+        return sorted(known, key=lambda one: [np.inf if one.figures[key] is None else one.figures[key] for key in ties])
 
     def _warning_lines(self) -> list[str]:
         notes = list(self.row_notes)
@@ -262,7 +278,12 @@ class Forecast:
 
     def _speed_lines(self) -> list[str]:
         target = self.known[0].target
-        goal = "a quarter of the first distance" if target is None else f"the target {target:g}"
+        if target.distance is None:
+            return ["No setting brings the players nearer to the pooled data than training alone."]
+        goal = f"the target {target.distance:g}"
+        if target.is_pooled:
+            alone = self.known[0].curve["pooled_mean"][0]
+            goal = f"a distance of {target.distance:.2g} from the pooled data ({alone:.2g} alone)"
         fastest = self._ranked(self._speed_column)
         lines = []
         if len(self.settings) == 1 and fastest:
@@ -277,7 +298,11 @@ class Forecast:
                 lines.append(mixed_clocks_note({one.clock for one in self.known}))
             lines.append(f"Fewest bytes: {self._ranking('bytes_to_target', SettingForecast.bytes_text)}")
 
-        unreached = by_key((one.why_unreached(goal), one) for one in self.known if one not in fastest)
+        missing = [one for one in self.known if one not in fastest]
+        if target.is_pooled and len(missing) > _RANKED:
+            ends = [one.curve["pooled_mean"][-1] for one in missing]
+            return [*lines, f"{len(missing)} settings never get there, and end at {min(ends):.2g} to {max(ends):.2g}."]
+        unreached = by_key((one.why_unreached(goal), one) for one in missing)
         return lines + [f"With {self._names(settings)}, {why}." for why, settings in unreached.items()]
 
     def _pooled_lines(self) -> list[str]:

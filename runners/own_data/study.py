@@ -89,6 +89,7 @@ def forecast(
     epsilon: float | None = None,
     settings: Settings = (),
     vary: Mapping[str, Any] | None = None,
+    target_pooled: float | None = None,
     target_error: float | None = None,
     progress: bool = True,
     **options: Any,
@@ -102,8 +103,9 @@ def forecast(
 
     Arguments:
         data, label, player, graph, epsilon, settings, vary: as for `study_data`.
-        target_error: the distance to the equilibrium for which the time, the moves and the bytes are given. The default
-            is a quarter of each setting's first distance.
+        target_pooled: the mean distance to the pooled data for which the time, the moves and the bytes are given. By
+            default it lies three quarters of the way to the nearest distance that any setting reaches.
+        target_error: a distance to each setting's own equilibrium, in place of that target.
         progress: whether to show what is assumed about the data. The result has these lines as `notes`.
         options: further arguments of `study_data`, so that both functions accept the same call. `seed` chooses the
             seeds of the trials, and `address` the cluster for `data.where: players`. The others concern only play.
@@ -120,7 +122,9 @@ def forecast(
         draft = _drafted(data, label, player, graph, epsilon, settings, vary)
         notes = notes_for_caller([*draft.notes, *forecast_data_notes(draft, _data_command(data))])
         tell_assumptions(notes, shown=progress)
-        found = forecast_study(draft.content, target_error=target_error, **only(options, ("seed", "address")))
+        found = forecast_study(
+            draft.content, target_error=target_error, target_pooled=target_pooled, **only(options, ("seed", "address"))
+        )
     return replace(found, notes=notes)
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from nashgossip.games import Game, Gaussian, PlayerSpec, load_dataset
     from nashgossip.runners import (
+        design,
         draw_convergence,
         forecast,
         generate,
@@ -32,6 +33,7 @@ _SUBPACKAGES = ("agents", "games", "runners", "topology")
 _PLACES = {
     "games": ("Game", "Gaussian", "PlayerSpec", "load_dataset"),
     "runners": (
+        "design",
         "draw_convergence",
         "forecast",
         "generate",
@@ -55,6 +57,7 @@ __all__ = [
     "Gaussian",
     "PlayerSpec",
     "attach_alpha",
+    "design",
     "draw_convergence",
     "forecast",
     "generate",

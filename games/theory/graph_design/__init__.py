@@ -1,1 +1,1 @@
-"""Graph design: the search for the weights and edges with the least predicted error."""
+"""Graph design: the search for the edges and weights on which players reach the pooled data soonest."""

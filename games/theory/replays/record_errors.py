@@ -43,7 +43,10 @@ class RecordErrors:
         equilibrium: Callable[[int], Array] | None,
         vector: NDArray[Any] | None,
         since: int,
+        point: Array | None = None,
     ) -> None:
+        self._point = point
+        self._from_point = None if point is None else np.zeros(shape)
         self._states, self._equilibrium, self._since = states, equilibrium, since
         self._vector = None if vector is None else vector.conj()
         family, self._fixed = states.closed_form.family, states.closed_form.equilibrium
@@ -93,6 +96,8 @@ class RecordErrors:
         cross_variance = 4 * variances * (crossed**2).mean(axis=1)  # 4 C uᵀΣu / d
         self._squares[at, players] = bias + variances
         self._variances[at, players] = np.where(np.isnan(bias), np.nan, variances)
+        if self._from_point is not None:
+            self._from_point[at, players] = ((expected - self._point) ** 2).mean(axis=1) + self._variances[at, players]
         self._deviations[at, players] = np.sqrt(2 * variances**2 / self._independent + cross_variance)
         here = ~np.isnan(bias)  # absent players have no target
         for k in np.unique(at[here]):
@@ -119,6 +124,7 @@ class RecordErrors:
             self._variances,
             self._deviations,
             (strayed + self._crossed) / np.maximum(present, 1),
+            from_point=self._from_point,
             level=self._level / late,
             initial_weight=self._initial / late,
             covariance=sources @ sources.T if len(sources) <= _MOST_COVARIED else None,

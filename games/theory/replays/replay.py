@@ -43,6 +43,7 @@ def replay(
     equilibrium: Callable[[int], Array] | None = None,
     closed_form: ClosedForm | None = None,
     vector: NDArray[Any] | None = None,
+    point: Array | None = None,
     since: int = 0,
     seed: int = 0,
 ) -> Replay:
@@ -64,6 +65,7 @@ def replay(
             the game.
         closed_form: `ClosedForm.of(game)`, if the caller has already computed it.
         vector: the vector of a mode, `[N]`, along which the error is also tracked; see `prediction.Mode`.
+        point: a point, `[d]`, from which the mean squares are also measured, such as the mean of the pooled data.
         since: the index of the first record that is included in the averages `Replay.level` and `Replay.covariance`.
         seed: the seed of the simulated histories.
 
@@ -76,7 +78,7 @@ def replay(
         raise ReplayError("the variance of a shared data pool (commons) does not follow from its mean")
     moves = MoveInputs(game, graphs or (game.graph,), log, absent)
     states = ReplayStates(game, closed_form, moves, np.random.default_rng(seed))
-    errors = RecordErrors(states, records.shape, equilibrium, vector, since)
+    errors = RecordErrors(states, records.shape, equilibrium, vector, since, point)
     for players, at in states.follow(records):
         errors.add(players, at)
     return errors.replay()

@@ -34,6 +34,7 @@ class Replay:
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
         sampling: each history's estimate of `variances`, averaged over the players, `[T, R]`; None if they are exact.
         initial_weight: the total weight of all players' initial models in each player's `level`, `[N]`.
+        from_point: like `squares`, but measured from the `point` that was passed to `replay`; None without one.
     """
 
     squares: Array
@@ -48,6 +49,7 @@ class Replay:
     drawn: float = np.inf
     sampling: Array | None = None
     initial_weight: Array | None = None
+    from_point: Array | None = None
 
     __repr__ = short_repr
 

@@ -87,7 +87,11 @@ def study(
     ] = False,
     target_error: Annotated[
         float | None,
-        typer.Option(metavar="RMS", help="Target distance of --forecast. By default, a quarter of the first one."),
+        typer.Option(metavar="RMS", help="Target of --forecast as a distance to each setting's own equilibrium."),
+    ] = None,
+    target_pooled: Annotated[
+        float | None,
+        typer.Option(metavar="DISTANCE", help="Distance to the pooled data by which the settings are timed."),
     ] = None,
 ) -> None:
     """Run a parameter sweep with several seeds, and rank the settings.
@@ -113,7 +117,9 @@ def study(
                 named_metrics, mappings = _read_measures(measure or [])
                 changes += named_metrics
                 if forecast:
-                    _show_forecast(term, source, overrides(changes, {"seed": seed}), target_error, address)
+                    _show_forecast(
+                        term, source, overrides(changes, {"seed": seed}), target_error, target_pooled, address
+                    )
                     return
                 if target_error is not None:
                     term.fail("--target-error is an option of --forecast; add that", 2)
@@ -153,7 +159,12 @@ def study(
 
 
 def _show_forecast(
-    term: Terminal, source: str, settings: Sequence[str], target_error: float | None, address: str | None
+    term: Terminal,
+    source: str,
+    settings: Sequence[str],
+    target_error: float | None,
+    target_pooled: float | None,
+    address: str | None,
 ) -> None:
     """Prints the forecast of a study or of data. It writes no file."""
     from ...forecasts.forecasting import forecast_study
@@ -170,7 +181,9 @@ def _show_forecast(
             term.say(note)
         definition = draft.content
         settings = []  # The definition has them.
-    found = forecast_study(definition, settings=settings, target_error=target_error, address=address)
+    found = forecast_study(
+        definition, settings=settings, target_error=target_error, target_pooled=target_pooled, address=address
+    )
     term.answer(found.summary(), forecast_parts(found))
 
 

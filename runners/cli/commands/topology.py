@@ -44,24 +44,18 @@ def topology(
         typer.Option(
             "--optimise",
             "--optimize",
-            help="Search for the weights with the lowest predicted error, and write the graph to a file.",
+            help="Design the graph on which the players reach their pooled data soonest, and write it to a file.",
         ),
     ] = False,
     objective: Annotated[
-        str | None,
-        _design_option(
-            "own|pooled",
-            "Measure each player's error against its own distribution or the pooled one. "
-            "The default is own for exponential families, and otherwise pooled.",
-        ),
+        str | None, _design_option("time|bytes", "What is minimised until the target. By default, the time.")
     ] = None,
-    max_neighbours: Annotated[int | None, _design_option("K", "Maximum number of incoming edges per player.")] = None,
-    heterogeneity: Annotated[
-        float | None, _design_option("VARIANCE", "Variance of the players' true means. By default, it is estimated.")
+    max_neighbours: Annotated[
+        int | None, _design_option("K", "Maximum number of incoming edges per player, and of outgoing ones.")
     ] = None,
-    row_variance: Annotated[
+    target_pooled: Annotated[
         float | None,
-        _design_option("VARIANCE", "Variance of one private row. By default, that of the exponential family."),
+        _design_option("DISTANCE", "Distance to the pooled data. By default, a quarter of that of training alone."),
     ] = None,
     out: Annotated[
         Path | None, _design_option("FILE", "File to write. By default, NAME-optimised.graphml.", "--out", "-o")
@@ -75,12 +69,7 @@ def topology(
     from ..topology import describe_topology
 
     changes = overrides(settings, {"cluster.address": address} | data_keys(label, player, None, None))
-    design = {
-        "objective": objective,
-        "max_neighbours": max_neighbours,
-        "heterogeneity": heterogeneity,
-        "row_variance": row_variance,
-    }
+    design = {"objective": objective, "max_neighbours": max_neighbours, "target_pooled": target_pooled}
     options = {name: value for name, value in design.items() if value is not None}
     with terminal(as_json=as_json) as term:
         if optimise and target_error is not None:

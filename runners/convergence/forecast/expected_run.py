@@ -1,17 +1,19 @@
 """The expected distances, times and traffic of one run."""
 
 import math
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from typing import NamedTuple
 
 import numpy as np
 
 from ....games.families.base import Array
+from ....games.theory.message_size import require_target_error
 from ...engines.clocks import Clock
 
 QUARTER = 0.25
-"""The fraction of the first distance that is the default target."""
+"""The fraction of the way that is left at the default target."""
 
 _NEGLIGIBLE = 1e-5
 """The fraction of the first squared distance that no longer matters, even if messages have almost no noise."""
@@ -42,6 +44,7 @@ class ExpectedRun:
         slowest: the convergence rate of the slowest mode if the players share an exponential family, and else None.
         players: the players that are present at the end.
         pooled: the distance of each of their equilibria from the pooled data of these players.
+        pooled_curve: the expected mean distance of the present players from these pooled data, `[T]`.
         crossing: the moves after `since` in which classes and variables reach the players that lack them, or None if
             that is unknown. The distance hardly shows their arrival.
     """
@@ -56,6 +59,7 @@ class ExpectedRun:
     slowest: float | None
     players: Sequence[Hashable]
     pooled: Array
+    pooled_curve: Array
     crossing: int | None = 0
 
     @property
@@ -78,8 +82,9 @@ class ExpectedRun:
     @property
     def first_rate(self) -> float | None:
         """The mean slope of the log-distance per unit of `time` until a quarter is left, or None if more is left."""
-        time = self.at_target(np.arange(float(len(self.times))), None)
-        return math.log(QUARTER) / time if time else None
+        distances = self.distances
+        record = self.record_at(Target(QUARTER * distances[0], is_pooled=False))
+        return math.log(distances[record] / distances[0]) / record if record and distances[record] else None
 
     def moves_needed(self, every: float = 1.0) -> int | None:
         """Returns the `play.moves` after which a run with this interval between records has a verdict, or None.
@@ -97,29 +102,55 @@ class ExpectedRun:
         tested = _INDEPENDENT_RECORDS * every * (1 + correlation) / (1 - correlation)
         return self.since + math.ceil(2 * max((1 + _SPARE_SHARE) * approach, tested))
 
-    def at_target(self, values: Array, distance: float | None) -> float | None:
-        """Returns a value when the `target` is reached, or None. Below the floor, a distance is reached by chance."""
-        target = self.target(distance)
-        return value_at_target(values, self.distances, target) if target > self.floor else None
-
-    def target(self, distance: float | None) -> float:
-        """Returns the given target distance, or else the default."""
-        return QUARTER * float(self.distances[0]) if distance is None else distance
+    def record_at(self, target: Target) -> int | None:
+        """Returns the first record at a target, or None. Below the noise floor, a distance is reached by chance."""
+        if target.distance is None or not (target.is_pooled or target.distance > self.floor):
+            return None
+        return first_at(self.pooled_curve if target.is_pooled else self.distances, target.distance)
 
 
-def value_at_target(values: Array, distances: Array, target: float) -> float | None:
-    """Returns the value, such as the time, at which `distances` first fall to `target`, or None if they never do.
+class Target(NamedTuple):
+    """A distance that players are to reach.
 
-    Between two records, the logarithm of the distance is interpolated linearly.
+    Arguments:
+        distance: its value, or None if there is none.
+        is_pooled: whether it is the mean distance to the pooled data, and not the distance to the equilibrium.
+    """
 
-    >>> value_at_target(np.array([0.0, 10.0, 20.0]), np.array([8.0, 4.0, 1.0]), 2.0)
-    15.0
+    distance: float | None = None
+    is_pooled: bool = True
+
+    @staticmethod
+    def of(error: float | None, pooled: float | None) -> Target:
+        """Returns the target that the arguments `target_error` and `target_pooled` give, or raises ValueError."""
+        if error is not None and pooled is not None:
+            raise ValueError("there are targets for both the equilibrium and the pooled data; give one of them")
+        target = Target(pooled) if error is None else Target(error, is_pooled=False)
+        if target.distance is not None:
+            require_target_error(target.distance)
+        return target
+
+
+def common_target(ways: Iterable[tuple[float, float]]) -> float | None:
+    """Returns the default distance to the pooled data, given the first and the final one of each setting.
+
+    It lies three quarters of the way to the nearest final distance. It is None if no setting comes nearer at all.
+
+    >>> common_target([(0.9, 0.5), (0.9, 0.1)])
+    0.3
+    """
+    firsts, finals = zip(*ways, strict=True)
+    first, nearest = min(firsts), min(finals)
+    return round(float(nearest + QUARTER * (first - nearest)), 12) if nearest < first else None
+
+
+def first_at(distances: Array, target: float) -> int | None:
+    """Returns the first record at which `distances` are at most `target`, or None.
+
+    Nothing is interpolated between records, because no part of a round is of use.
+
+    >>> first_at(np.array([8.0, 4.0, 1.0]), 2.0)
+    2
     """
     reached = np.flatnonzero(distances <= target)
-    if not len(reached):
-        return None
-    after = int(reached[0])
-    if after == 0 or distances[after] <= 0:
-        return float(values[after])
-    share = math.log(distances[after - 1] / target) / math.log(distances[after - 1] / distances[after])
-    return float(values[after - 1] + share * (values[after] - values[after - 1]))
+    return int(reached[0]) if len(reached) else None

@@ -26,13 +26,16 @@ from ..reference.base import Reference
 from ..reference.prediction import linear_reference
 from ..reference.replayed import replay_moves
 from ..reference.stubs import stub_game
-from .expected_run import ExpectedRun
+from .expected_run import QUARTER, ExpectedRun, Target
 
 MOST_MOVES = 200
 """The length of the longest forecast, unless the experiment's own run is longer."""
 
 _FIRST_REPLAY = 12
 """The length at which the moves are first replayed, to see whether the forecast can end."""
+
+_SPARE_MOVES = 2
+"""The moves for which a forecast continues after a distance that is enough, since real models lag behind."""
 
 _STEADY = 1.05
 """The factor by which the squared noise floor may still rise in the last quarter of a forecast."""
@@ -46,7 +49,14 @@ class NoForecastError(ValueError):
 
 
 def expected_run(
-    game: Game, linear: Game, engine: BaseEngine, *, seed: int, moves: int, target: float | None = None
+    game: Game,
+    linear: Game,
+    engine: BaseEngine,
+    *,
+    seed: int,
+    moves: int,
+    target: float | None = None,
+    enough: tuple[int, float] | None = None,
 ) -> ExpectedRun:
     """Returns the expected course of a game until it is at its noise floor, and at `target` if that is above it.
 
@@ -56,6 +66,9 @@ def expected_run(
         linear: the game of the players' mean features or mean parameters; see `expected_linear_game`.
         moves: the length of the planned run. The forecast may be longer, unless the engine follows a timetable, which
             is known only for this length.
+        target: a distance to the equilibrium.
+        enough: the likely moves until a distance to the pooled data, and that distance. If it is reached, the forecast
+            ends a few moves later instead.
 
     Raises:
         NoForecastError: the theory does not cover the game, or its timing cannot be simulated.
@@ -73,7 +86,8 @@ def expected_run(
     log = MoveLog(len(game.specs))
     counts = []
     totals = []
-    next_replay = most if has_timetable else _FIRST_REPLAY
+    first_replay = _FIRST_REPLAY if enough is None else enough[0] + _SPARE_MOVES
+    next_replay = most if has_timetable else min(first_replay, most)
     observations: Any = scheduler(stub_game(game, stand_in), seed=seed, moves=most)
     with closing(observations):
         for observed in observations:
@@ -86,6 +100,8 @@ def expected_run(
                 continue
             run = _replayed(reference, log, np.array(counts), np.array(totals), clock, events, slowest)
             wanted = most if has_timetable else _wanted_length(run, target)
+            if enough is not None and not has_timetable and (record := run.record_at(Target(enough[1]))) is not None:
+                wanted = record + _SPARE_MOVES
             if wanted <= observed.time:
                 break
             next_replay = min(wanted, most)
@@ -115,7 +131,8 @@ def _wanted_length(run: ExpectedRun, target: float | None) -> int:
     needed = run.moves_needed()
     if needed is None:
         return 3 * length // 2
-    is_ahead = run.target(target) > run.floor and run.at_target(run.times, target) is None
+    distance = QUARTER * float(run.distances[0]) if target is None else target
+    is_ahead = distance > run.floor and run.record_at(Target(distance, is_pooled=False)) is None
     *_, before, last = (quarter.mean() for quarter in np.array_split(run.lasting, 4))
     is_rising = last > _STEADY * before  # At low self-weights, noise accumulates long after the start has vanished.
     return max(needed, 3 * length // 2) if is_ahead or is_rising else needed
@@ -132,8 +149,15 @@ def _replayed(
 ) -> ExpectedRun:
     """Replays the moves so far, given each player's moves, `[T, N]`, and the time and bytes, `[T, 2]`."""
     records = np.arange(float(len(counts)))
+    linear = cast("Game", reference.game)
+    if reference.phases is not None:
+        linear = reference.phases.games[reference.period_at(records[-1])]
+    closed_form = reference.closed_form_at(records[-1])
+    pooled = None
+    if isinstance(closed_form, ClosedForm):  # Otherwise the replay says why there is none.
+        pooled = np.average(closed_form.anchors, axis=0, weights=[spec.rows for spec in specs_of(linear)])
     try:
-        replay = replay_moves(reference, log, records, counts.astype(np.int64), since=len(records) - 1)
+        replay = replay_moves(reference, log, records, counts.astype(np.int64), since=len(records) - 1, point=pooled)
     except (NoClosedFormError, ReplayError) as error:
         raise NoForecastError(str(error)) from None
     lasting = np.nanmean(replay.variances, axis=1)
@@ -143,12 +167,6 @@ def _replayed(
     # A change at the very end has no effect on the run.
     changes = [math.ceil(start) for start in reference.starts if start < records[-1]]
     changes += [int(np.searchsorted(times, time)) for time in events if time < times[-1]]
-
-    linear = cast("Game", reference.game)
-    if reference.phases is not None:
-        linear = reference.phases.games[reference.period_at(records[-1])]
-    closed_form = cast("ClosedForm", reference.closed_form_at(records[-1]))
-    pooled = np.average(closed_form.anchors, axis=0, weights=[spec.rows for spec in specs_of(linear)])
     return ExpectedRun(
         clock,
         times=times,
@@ -159,7 +177,8 @@ def _replayed(
         since=max(changes),
         slowest=slowest,
         players=linear.players,
-        pooled=row_rms(closed_form.equilibrium - pooled),
+        pooled=row_rms(cast("ClosedForm", closed_form).equilibrium - pooled),
+        pooled_curve=np.nanmean(np.sqrt(cast("Array", replay.from_point)), axis=1),
     )
 
 

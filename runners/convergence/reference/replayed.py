@@ -127,8 +127,16 @@ def replay_run(monitor: Monitor, reference: Reference, moves: NDArray[np.int64] 
     return replay_moves(reference, monitor.log, times, _moves(monitor.trace) if moves is None else moves, since=since)
 
 
-def replay_moves(reference: Reference, log: MoveLog, times: Array, moves: NDArray[np.int64], *, since: int) -> Replay:
-    """Replays a log for records at the given `times`, `[T]`. For `moves` and `since`, see `replay`."""
+def replay_moves(
+    reference: Reference,
+    log: MoveLog,
+    times: Array,
+    moves: NDArray[np.int64],
+    *,
+    since: int,
+    point: Array | None = None,
+) -> Replay:
+    """Replays a log for records at the given `times`, `[T]`. For the other arguments, see `replay`."""
     game = _require_replayable(reference, log)
     graphs, phases, mode = reference.graphs, reference.phases, reference.prediction.mode
     first = reference.closed_forms[0] if _has_one_point(reference) else None
@@ -145,6 +153,7 @@ def replay_moves(reference: Reference, log: MoveLog, times: Array, moves: NDArra
         equilibrium=None if first is not None else lambda record: reference.equilibrium_at(times[record]),
         closed_form=first if isinstance(first, ClosedForm) else None,
         vector=vector,
+        point=point,
         since=since,
     )
 

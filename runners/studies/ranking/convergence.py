@@ -5,9 +5,10 @@ from collections.abc import Sequence
 import numpy as np
 import pyarrow as pa
 
+from ....games.families.base import Array
 from ....topology._support.values.mappings import by_key
 from ...answers.wording import amount_text
-from ...convergence.forecast.expected_run import QUARTER, value_at_target
+from ...convergence.forecast.expected_run import QUARTER, first_at
 from ...engines.clocks import shared_axis
 from ..columns.clock_columns import clocks_of
 from ..columns.curves import MIXED, trial_curves
@@ -58,12 +59,17 @@ def with_times(trials: Rows, curves: pa.Table | None) -> Rows:
 
     for trial, (times, (distances,)) in trial_curves(curves, axis, ["error_rms"]).items():
         if trial in ranked and len(times) > 1 and distances[0] > 0:
-            ranked[trial][TO_QUARTER] = value_at_target(times, distances, QUARTER * distances[0])
+            ranked[trial][TO_QUARTER] = _time_at(times, distances, QUARTER * distances[0])
     if misses_quarter(rows):
         for trial, (times, (progress,)) in trial_curves(curves, axis, [MIXED]).items():
             if trial in ranked:
-                ranked[trial][TO_HALF_MIXED] = value_at_target(times, 1 - progress, 0.5)
+                ranked[trial][TO_HALF_MIXED] = _time_at(times, 1 - progress, 0.5)
     return rows
+
+
+def _time_at(times: Array, distances: Array, target: float) -> float | None:
+    record = first_at(distances, target)
+    return None if record is None else float(times[record])
 
 
 def misses_quarter(trials: Rows) -> bool:

@@ -37,7 +37,7 @@ replay of a schedule: games/theory/replays/test_replay.py::test_runs_are_as_far_
 model collapse: games/theory/model_collapse/test_collapse.py::test_drift_and_loss_of_variance_are_the_predicted_ones
 poisoning: games/theory/test_poison.py::test_play_comes_to_rest_where_it_is_predicted
 joint tables: runners/engines/test_table_play.py::test_total_variation_to_the_oracle_is_within_3_standard_errors
-graph design: games/theory/graph_design/test_design.py::test_played_error_matches_the_prediction
+graph design: runners/own_data/test_design.py::test_real_models_follow_the_forecast_of_a_proposal
 stratified messages: runners/engines/test_stratified_play.py::test_the_floor_is_as_predicted_and_far_below_that_of_independent_rows
 class-balanced messages: runners/engines/test_balanced.py::test_a_class_five_hops_away_arrives_in_full
 diagnosis: runners/convergence/diagnosis/test_diagnosis.py::test_healthy_runs_raise_no_alarm

@@ -1,17 +1,19 @@
-"""Plays the graph that `nashgossip topology --optimise` proposes, beside three other graphs at equal bytes.
+"""Compares the graphs that `design` proposes with tuned baselines of at most four neighbours.
 
-    python -m benchmarks.forecast.design [--seeds 0 1 2]
+    python -m benchmarks.forecast.design [--data letters fashion schools alike] [--seeds 0 1 2] [--play]
 
-Each of 24 sites has 200 rows of Letter Recognition, in two shards of the rows sorted by class, and so two to four of
-the 26 classes. All games have twelve rounds, and their message size makes the traffic equal. The other graphs are
-played with the default self-weight and with a low one. The accuracy is that on 2,000 test rows of all classes.
+Each site has 160 rows of Letter Recognition or of Fashion-MNIST, in two shards of the rows sorted by class. With
+`alike`, the letters are dealt at random. `schools` has 65 real sites.
+The target is 15 % of the distance to the pooled data that sites have alone.
+The baselines are random regular graphs, directed exponential graphs, and D-Cliques of four that form a ring. Each gets
+the search over self-weights and message sizes that a design has. With `--play`, the proposal and the best random
+regular graph are played with the default models.
 """
 
 import argparse
 import os
-import subprocess
-import sys
-import tempfile
+import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -20,54 +22,118 @@ import numpy as np
 import pandas as pd
 
 import nashgossip as ng
+from nashgossip.games.theory.equilibrium import ClosedForm
+from nashgossip.games.theory.graph_design.candidates import shares_of
+from nashgossip.games.theory.graph_design.links import usual_links
+from nashgossip.runners.convergence.forecast.expected_run import Target
+from nashgossip.runners.experiments.forecasting import linear_game_of
+from nashgossip.runners.forecasts import designing
 from nashgossip.topology import d_cliques
 
-SITES, ROWS, TEST_ROWS, MOVES = 24, 200, 2000, 12
-ROWS_PER_ROUND = 3 * SITES * 1500
-ROLES = {"label": "letter", "player": "site"}
+ROWS, NEIGHBOURS, SHARE, MOST_MOVES = 160, 4, 0.15, 10
+ROLES = {"label": "label", "player": "site", "progress": False}
 
 
-def divided_letters(seed: int) -> tuple[pd.DataFrame, pd.DataFrame]:
-    """Returns the private rows with their sites, and the test rows."""
+def divided(data: str, sites: int, seed: int) -> Any:
+    """Returns the rows with their sites."""
+    rng = np.random.default_rng(seed)
+    owners = rng.permutation(np.arange(2 * sites) % sites).repeat(ROWS // 2)
+    if data == "schools":
+        table = pd.read_csv(Path(os.environ["NASHGOSSIP_DATA"], "sites/schools.csv.gz"))
+        return table.rename(columns={"intake": "label"})
+    if data == "fashion":
+        images = ng.load_dataset("fashion-mnist").batch
+        chosen = rng.choice(len(images), len(owners), replace=False)
+        chosen = chosen[np.argsort(images["label"][chosen], kind="stable")]
+        (name,) = set(images.space.names) - {"label"}
+        return {"x": images.select(chosen)[name], "label": images["label"][chosen], "site": owners}
     table = pd.read_csv(Path(os.environ["NASHGOSSIP_DATA"], "tables/letters.csv.gz")).drop_duplicates()
-    table = table.sample(TEST_ROWS + SITES * ROWS, random_state=seed)
-    owners = np.random.default_rng(seed).permutation(np.arange(2 * SITES) % SITES)
-    return table[TEST_ROWS:].sort_values("letter").assign(site=owners.repeat(ROWS // 2)), table[:TEST_ROWS]
+    table = table.sample(len(owners), replace=len(owners) > len(table), random_state=seed)
+    table = table.rename(columns={"letter": "label"})
+    return (table if data == "alike" else table.sort_values("label")).assign(site=owners)
 
 
-def proposed_graph(private: pd.DataFrame, folder: str) -> Any:
-    private.to_csv(f"{folder}/private.csv", index=False)
-    command = [sys.executable, "-m", "nashgossip.runners", "topology", f"{folder}/private.csv", "--optimise"]
-    command += ["--label=letter", "--player=site", "--max-neighbours=3", f"--out={folder}/best.graphml"]
-    subprocess.run([*command, f"--set=play.samples={ROWS_PER_ROUND // (3 * SITES)}"], check=True, capture_output=True)
-    return ng.read_graph(f"{folder}/best.graphml")
+def baselines(game: Any, seed: int) -> Iterator[tuple[str, Any]]:
+    """Yields the name and the matrix of senders of each baseline."""
+    count = len(game.players)
+    for degree in range(2, NEIGHBOURS + 1):
+        graph = nx.random_regular_graph(degree, count, seed=seed + 1)
+        yield "random regular", nx.to_numpy_array(graph, nodelist=range(count)) > 0
+        yield "exponential", list(usual_links(count, degree))[-1]
+    shares = [spec.class_shares for spec in game.specs.values()]
+    cliques = np.array([clique for _, clique in d_cliques(shares, size=NEIGHBOURS, seed=seed).nodes(data="clique")])
+    links = (cliques[:, None] == cliques) & ~np.eye(count, dtype=bool)
+    members = [np.flatnonzero(cliques == clique) for clique in np.unique(cliques)]
+    for one, following in zip(members, members[1:] + members[:1], strict=True):
+        links[one[0], following[-1]] = links[following[-1], one[0]] = True
+    yield "D-Cliques", links
 
 
-def play(seed: int, folder: str) -> None:
-    private, test = divided_letters(seed)
-    others = {
-        "ring": nx.cycle_graph(SITES),
-        "random regular": nx.random_regular_graph(3, SITES, seed=seed),
-        "D-Cliques": d_cliques(pd.crosstab(private["site"], private["letter"], normalize="index"), size=4, seed=seed),
-    }
-    games = [("proposed", "optimised", proposed_graph(private, folder), {})]
-    for weights, self_weight in (("default", 0.3), ("low", 0.1)):
-        games += [(name, weights, graph, {"alpha.self_weight": self_weight}) for name, graph in others.items()]
-    for name, weights, graph, alpha in games:
-        edges = sum(one != other for one, other in graph.to_directed().edges)
-        settings = {"seed": seed, "data.test": test, "play.moves": MOVES, "play.samples": ROWS_PER_ROUND // edges}
-        settings |= {"play.runner": "rounds", "play.baseline": False, "after_play": [], **alpha}
-        pooled = ng.forecast(private, **ROLES, graph=graph, settings=settings).frame()["pooled_mean"][0]
-        run = ng.run_data(private, **ROLES, graph=graph, settings=settings, out=f"{folder}/{name}-{weights}")
-        accuracies = [player["accuracy"] for player in run.players]
-        figures = f"{pooled:.4f},{np.mean(accuracies):.4f},{min(accuracies):.4f},{run.summary['bytes']}"
-        print(f"{name},{weights},{seed},{figures}", flush=True)
+def compare(data: str, sites: int, seed: int, *, plays: bool) -> None:
+    """Prints a line for each family of graphs."""
+    rows = divided(data, sites, seed)
+    settings = {"seed": seed, "play.runner": "rounds"}
+    if data in ("letters", "alike"):
+        settings["data.classes"] = sorted(set(rows["label"]))
+    ready = ng.start(rows, **ROLES, graph="ring", settings=settings)._ready
+    means = ClosedForm.of(linear_game_of(ready.experiment, ready.game, None)).anchors
+    grid = designing._grid(ready, means, designing.Wish())
+    target = SHARE * grid.mixing.first
+
+    sizes = np.array([spec.rows for spec in ready.game.specs.values()], float)
+    found: dict[str, list[Any]] = {}
+    for name, links in baselines(ready.game, seed):
+        found.setdefault(name, []).extend(grid.candidates(shares_of(links, sizes), target))
+    results = {}
+    for name, candidates in found.items():
+        reaching = designing.front([one for one in candidates if one.distance <= target], target)
+        cheapest = sorted(reaching, key=lambda one: one.rounds * one.rows_per_round)
+        forecasts = [designing._forecast(ready, means, one, target) for one in (*reaching[:2], *cheapest[:2])]
+        results[name] = [least([one.run for one in forecasts], target, key) for key in ("times", "bytes")]
+
+    began = time.process_time()
+    designs = [
+        ng.design(rows, **ROLES, max_neighbours=NEIGHBOURS, objective=goal, target_pooled=target, settings=settings)
+        for goal in ("time", "bytes")
+    ]
+    seconds = (time.process_time() - began) / 2
+    runs = [one.forecast.settings[0].runs[0] for one in designs]
+    results["proposed"] = [least(runs[:1], target, "times"), least(runs[1:], target, "bytes")]
+
+    played = {}
+    if plays:  # The baseline gets at least the message size of the proposal.
+        proposed = designs[0]
+        played["proposed"] = rounds_in_play(rows, proposed.graph, proposed.settings, target)
+        best = designing.front([one for one in found["random regular"] if one.distance <= target], target)[0]
+        samples = max(best.samples, proposed.settings["play.samples"])
+        graph = designing._graph_of(best.shares, best.self_weight, ready.game.players)
+        played["random regular"] = rounds_in_play(rows, graph, proposed.settings | {"play.samples": samples}, target)
+    for name, (rounds, size) in results.items():
+        print(f"{data},{name},{seed},{rounds:g},{size / 1e6:.2f},{played.get(name, 'nan')},{seconds:.1f}", flush=True)
+
+
+def least(runs: list[Any], target: float, key: str) -> float:
+    """Returns the least time or bytes in which one of the forecasts reaches the target."""
+    records = [(run, run.record_at(Target(target))) for run in runs]
+    return min((getattr(run, key)[record] for run, record in records if record is not None), default=np.inf)
+
+
+def rounds_in_play(rows: Any, graph: Any, settings: dict[str, Any], target: float) -> float:
+    """Returns the rounds until the measured distance is at the target, or infinity."""
+    unscored = {"play.moves": MOST_MOVES + 1, "play.measure": 0, "play.baseline": False, "play.every": 1}
+    game = ng.start(rows, **ROLES, graph=graph, settings=settings | unscored)
+    game.advance(MOST_MOVES, until=lambda game: game.frame()["pooled_mean"].iloc[-1] <= target)
+    return game.time if game.frame()["pooled_mean"].iloc[-1] <= target else np.inf
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--data", nargs="+", default=["letters", "fashion", "schools", "alike"])
+    parser.add_argument("--sites", type=int, default=100)
     parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
-    print("graph,weights,seed,pooled,accuracy_mean,accuracy_worst,bytes")
-    for one in parser.parse_args().seeds:
-        with tempfile.TemporaryDirectory() as place:
-            play(one, place)
+    parser.add_argument("--play", action="store_true")
+    options = parser.parse_args()
+    print("data,graph,seed,rounds,megabytes,played_rounds,design_seconds")
+    for source in options.data:
+        for one in options.seeds:
+            compare(source, options.sites, one, plays=options.play and source in ("letters", "fashion"))

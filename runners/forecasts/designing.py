@@ -8,7 +8,6 @@ from typing import Any, Literal, NamedTuple, cast, get_args
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 from scipy.sparse import csr_array
 
 from ...agents.garbage import allocating_in_bulk
@@ -20,13 +19,12 @@ from ...games.game import ROWS_OF, specs_of
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.graph_design.candidates import (
     MARGIN,
-    MOST_ROUNDS,
     Candidate,
     Grid,
-    designed_links,
     front,
-    usual_links,
+    senders_of,
 )
+from ...games.theory.graph_design.links import Links, assigned_links, links_for_two_rounds, usual_links
 from ...games.theory.graph_design.mixing import Mixing
 from ...topology import listening_matrix
 from ...topology.data_graphs import MOST_PLAYERS
@@ -49,7 +47,7 @@ _MOST_COMPLETE = 300
 """The largest number of players for which the complete graph is a candidate."""
 
 _FORECAST_PLAYERS = 2000
-"""The number of candidates that are forecast, times the number of players, unless that leaves fewer than two."""
+"""The number of candidates that are forecast, times the number of players, but from 2 to 16."""
 
 _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
     (lambda spec: not spec.rows, "a player without training rows", "give it rows, or remove it from the graph"),
@@ -191,12 +189,12 @@ def _grid(ready: Prepared, means: Array, wish: Wish) -> Grid:
         assert linear.family is not None
         return float(np.mean(linear.family.variance(pooled))) * spec.samples / linear.samples
 
-    grid = Grid(Mixing.of(means, rows), lambda shares: variance_with(min(shares.nnz // len(rows), _DEGREES[-1])))
+    grid = Grid(Mixing.of(means, rows), lambda shares: variance_with(min(int(senders_of(shares).max()), _DEGREES[-1])))
     if wish.keeps_self_weight:
         self_weight = ready.experiment.alpha.self_weight
         if not isinstance(self_weight, float | int):
             if self_weight.keys() != {"default"}:
-                raise ExperimentError("a design gives all players one self-weight; set alpha.self_weight to a number")
+                raise ExperimentError("a design keeps only a common self-weight; set alpha.self_weight to a number")
             self_weight = self_weight["default"]
         grid = grid._replace(self_weights=[self_weight])
     return grid._replace(sizes=[ready.experiment.play.samples]) if wish.keeps_samples else grid
@@ -212,12 +210,14 @@ def _shortlist(game: Game, grid: Grid, target: float, wish: Wish) -> list[Candid
     if wish.objective == "bytes":
         reaching.sort(key=lambda one: one.rounds * one.rows_per_round)
     # The forecast of a network, or of unlike models, may need more than these rounds predict.
-    safer = [one for one in grid.candidates(reaching[0].shares, MARGIN * target) if one.rounds < MOST_ROUNDS]
-    safer.sort(key=lambda one: one.rounds * (one.rows_per_round if wish.objective == "bytes" else 1))
-    return [reaching[0], *safer[:1], *reaching[1:], *safer[1:]][: max(_FORECAST_PLAYERS // len(rows), 2)]
+    safer = []
+    for nearer in (MARGIN * target, MARGIN**2 * target, MARGIN**3 * target):
+        safer += [one for one in grid.candidates(reaching[0].shares, nearer) if one.distance <= nearer]
+    safer.sort(key=lambda one: one.rounds * one.rows_per_round if wish.objective == "bytes" else one.rounds)
+    return [reaching[0], *safer[:1], *reaching[1:], *safer[1:]][: min(max(_FORECAST_PLAYERS // len(rows), 2), 16)]
 
 
-def _graphs(game: Game, mixing: Mixing, rows: Array, wish: Wish) -> Iterator[NDArray[np.bool_]]:
+def _graphs(game: Game, mixing: Mixing, rows: Array, wish: Wish) -> Iterator[Links]:
     """Yields the senders of each player, `[N, N]`, in each graph that is tried."""
     count = len(rows)
     allowed = np.asarray(listening_matrix(game.graph) > 0) if wish.is_restricted else ~np.eye(count, dtype=bool)
@@ -227,9 +227,12 @@ def _graphs(game: Game, mixing: Mixing, rows: Array, wish: Wish) -> Iterator[NDA
     limit = min(wish.max_neighbours or widest, widest)
     if limit == widest and (wish.is_restricted or count <= _MOST_COMPLETE):
         yield allowed
+    offsets = mixing.offsets * (rows / rows.mean())[:, None]  # Players weight their senders by their rows.
     degrees = sorted({min(degree, limit) for degree in _DEGREES})
-    for degree in degrees if count <= _MOST_COMPLETE else degrees[-2:]:
-        yield designed_links(mixing, rows, degree, allowed)
+    for degree in degrees if count <= _MOST_COMPLETE else degrees[-1:]:
+        yield (links := assigned_links(offsets, degree, allowed))
+        if 1 < degree < widest and links.any():
+            yield links_for_two_rounds(links, offsets, allowed)
     if not wish.is_restricted and count <= _MOST_COMPLETE:
         yield from usual_links(count, degrees[-1])
 
@@ -247,7 +250,7 @@ def _forecast(ready: Prepared, means: Array, candidate: Candidate, target: float
         ready.engine,
         seed=experiment.seed,
         moves=max(experiment.play.moves, candidate.rounds),
-        enough=(candidate.rounds, target),
+        enough=(candidate.rounds, target if candidate.distance <= target else candidate.distance / MARGIN),
     )
     return _Played(candidate, game, run)
 
@@ -273,10 +276,11 @@ def _rank(run: ExpectedRun, target: float, objective: Objective) -> tuple[float,
 
 
 def _summary(candidate: Candidate, wish: Wish) -> str:
-    senders = int(np.diff(candidate.shares.indptr).max())
+    own = candidate.self_weight + (1 - candidate.self_weight) * candidate.shares.diagonal()
+    weights = " to ".join(dict.fromkeys(f"{value:.2f}" for value in (own.min(), own.max())))
     text = (
-        f"Each site receives from at most {senders} of the others, with the self-weight {candidate.self_weight:g} and "
-        f"{candidate.samples:,} rows in a message."
+        f"Each site receives from at most {senders_of(candidate.shares).max()} of the others, with a self-weight of "
+        f"{weights} and {candidate.samples:,} rows in a message."
     )
     if wish.max_neighbours is None and not wish.is_restricted:
         text += " Without a limit on neighbours, a dense graph with small messages is hard to beat."

@@ -68,7 +68,7 @@ def test_the_guide_to_graphs(folder):
     assert set(rates["players"]) == set(trials_of("own-links")["players"]) == {8}
     assert (rates[["measured_rate", "predicted_rate"]] < 0).all(axis=None)
     assert {"forecast.pdf", "convergence.pdf", "speed.pdf"} <= {file.name for file in folder.rglob("*.pdf")}
-    optimised = read_run("runs/optimised").graph
+    optimised = read_run("runs/designed").graph
     assert all(sum(sender != player for sender in optimised.pred[player]) <= 2 for player in optimised)
 
 

@@ -61,6 +61,12 @@ BREAKS = {
         "the study column mean_NAME",
         "player metrics with the name of a column of a frame",
     ],
+    "One optimiser designs graphs by their way to the pooled data.": [
+        "games.optimise_graph",
+        "games.theory.Design",
+        "topology --heterogeneity",
+        "topology --row-variance",
+    ],
     "A placeholder would be learned as a value.": ["codes such as -999", "a declared label with empty cells"],
 }
 """The reason for each deliberate break, and what it breaks."""

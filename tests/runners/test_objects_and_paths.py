@@ -78,7 +78,7 @@ def test_the_table_has_every_public_function_that_takes_a_run_or_study():
     things = [getattr(runners, name[8:], None) for name in names if name.startswith("runners.")]
     firsts = {one.__name__: next(iter(inspect.signature(one).parameters)) for one in filter(inspect.isfunction, things)}
     others = {name for name, first in firsts.items() if first != "game"} - CALLS.keys()
-    of_data = {"forecast", "run_data", "start", "study_data"}
+    of_data = {"design", "forecast", "run_data", "start", "study_data"}
     assert others == {"build_game", "load_experiment", "run_experiment", *of_data}
 
 

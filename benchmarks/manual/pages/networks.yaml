@@ -20,8 +20,6 @@ tables:
       | self-weight 0.3, 4 nearest neighbours | {gain_mean("nearest") - gain_mean("self 0.7"):.3±} | {gain_lost("nearest"):.1} |
       | learned | {gain_mean("learned") - gain_mean("self 0.7"):+.3±} | {gain_lost("learned"):.1} |
       | learned, 4 neighbours | {gain_mean("four learned") - gain_mean("self 0.7"):+.3±} | {gain_lost("four learned"):.1} |
-      | optimised | {weights-design: optimised_mean() - gain_mean():+.3±} | {weights-design: optimised_lost():.1} |
-      | optimised, 4 neighbours | {weights-design: four_optimised_mean() - gain_mean():+.3±} | {weights-design: four_optimised_lost():.1} |
   stragglers:
     record: sync-or-async
     text: |

@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import final
 
 import numpy as np
-from scipy.sparse import csr_array
+from scipy.sparse import csr_array, diags_array
 
 from ...families.base import Array
 
@@ -23,7 +23,7 @@ class Mixing:
     """The means of N players, which mix by x ← a m + (1 − a) S (x + noise).
 
     Here m holds the means of the private rows, a is the self-weight, and row i of the sparse matrix S holds the shares
-    of the senders of player i. A player without senders has the share 1 of itself.
+    of the senders of player i. Its diagonal is a further share of the private rows, and is 1 without senders.
 
     Arguments:
         offsets: the players' means less the pooled mean, `[N, d]`, scaled so that a row's norm is its distance.
@@ -50,28 +50,38 @@ class Mixing:
     def course(self, shares: csr_array, self_weight: float) -> Iterator[tuple[Array, Array]]:
         """Yields each player's squared bias after each round, and its variance if that of a message is 1."""
         rng = np.random.default_rng(0)
+        own, weights = _weights(shares, self_weight)
         state, noise = self.offsets, np.zeros((len(self.offsets), _PROBES))
         while True:
-            state = self_weight * self.offsets + (1 - self_weight) * (shares @ state)
-            noise = (1 - self_weight) * (shares @ (noise + rng.standard_normal(noise.shape)))
+            state = own * self.offsets + weights @ state
+            noise = weights @ (noise + rng.standard_normal(noise.shape))
             yield (state**2).sum(axis=1), (noise**2).mean(axis=1)
 
-    def gradient(
-        self, shares: csr_array, self_weight: float, rounds: int, variance: float
-    ) -> tuple[float, Array, Array]:
-        """Returns the mean squared distance after some rounds, and the factors U and V of its gradient U Vᵀ in S.
+    def gradient(self, shares: csr_array, self_weight: float, rounds: int, variance: float) -> tuple[float, Array]:
+        """Returns the mean squared distance after some rounds, and its gradient in `shares.data`.
 
         `variance` is that of the mean of a message.
         """
         rng = np.random.default_rng(0)
+        own, weights = _weights(shares, self_weight)
         count, width = self.offsets.shape
         anchors = state = np.hstack([self.offsets, np.zeros((count, _PROBES))])
         sent = []
         for _ in range(rounds):
             sent.append(state.copy())
             sent[-1][:, width:] += rng.standard_normal((count, _PROBES)) * np.sqrt(variance / _PROBES)
-            state = self_weight * anchors + (1 - self_weight) * (shares @ sent[-1])
-        adjoints = [2 * (1 - self_weight) * state / count]
-        for _ in range(rounds - 1):
-            adjoints.append((1 - self_weight) * (shares.T @ adjoints[-1]))
-        return float((state**2).sum() / count), np.hstack(adjoints[::-1]), np.hstack(sent)
+            state = own * anchors + weights @ sent[-1]
+        receivers, senders = shares.tocoo().coords
+        slopes = np.zeros(shares.nnz)
+        adjoint = 2 * state / count
+        for messages in reversed(sent):
+            inputs = np.where((receivers == senders)[:, None], anchors[senders], messages[senders])
+            slopes += (1 - self_weight) * np.einsum("ed,ed->e", adjoint[receivers], inputs)
+            adjoint = weights.T @ adjoint
+        return float((state**2).sum() / count), slopes
+
+
+def _weights(shares: csr_array, self_weight: float) -> tuple[Array, csr_array]:
+    """Returns the weights of the private rows, `[N, 1]`, and those of the messages, `[N, N]`."""
+    own = shares.diagonal()
+    return (self_weight + (1 - self_weight) * own)[:, None], (1 - self_weight) * (shares - diags_array(own))

@@ -87,15 +87,6 @@ def test_a_key_in_the_wrong_section_is_pointed_to_its_own(wrong, meant):
         load_experiment("ring", [f"{wrong}=40"])
 
 
-def test_the_optimiser_counts_the_smaller_noise():
-    exact = games.optimise_graph(game_of(Gaussian((4,))), message_noise=False).errors_before.mean()
-    stratified, independent = (
-        games.optimise_graph(game_of(Gaussian((4,)), gossip)).errors_before.mean() - exact
-        for gossip in (STRATIFIED, Gossip())
-    )
-    assert stratified / independent == pytest.approx(24 * Gaussian().stratified_variance(np.zeros(1), 24)[0])
-
-
 def test_a_run_whose_variances_are_inflated_by_rounding_has_not_converged():
     game = game_of(GaussianDiagonal(), Gossip(encoding="compact-16"))
     narrow = {i: replace(spec, data=500 + 0.1 * spec.data["x"], smoothing=0) for i, spec in game.specs.items()}

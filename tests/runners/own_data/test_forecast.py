@@ -1,4 +1,4 @@
-"""Forecasts of studies, `play.moves: auto`, and the design of a graph for black-box players."""
+"""Forecasts of studies, `play.moves: auto`, and `topology --optimise` on data."""
 
 import json
 import shlex
@@ -11,7 +11,6 @@ import pytest
 from typer.testing import CliRunner
 
 import nashgossip as ng
-from nashgossip.games import GameError, optimise_graph
 from nashgossip.games.embedding.choice import feature_map_of
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.prepare import prepare
@@ -76,8 +75,12 @@ def test_rounds_follow_the_linear_algebra_of_the_mean_features():
     np.testing.assert_allclose(curve["predicted_error_rms"], expected, rtol=2e-3)  # Effective rows are whole numbers.
     assert point["noise_floor"] == pytest.approx(np.sqrt(noise[-1]), rel=2e-3)
     assert (point["pooled_mean"], point["pooled_worst"]) == pytest.approx((pooled.mean(), pooled.max()))
-    quarter = np.interp(np.log(4), np.log(expected[0] / expected[:6]), range(6))
-    assert point["time_to_target"] == point["moves_to_target"] == pytest.approx(quarter, rel=2e-3)
+    means = [equilibrium + power @ (own - equilibrium) for power in powers[: len(curve)]]
+    noises = np.cumsum([np.zeros(6), *(power**2 @ variance for power in powers[1 : len(curve)])], axis=0)
+    way = np.sqrt(((means - own.mean(axis=0)) ** 2).mean(axis=2) + noises).mean(axis=1)
+    np.testing.assert_allclose(curve["pooled_mean"], way, rtol=2e-3)
+    rounds = np.argmax(way <= way[-1] + (way[0] - way[-1]) / 4)
+    assert point["time_to_target"] == point["moves_to_target"] == rounds > 0
 
 
 def test_the_forecast_has_the_schedule_and_the_bytes_of_the_run_with_its_seed():
@@ -101,14 +104,16 @@ def test_no_model_is_trained_and_nothing_is_written(monkeypatch):
 
 def test_the_rankings_separate_fast_graphs_from_good_ones():
     found = forecast({"path": PATH, "complete": nx.complete_graph(SITES)}, vary={"alpha.self_weight": [0.1, 0.7]})
-    fastest, _, nearest, _ = found.answer.splitlines()
-    assert fastest.partition(": ")[2].startswith("alpha.self_weight=0.7, topology=complete")
-    assert nearest.partition(": ")[2].startswith("alpha.self_weight=0.1, topology=complete")
-    assert found.frame()["time_to_target"].is_monotonic_increasing
+    fastest, fewest, *_ = found.answer.splitlines()
+    assert fastest.partition("): ")[2].startswith("alpha.self_weight=0.1, topology=complete (1 round)")
+    assert "alpha.self_weight=0.7" not in fastest + fewest  # It is at its own equilibrium soonest, but far away.
+    assert found.frame()["time_to_target"].isna().tolist()[-2:] == [True, True]
     assert "<table" in found._repr_html_()
-    (panel,) = ng.draw_convergence(found, "bytes").axes
-    assert len(panel.lines) == 4
-    assert panel.get_xlabel() == "bytes delivered"
+    own, pooled = ng.draw_convergence(found, "bytes").axes
+    assert (len(own.lines), len(pooled.lines)) == (4, 5)  # One line is the target.
+    assert (pooled.get_xlabel(), pooled.get_xscale()) == ("bytes delivered", "log")
+    given = forecast(target_pooled=0.3, settings={"alpha.self_weight": 0.1})
+    assert given.frame()["time_to_target"][0] == np.argmax(given.frame("curves")["pooled_mean"] <= 0.3)
 
 
 def test_a_target_below_the_noise_floor_is_not_reached():
@@ -219,10 +224,9 @@ def test_topology_tells_graphs_of_black_box_players_apart():
         json.loads(call(f"topology {COMMAND} --set topology.generator={name} --json").stdout)
         for name in ("path", "complete")
     )
-    assert complete["forecast"]["time_to_target"] < path["forecast"]["time_to_target"] / 2
-    for figures in (path, complete):
-        rate = figures["predicted"]["as_played"]["rate_from_start"]
-        assert rate == pytest.approx(-np.log(4) / figures["forecast"]["time_to_target"])
+    assert complete["forecast"]["pooled_mean"] < path["forecast"]["pooled_mean"]
+    slow, fast = (figures["predicted"]["as_played"]["rate_from_start"] for figures in (path, complete))
+    assert fast < 2 * slow < 0
 
 
 def test_the_advised_message_size_meets_the_target():
@@ -236,21 +240,11 @@ def test_the_advised_message_size_meets_the_target():
 def test_the_proposed_graph_is_nearer_to_the_pooled_data_than_a_ring():
     summary = json.loads(call(f"topology {COMMAND} --optimise --max-neighbours 2 --out best.graphml --json").stdout)
     assert "topology" in call(f"topology {COMMAND} --optimise --set topology=ring", status=2).stderr
-    assert summary["objective"] == "pooled"
     assert summary["edges"] <= 12
-    assert "play.moves=auto" in summary["command"]
-    weights = np.mean(list(summary["self_weights"].values()))
-    ring = forecast(nx.cycle_graph(SITES), {"alpha.self_weight": float(weights)}).frame()
-    assert forecast("best.graphml").frame()["pooled_mean"][0] < ring["pooled_mean"][0] / 2
-
-
-def test_black_box_players_with_a_budget_get_no_optimised_graph():
-    assert len(optimise_graph(prepare(experiment(), examined=False).game, objective="pooled").graph) == 6
-    private = prepare(
-        experiment(**{"privacy.epsilon": 4, "privacy.secret": False, "privacy.recipe": True}), examined=False
-    ).game
-    with pytest.raises(GameError, match="privacy budget"):
-        optimise_graph(private)
+    assert f"play.samples={summary['settings']['play.samples']}" in summary["command"]
+    assert set(ng.read_graph("best.graphml")) == set(SITES)
+    ring = forecast(nx.cycle_graph(SITES), {"alpha.self_weight": 0.05}).frame("curves")
+    assert forecast("best.graphml").frame("curves")["pooled_mean"][2] < ring["pooled_mean"][2] / 2
 
 
 # --- play.moves: auto -------------------------------------------------------------------------------------------------

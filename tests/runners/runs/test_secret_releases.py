@@ -230,6 +230,6 @@ def test_dp_sgd_resumes_only_if_no_step_is_repeated(monkeypatch, saves):
 
 
 def test_what_would_release_several_times_is_refused(draws):
-    assert "--optimise would put one into the graph" in command("topology", "plan.yaml", "--optimise", status=2)
+    assert "a privacy budget would not cover" in command("topology", "plan.yaml", "--optimise", status=2)
     assert not draws
     assert "'fleet'" in command("run", "private", "--runner", "fleet", settings=["privacy.secret=true"], status=2)

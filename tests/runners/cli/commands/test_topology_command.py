@@ -50,21 +50,16 @@ def test_spectral_gap_and_effective_neighbours_are_printed():
 def test_the_printed_command_plays_the_optimised_weights():
     result = call("topology small.yaml --optimize --max-neighbours 2 --set seed=3 --out 'my graph.graphml' --json")
     summary, optimised = json.loads(result.stdout), weights("my graph.graphml")
-    errors = summary["mean_error"]
-    assert errors["optimised"] < min(errors["before"], errors["alone"])
-    assert list(summary["self_weights"].values()) == np.diag(optimised).tolist()
     assert summary["edges"] == np.count_nonzero(optimised) - 4 <= 8
-    assert "play.moves is 3; add --moves" in result.stderr
+    assert summary["forecast"]["points"][0]["time_to_target"] <= summary["settings"]["play.moves"]
     assert "--set seed=3" in summary["command"]
     call(f"{summary['command']} --out run")
     assert (weights("run/graph.graphml") == optimised).all()
 
 
 def test_the_default_file_is_not_overwritten_and_a_scheme_does_not_replace_it_silently():
-    text = call("topology small.yaml --optimise --objective pooled --heterogeneity 1 --row-variance 4").stdout
-    assert "against the pooled distribution" in text
-    assert ["mean", "1.25"] in [line.split()[:2] for line in text.splitlines()]  # alone: 3/4 + 4/8
-    assert "local optimum." in text
+    text = call("topology small.yaml --optimise --objective bytes --target-pooled 0.1").stdout
+    assert "reach a distance of 0.1 from the pooled data" in text
     assert "small-optimised.graphml exists" in call("topology small.yaml --optimise", 2).stderr
     played = call("run small.yaml --set 'topology={file: small-optimised.graphml}'")
     assert "alpha.scheme=uniform replaces the alpha of the graph file" in played.stderr
@@ -87,9 +82,9 @@ def test_a_run_on_a_graph_from_data_resumes():
         ("small.yaml --optimise --out missing/a.graphml", "cannot write missing/a.graphml"),
         ("small.yaml --optimise --out a.csv", "expected a file ending in .graphml"),
         ("net.graphml --optimise", "--optimise needs the players' data"),
-        ("rewiring --optimise", "--optimise needs a fixed graph"),
-        ("small.yaml --optimise --set play.exchange=fedavg", "--optimise is for generated data"),
-        ("fleet --optimise --set topology.arguments.n=20", "makes arrays without private rows"),
+        ("rewiring --optimise", "a design is a fixed graph"),
+        ("small.yaml --optimise --set play.exchange=fedavg", "a design is for generated data"),
+        ("fleet --optimise --set topology.arguments.n=20", "are arrays without private rows"),
         ("hospitals --optimise --set alpha.rule=learned", "does not cover a weighting rule"),
         ("poisoned --optimise", "does not cover an attacker"),
         ("small.yaml --optimise --set 'topology={generator: edges, arguments: {edges: [[1, 0]]}}'", "out of order"),

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from itertools import product
 from numbers import Integral
 from typing import Any, Literal, NamedTuple, cast, get_args
 
@@ -23,6 +24,7 @@ from ...games.theory.graph_design.candidates import (
     Grid,
     front,
     senders_of,
+    shares_of,
 )
 from ...games.theory.graph_design.links import Links, assigned_links, links_for_two_rounds, usual_links
 from ...games.theory.graph_design.mixing import Mixing
@@ -211,8 +213,9 @@ def _shortlist(game: Game, grid: Grid, target: float, wish: Wish) -> list[Candid
         reaching.sort(key=lambda one: one.rounds * one.rows_per_round)
     # The forecast of a network, or of unlike models, may need more than these rounds predict.
     safer = []
-    for nearer in (MARGIN * target, MARGIN**2 * target, MARGIN**3 * target):
-        safer += [one for one in grid.candidates(reaching[0].shares, nearer) if one.distance <= nearer]
+    plain = shares_of((reaching[0].shares.toarray() > 0) & ~np.eye(len(rows), dtype=bool), rows)
+    for shares, nearer in product((reaching[0].shares, plain), (MARGIN * target, MARGIN**3 * target)):
+        safer += [one for one in grid.candidates(shares, nearer) if one.distance <= nearer]
     safer.sort(key=lambda one: one.rounds * one.rows_per_round if wish.objective == "bytes" else one.rounds)
     return [reaching[0], *safer[:1], *reaching[1:], *safer[1:]][: min(max(_FORECAST_PLAYERS // len(rows), 2), 16)]
 

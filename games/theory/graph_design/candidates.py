@@ -5,6 +5,7 @@ from itertools import islice
 from typing import NamedTuple
 
 import numpy as np
+from scipy.ndimage import maximum_filter1d
 from scipy.optimize import minimize
 from scipy.sparse import csr_array, eye_array
 
@@ -22,6 +23,9 @@ SIZES = (100, 150, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10_00
 """The rows of a message that are tried."""
 
 _MOST_ROUNDS = 40
+
+HELD = 2
+"""The further rounds for which a distance must stay at a target, since players can overshoot the pooled data."""
 
 _TUNING_STEPS = 20
 _FIRST_OWN_SHARE = 0.03
@@ -48,6 +52,11 @@ class Candidate(NamedTuple):
     def rows_per_round(self) -> int:
         """The rows that all players send in one round."""
         return int(senders_of(self.shares).sum()) * self.samples
+
+
+def held(distances: Array) -> Array:
+    """Returns the largest distance from each round to `HELD` rounds later. The rounds are the first axis."""
+    return np.asarray(maximum_filter1d(distances, HELD + 1, axis=0, mode="nearest", origin=-(HELD // 2)))
 
 
 def senders_of(shares: csr_array) -> Array:
@@ -77,8 +86,11 @@ def tuned_shares(mixing: Mixing, candidate: Candidate, rounds: int, variance: fl
 
     def log_loss(change: Array) -> tuple[float, Array]:
         set_shares(change)
-        loss, slopes = mixing.gradient(shares, candidate.self_weight, rounds, variance / candidate.samples)
-        slopes /= loss
+        noise = variance / candidate.samples
+        # The next round counts too, or the players could pass through the target and leave it again.
+        now, then = (mixing.gradient(shares, candidate.self_weight, one, noise) for one in (rounds, rounds + 1))
+        loss = now[0] + then[0]
+        slopes = (now[1] + then[1]) / loss
         return np.log(loss), shares.data * (slopes - np.bincount(receivers, shares.data * slopes)[receivers])
 
     bounds = [(-_LARGEST_LOG_SHARE, _LARGEST_LOG_SHARE)] * len(logs)
@@ -105,18 +117,24 @@ class Grid(NamedTuple):
         reaching = []
         nearest = []
         for self_weight in self.self_weights:
-            smallest = len(self.sizes)
-            previous = np.inf
-            for rounds, (bias, variance) in enumerate(islice(self.mixing.course(shares, self_weight), _MOST_ROUNDS), 1):
-                distances = np.sqrt(bias + variance * noise).mean(axis=1)
-                if (enough := np.flatnonzero(distances[:smallest] <= target)).size:
-                    smallest = int(enough[0])
-                    reaching.append(Candidate(shares, self_weight, self.sizes[smallest], rounds, distances[smallest]))
-                if smallest == 0 or distances[-1] > previous * (1 - 1e-3):  # It has settled.
-                    break
-                previous = distances[-1]
-            nearest.append(Candidate(shares, self_weight, self.sizes[-1], rounds, distances[-1]))
+            distances = self._distances(shares, self_weight, noise, target)
+            for rounds, by_size in enumerate(held(distances)[:-HELD], 1):
+                for size in np.flatnonzero(by_size <= target)[:1]:
+                    reaching.append(Candidate(shares, self_weight, self.sizes[size], rounds, by_size[size]))
+            final = distances[-HELD:, -1].max()
+            nearest.append(Candidate(shares, self_weight, self.sizes[-1], len(distances), final))
         return front(reaching, target) or [min(nearest, key=lambda one: one.distance)]
+
+    def _distances(self, shares: csr_array, self_weight: float, noise: Array, target: float) -> Array:
+        """Returns the distance by round and size, until it has settled or the smallest size has held the target."""
+        distances: list[Array] = []
+        for bias, variance in islice(self.mixing.course(shares, self_weight), _MOST_ROUNDS):
+            distances.append(np.sqrt(bias + variance * noise).mean(axis=1))
+            recent = np.array(distances[-HELD - 1 :])
+            has_settled = np.ptp(recent[:, -1]) <= 1e-2 * recent[-1, -1]
+            if len(recent) > HELD and (has_settled or recent[:, 0].max() <= target):
+                break
+        return np.array(distances)
 
     def on_links(self, links: Links, rows: Array, target: float) -> list[Candidate]:
         """Returns the candidates on a graph, with shares by rows, and with shares that are tuned for fewer rounds."""

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from ....games.families.base import Array
+from ....games.theory.graph_design.candidates import held
 from ....games.theory.message_size import require_target_error
 from ...engines.clocks import Clock
 
@@ -106,7 +107,7 @@ class ExpectedRun:
         """Returns the first record at a target, or None. Below the noise floor, a distance is reached by chance."""
         if target.distance is None or not (target.is_pooled or target.distance > self.floor):
             return None
-        return first_at(self.pooled_curve if target.is_pooled else self.distances, target.distance)
+        return first_at(held(self.pooled_curve) if target.is_pooled else self.distances, target.distance)
 
 
 class Target(NamedTuple):

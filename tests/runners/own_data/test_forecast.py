@@ -79,7 +79,7 @@ def test_rounds_follow_the_linear_algebra_of_the_mean_features():
     noises = np.cumsum([np.zeros(6), *(power**2 @ variance for power in powers[1 : len(curve)])], axis=0)
     way = np.sqrt(((means - own.mean(axis=0)) ** 2).mean(axis=2) + noises).mean(axis=1)
     np.testing.assert_allclose(curve["pooled_mean"], way, rtol=2e-3)
-    rounds = np.argmax(way <= way[-1] + (way[0] - way[-1]) / 4)
+    rounds = np.flatnonzero(way > way[-1] + (way[0] - way[-1]) / 4)[-1] + 1
     assert point["time_to_target"] == point["moves_to_target"] == rounds > 0
 
 
@@ -237,14 +237,14 @@ def test_the_advised_message_size_meets_the_target():
     assert advice["stratified"] is None
 
 
-def test_the_proposed_graph_is_nearer_to_the_pooled_data_than_a_ring():
+def test_the_graph_that_the_command_proposes_keeps_its_sites_and_holds_the_target():
     summary = json.loads(call(f"topology {COMMAND} --optimise --max-neighbours 2 --out best.graphml --json").stdout)
     assert "topology" in call(f"topology {COMMAND} --optimise --set topology=ring", status=2).stderr
     assert summary["edges"] <= 12
     assert f"play.samples={summary['settings']['play.samples']}" in summary["command"]
     assert set(ng.read_graph("best.graphml")) == set(SITES)
-    ring = forecast(nx.cycle_graph(SITES), {"alpha.self_weight": 0.05}).frame("curves")
-    assert forecast("best.graphml").frame("curves")["pooled_mean"][2] < ring["pooled_mean"][2] / 2
+    curve = forecast("best.graphml").frame("curves")["pooled_mean"]
+    assert (curve[int(summary["forecast"]["points"][0]["time_to_target"]) :] < 0.27 * curve[0]).all()  # It stays there.
 
 
 # --- play.moves: auto -------------------------------------------------------------------------------------------------

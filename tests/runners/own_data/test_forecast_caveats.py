@@ -86,7 +86,7 @@ def test_errors_and_ties_are_those_of_a_paired_test_over_the_seeds():
 
 @pytest.mark.slow
 def test_a_clear_lead_is_no_tie():
-    slow = {"play.runner": "virtual", "network.loss": 0.1, "seeds": 4}
+    slow = {"play.runner": "virtual", "play.mode": "synchronous", "network.compute.kind": "exponential", "seeds": 4}
     found = forecast(settings=slow, vary={"network.compute.mean": [1, 100]})
     fastest = found.answer.splitlines()[0]
     assert "±" in fastest

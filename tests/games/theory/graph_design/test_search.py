@@ -5,7 +5,7 @@ from itertools import islice
 import numpy as np
 import pytest
 
-from nashgossip.games.theory.graph_design.candidates import Candidate, Grid, shares_of, tuned_shares
+from nashgossip.games.theory.graph_design.candidates import Candidate, Grid, held, shares_of, tuned_shares
 from nashgossip.games.theory.graph_design.links import assigned_links, links_for_two_rounds, usual_links
 from nashgossip.games.theory.graph_design.mixing import Mixing
 
@@ -75,10 +75,14 @@ def test_tuned_shares_reach_the_pooled_mean_of_unequal_sites():
     assert bias_after(mixing, tuned, 6) < 0.4 * bias_after(mixing, even, 6)
 
 
+def test_a_distance_counts_only_if_it_is_held():
+    assert held(np.array([9.0, 1, 5, 2, 2, 1, 3])).tolist() == [9, 5, 5, 2, 3, 3, 3]
+
+
 def test_the_complete_graph_needs_one_round_and_the_rows_that_its_noise_allows():
     _, mixing = skewed()
     target = 0.2 * mixing.first
     (best, *_) = Grid(mixing, lambda shares: 50.0, self_weights=[0.02]).candidates(shares_of(ANY, np.ones(N)), target)
-    needed = 0.98**2 * 50 / (N - 1) / target**2  # The bias is negligible.
+    needed = 3 * 0.98**4 * 50 / (N - 1) / target**2  # The noise of three rounds adds up, and the bias is negligible.
     assert best.rounds == 1
     assert 0.7 * needed < best.samples < 2 * needed

@@ -23,11 +23,11 @@ from benchmarks.studies.convergence.study import DATA, GRAPHS, SCHEDULES, UNSCOR
 from nashgossip.runners.forecasts.forecasting import forecast_study
 
 
-def quarter_time(run: Any) -> float:
-    """Returns the time at which the measured distance falls to a quarter, with its logarithm interpolated."""
-    logs = np.log(np.maximum(run.column("error_rms"), 1e-9))
+def quarter_time(curve: pd.DataFrame, column: str) -> float:
+    """Returns the time at which a distance to the equilibrium falls to a quarter, with its logarithm interpolated."""
+    logs = np.log(np.maximum(curve[column].to_numpy(), 1e-9))
     after = np.flatnonzero(logs <= logs[0] - np.log(4))[0]
-    return float(np.interp(logs[0] - np.log(4), logs[[after, after - 1]], run.times[[after, after - 1]]))
+    return float(np.interp(logs[0] - np.log(4), logs[[after, after - 1]], curve["time"].to_numpy()[[after, after - 1]]))
 
 
 def has_verdict(run: Any) -> bool:
@@ -39,7 +39,7 @@ def trial(data: str, graph: str, schedule: str, seed: int) -> dict[str, Any]:
     settings = SCHEDULES[schedule] | UNSCORED | {"play.moves": "auto"}
     with tempfile.TemporaryDirectory() as folder:
         experiment = experiment_on(data, seed, folder) | {"topology": GRAPHS[graph]}
-        (forecast,) = forecast_study({"name": data, "experiment": experiment, "set": settings, "seeds": [seed]}).rows()
+        forecast = forecast_study({"name": data, "experiment": experiment, "set": settings, "seeds": [seed]})
         run = ng.run_experiment(experiment, settings, out=f"{folder}/auto", progress=False)
         moves = run.experiment.play.moves
         shorter = settings | {"play.moves": (moves - 1) // 2}
@@ -48,9 +48,9 @@ def trial(data: str, graph: str, schedule: str, seed: int) -> dict[str, Any]:
             "graph": graph,
             "schedule": schedule,
             "seed": seed,
-            "forecast": forecast["time_to_target"],
-            "played": quarter_time(run),
-            "floor_ratio": forecast["noise_floor"] / run.summary["predicted"]["noise_floor_rms"],
+            "forecast": quarter_time(forecast.frame("curves"), "predicted_error_rms"),
+            "played": quarter_time(run.frame(), "error_rms"),
+            "floor_ratio": forecast.rows()[0]["noise_floor"] / run.summary["predicted"]["noise_floor_rms"],
             "moves": moves,
             "verdict": has_verdict(run),
             "short_verdict": has_verdict(short),

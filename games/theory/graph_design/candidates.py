@@ -5,13 +5,12 @@ from itertools import islice
 from typing import NamedTuple
 
 import numpy as np
-from scipy.ndimage import maximum_filter1d
 from scipy.optimize import minimize
 from scipy.sparse import csr_array, eye_array
 
 from ...families.base import Array
 from .links import Links
-from .mixing import Mixing
+from .mixing import HELD, Mixing, held
 
 SELF_WEIGHTS = (0.5, 0.3, 0.2, 0.1, 0.05, 0.02)
 """The self-weights that are tried."""
@@ -23,9 +22,6 @@ SIZES = (100, 150, 200, 300, 500, 700, 1000, 1500, 2000, 3000, 5000, 7000, 10_00
 """The rows of a message that are tried."""
 
 _MOST_ROUNDS = 40
-
-HELD = 2
-"""The further rounds for which a distance must stay at a target, since players can overshoot the pooled data."""
 
 _TUNING_STEPS = 20
 _FIRST_OWN_SHARE = 0.03
@@ -52,11 +48,6 @@ class Candidate(NamedTuple):
     def rows_per_round(self) -> int:
         """The rows that all players send in one round."""
         return int(senders_of(self.shares).sum()) * self.samples
-
-
-def held(distances: Array) -> Array:
-    """Returns the largest distance from each round to `HELD` rounds later. The rounds are the first axis."""
-    return np.asarray(maximum_filter1d(distances, HELD + 1, axis=0, mode="nearest", origin=-(HELD // 2)))
 
 
 def senders_of(shares: csr_array) -> Array:

@@ -10,6 +10,9 @@ from scipy.sparse import csr_array, diags_array
 
 from ...families.base import Array
 
+HELD = 2
+"""The further rounds for which a distance must stay at a target, since players can overshoot the pooled data."""
+
 _COMPONENTS = 48
 """The number of principal components of the players' means that are followed."""
 
@@ -79,6 +82,12 @@ class Mixing:
             slopes += (1 - self_weight) * np.einsum("ed,ed->e", adjoint[receivers], inputs)
             adjoint = weights.T @ adjoint
         return float((state**2).sum() / count), slopes
+
+
+def held(distances: Array) -> Array:
+    """Returns the largest distance from each round to `HELD` rounds later. The rounds are the first axis."""
+    later = np.minimum(np.add.outer(np.arange(HELD + 1), np.arange(len(distances))), len(distances) - 1)
+    return np.asarray(distances[later].max(axis=0))
 
 
 def _weights(shares: csr_array, self_weight: float) -> tuple[Array, csr_array]:

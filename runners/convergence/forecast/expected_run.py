@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from ....games.families.base import Array
-from ....games.theory.graph_design.candidates import held
+from ....games.theory.graph_design.mixing import held
 from ....games.theory.message_size import require_target_error
 from ...engines.clocks import Clock
 

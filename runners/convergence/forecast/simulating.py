@@ -14,6 +14,7 @@ from ....games.families.base import Array
 from ....games.game import specs_of, step_sizes
 from ....games.messages.encoding import message_bytes
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, row_rms
+from ....games.theory.graph_design.mixing import HELD
 from ....games.theory.prediction import game_radius
 from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
@@ -33,9 +34,6 @@ MOST_MOVES = 200
 
 _FIRST_REPLAY = 12
 """The length at which the moves are first replayed, to see whether the forecast can end."""
-
-_SPARE_MOVES = 2
-"""The moves for which a forecast continues after a distance that is enough, since real models lag behind."""
 
 _STEADY = 1.05
 """The factor by which the squared noise floor may still rise in the last quarter of a forecast."""
@@ -68,7 +66,7 @@ def expected_run(
             is known only for this length.
         target: a distance to the equilibrium.
         enough: the likely moves until a distance to the pooled data, and that distance. If it is reached, the forecast
-            ends a few moves later instead.
+            ends as soon as it has been held.
 
     Raises:
         NoForecastError: the theory does not cover the game, or its timing cannot be simulated.
@@ -86,7 +84,7 @@ def expected_run(
     log = MoveLog(len(game.specs))
     counts = []
     totals = []
-    first_replay = _FIRST_REPLAY if enough is None else enough[0] + _SPARE_MOVES
+    first_replay = _FIRST_REPLAY if enough is None else enough[0] + HELD
     next_replay = most if has_timetable else min(first_replay, most)
     observations: Any = scheduler(stub_game(game, stand_in), seed=seed, moves=most)
     with closing(observations):
@@ -101,7 +99,7 @@ def expected_run(
             run = _replayed(reference, log, np.array(counts), np.array(totals), clock, events, slowest)
             wanted = most if has_timetable else _wanted_length(run, target)
             if enough is not None and not has_timetable and (record := run.record_at(Target(enough[1]))) is not None:
-                wanted = record + _SPARE_MOVES
+                wanted = record + HELD
             if wanted <= observed.time:
                 break
             next_replay = min(wanted, most)

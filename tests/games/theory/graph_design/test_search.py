@@ -5,9 +5,9 @@ from itertools import islice
 import numpy as np
 import pytest
 
-from nashgossip.games.theory.graph_design.candidates import Candidate, Grid, held, shares_of, tuned_shares
+from nashgossip.games.theory.graph_design.candidates import Candidate, Grid, shares_of, tuned_shares
 from nashgossip.games.theory.graph_design.links import assigned_links, links_for_two_rounds, usual_links
-from nashgossip.games.theory.graph_design.mixing import Mixing
+from nashgossip.games.theory.graph_design.mixing import Mixing, held
 
 N = 60
 ANY = ~np.eye(N, dtype=bool)

@@ -47,7 +47,11 @@ def optimise_topology(
     }
     command = _run_command(source, [*settings, *(override_text(*one) for one in chosen.items())], file)
     edges = len(used_edges(design.graph))
-    summary = {"objective": wish.objective, "max_neighbours": wish.max_neighbours, "players": len(design.graph)}
+    summary: dict[str, Any] = {
+        "objective": wish.objective,
+        "max_neighbours": wish.max_neighbours,
+        "players": len(design.graph),
+    }
     summary |= {"edges": edges, "settings": chosen, "forecast": design.forecast.summary()}
     lines = [*repr(design).splitlines(), "", f"Wrote {file} (edges: {edges:,}). Play it with:", command]
     term.answer(summary | {"file": str(file), "command": command}, lines)

@@ -294,8 +294,5 @@ def wish_of(given: Mapping[str, Any], **arguments: Any) -> Wish:
     """Returns the `Wish` with these arguments, given the nested keys that the user's settings name."""
     if unused := {"scheme", "edges"} & given.get("alpha", {}).keys():
         raise ExperimentError(f"a design chooses the weights of the edges; leave alpha.{min(unused)} out")
-    keeps = {
-        "keeps_self_weight": "self_weight" in given.get("alpha", {}),
-        "keeps_samples": "samples" in given.get("play", {}),
-    }
-    return Wish(**keeps, **arguments)
+    keeps_self_weight = "self_weight" in given.get("alpha", {})
+    return Wish(keeps_self_weight=keeps_self_weight, keeps_samples="samples" in given.get("play", {}), **arguments)

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from itertools import islice
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from scipy.optimize import minimize
@@ -85,7 +85,7 @@ def tuned_shares(mixing: Mixing, candidate: Candidate, rounds: int, variance: fl
         return np.log(loss), shares.data * (slopes - np.bincount(receivers, shares.data * slopes)[receivers])
 
     bounds = [(-_LARGEST_LOG_SHARE, _LARGEST_LOG_SHARE)] * len(logs)
-    options = {"maxiter": _TUNING_STEPS}
+    options: Any = {"maxiter": _TUNING_STEPS}
     set_shares(minimize(log_loss, np.zeros(len(logs)), jac=True, method="L-BFGS-B", bounds=bounds, options=options).x)
     return shares
 

@@ -175,7 +175,7 @@ def _replayed(
         since=max(changes),
         slowest=slowest,
         players=linear.players,
-        pooled=row_rms(cast("ClosedForm", closed_form).equilibrium - pooled),
+        pooled=row_rms(cast("ClosedForm", closed_form).equilibrium - cast("Array", pooled)),
         pooled_curve=np.nanmean(np.sqrt(cast("Array", replay.from_point)), axis=1),
     )
 

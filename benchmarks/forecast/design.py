@@ -57,8 +57,9 @@ def baselines(game: Any, seed: int) -> Iterator[tuple[str, Any]]:
     """Yields the name and the matrix of senders of each baseline."""
     count = len(game.players)
     for degree in range(2, NEIGHBOURS + 1):
-        graph = nx.random_regular_graph(degree, count, seed=seed + 1)
-        yield "random regular", nx.to_numpy_array(graph, nodelist=range(count)) > 0
+        if degree * count % 2 == 0:
+            graph = nx.random_regular_graph(degree, count, seed=seed + 1)
+            yield "random regular", nx.to_numpy_array(graph, nodelist=range(count)) > 0
         yield "exponential", list(usual_links(count, degree))[-1]
     shares = [spec.class_shares for spec in game.specs.values()]
     cliques = np.array([clique for _, clique in d_cliques(shares, size=NEIGHBOURS, seed=seed).nodes(data="clique")])

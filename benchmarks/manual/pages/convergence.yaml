@@ -33,15 +33,12 @@ tables:
   design:
     record: forecast-design
     text: |
-      | graph | self-weight | distance to the pooled data | mean accuracy | worst site |
-      |---|---|---|---|---|
-      | proposed | optimised | {trials.pooled("proposed", "optimised"):.3} | {100 * trials.accuracy_mean("proposed", "optimised"):.1±} | {100 * trials.accuracy_worst("proposed", "optimised"):.1±} |
-      | D-Cliques | 0.1 | {trials.pooled("D-Cliques", "low"):.3} | {100 * trials.accuracy_mean("D-Cliques", "low"):.1±} | {100 * trials.accuracy_worst("D-Cliques", "low"):.1±} |
-      | D-Cliques | 0.3 | {trials.pooled("D-Cliques", "default"):.3} | {100 * trials.accuracy_mean("D-Cliques", "default"):.1±} | {100 * trials.accuracy_worst("D-Cliques", "default"):.1±} |
-      | random regular | 0.1 | {trials.pooled("random regular", "low"):.3} | {100 * trials.accuracy_mean("random regular", "low"):.1±} | {100 * trials.accuracy_worst("random regular", "low"):.1±} |
-      | random regular | 0.3 | {trials.pooled("random regular", "default"):.3} | {100 * trials.accuracy_mean("random regular", "default"):.1±} | {100 * trials.accuracy_worst("random regular", "default"):.1±} |
-      | ring | 0.1 | {trials.pooled("ring", "low"):.3} | {100 * trials.accuracy_mean("ring", "low"):.1±} | {100 * trials.accuracy_worst("ring", "low"):.1±} |
-      | ring | 0.3 | {trials.pooled("ring", "default"):.3} | {100 * trials.accuracy_mean("ring", "default"):.1±} | {100 * trials.accuracy_worst("ring", "default"):.1±} |
+      | data | rounds: proposed | regular | exponential | MB: proposed | regular | exponential | played: proposed | regular |
+      |---|---|---|---|---|---|---|---|---|
+      | letters | {mean(trials.rounds("letters", "proposed")):.1} | {mean(trials.rounds("letters", "random regular")):.1} | {mean(trials.rounds("letters", "exponential")):.1} | {mean(trials.megabytes("letters", "proposed")):.1} | {mean(trials.megabytes("letters", "random regular")):.1} | {mean(trials.megabytes("letters", "exponential")):.1} | {mean(trials.played_rounds("letters", "proposed")):.1} | {mean(trials.played_rounds("letters", "random regular")):.1} |
+      | Fashion-MNIST | {mean(trials.rounds("fashion", "proposed")):.1} | {mean(trials.rounds("fashion", "random regular")):.1} | {mean(trials.rounds("fashion", "exponential")):.1} | {mean(trials.megabytes("fashion", "proposed")):.1} | {mean(trials.megabytes("fashion", "random regular")):.1} | {mean(trials.megabytes("fashion", "exponential")):.1} | {mean(trials.played_rounds("fashion", "proposed")):.1} | {mean(trials.played_rounds("fashion", "random regular")):.1} |
+      | letters, dealt at random | {forecast-design-sites: mean(trials.rounds("alike", "proposed")):.1} | {forecast-design-sites: mean(trials.rounds("alike", "random regular")):.1} | {forecast-design-sites: mean(trials.rounds("alike", "exponential")):.1} | {forecast-design-sites: mean(trials.megabytes("alike", "proposed")):.1} | {forecast-design-sites: mean(trials.megabytes("alike", "random regular")):.1} | {forecast-design-sites: mean(trials.megabytes("alike", "exponential")):.1} |  |  |
+      | 65 real schools | {forecast-design-sites: mean(trials.rounds("schools", "proposed")):.1} | {forecast-design-sites: mean(trials.rounds("schools", "random regular")):.1} | {forecast-design-sites: mean(trials.rounds("schools", "exponential")):.1} | {forecast-design-sites: mean(trials.megabytes("schools", "proposed")):.1} | {forecast-design-sites: mean(trials.megabytes("schools", "random regular")):.1} | {forecast-design-sites: mean(trials.megabytes("schools", "exponential")):.1} |  |  |
   sources:
     record: source-shares
     text: |

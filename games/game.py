@@ -1,7 +1,7 @@
 """The game, which combines a weighted graph with the specifications of its players."""
 
 import copy
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
@@ -132,9 +132,10 @@ class Game:
             spec = self.specs[player]
             model = spec.traits or spec.family
             variables = ", ".join(spec.variables.names[:_MOST_NAMED])
-            heard = ", ".join(map(str, self._heard(player)[:_MOST_NAMED]))
+            heard = ", ".join(title_of(self.graph, j) for j in self._heard(player)[:_MOST_NAMED])
             rows.append((player, model.name if model else "", variables, spec.rows, float(weight), heard))
-        return pd.DataFrame(rows, columns=["player", "model", "variables", "rows", "own_weight", "listens_to"])
+        frame = pd.DataFrame(rows, columns=["player", "model", "variables", "rows", "own_weight", "listens_to"])
+        return with_titles(frame, titles_of(self.graph))
 
     def _heard(self, player: Hashable) -> list[Hashable]:
         """Returns the other players that a player receives from, by decreasing weight."""
@@ -407,32 +408,41 @@ ROWS_OF = "rows_of"
 
 
 def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
-    """Returns a player's title in reports: its name in the graph, followed by any name it has in the data table.
+    """Returns the name under which users see a player: that of its site, or else that of its node.
 
     >>> import networkx as nx
     >>> graph = nx.DiGraph()
     >>> graph.add_node(0, rows_of="Bristol")
     >>> graph.add_node("Leeds")
     >>> title_of(graph, 0), title_of(graph, "Leeds")
-    ('0 Bristol', 'Leeds')
+    ('Bristol', 'Leeds')
     """
-    return player_title(player, graph.nodes[player].get(ROWS_OF))
+    return str(site_of(graph, player))
 
 
-def player_title(player: Hashable, owner: str | None) -> str:
-    """Joins the name of a player and that of the owner of its rows, so that two numbers can be told apart.
-
-    >>> player_title(0, "Bristol"), player_title(0, "3"), player_title(3, "3")
-    ('0 Bristol', '0 (site 3)', '3')
-    """
-    if not owner or owner == str(player):
-        return str(player)
-    return f"{player} {owner}" if str(owner)[0].isalpha() else f"{player} (site {owner})"
+def site_of(graph: "nx.DiGraph[Any]", player: Hashable) -> Hashable:
+    """Returns the site of a player if its node has another name, and otherwise the node."""
+    site: Hashable = graph.nodes[player].get(ROWS_OF, player)
+    return site
 
 
 def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
-    """Returns a dictionary from each player's name to its title in reports.
+    """Returns the title of each player by the name of its node. The result is empty if there is no graph."""
+    return {} if graph is None else site_titles({player: title_of(graph, player) for player in graph})
 
-    The dictionary is empty if there is no graph.
+
+def site_titles(sites: Mapping[Any, str | None]) -> dict[str, str]:
+    """Returns the title of each node, given its site. If two players would share a title, all keep their nodes' names.
+
+    >>> site_titles({0: "Bristol", 1: None}), site_titles({0: "Bristol", 1: "Bristol"})
+    ({'0': 'Bristol', '1': '1'}, {'0': '0', '1': '1'})
     """
-    return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
+    titles = {str(node): site or str(node) for node, site in sites.items()}
+    return titles if len(set(titles.values())) == len(titles) else {node: node for node in titles}
+
+
+def with_titles(frame: Any, titles: Mapping[str, str], columns: Iterable[str] = ("player",)) -> Any:
+    """Returns a pandas frame with titles in place of the nodes in some of its columns."""
+    if list(titles) == list(titles.values()):
+        return frame
+    return frame.assign(**{name: frame[name].astype(str).map(titles) for name in columns})

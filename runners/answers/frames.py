@@ -6,6 +6,7 @@ from typing import Any
 
 from ...agents.metrics.gains import LOSSES
 from ...topology._support.ignored import warn_caller
+from ..evaluation.player_outcome import titles_in
 from .building import Players
 from .content import Answer
 
@@ -14,7 +15,7 @@ SCORE_COLUMNS = ["player", "population", "metric", "score", "alone", "gain", "ve
 
 def score_rows(answer: Answer, players: Players) -> Iterator[tuple[Any, ...]]:
     """Yields the `SCORE_COLUMNS` of each score in the answer. A positive gain is always an improvement."""
-    sites = {row["player"]: row.get("owner") or row["player"] for row in players}
+    sites = titles_in(players)
     for one in answer.scores:
         population = "own" if one.rows == "held_out" else "all"
         sign = -1 if one.metric in LOSSES else 1

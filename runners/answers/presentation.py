@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, final
 
-from ...games.game import titles_of
+from ...games.game import titles_of, with_titles
 from ..convergence.mmd.source_shares import SourceShares
 from ..evaluation.player_outcome import titles_in
 from ..scoring.gain_summary import summarise_gains
@@ -53,7 +53,8 @@ class Presentation:
         """Returns a pandas frame with a row for each player, and with empty columns last."""
         import pandas as pd
 
-        frame = pd.DataFrame(with_population_columns(outcome_rows(self.run.players)))
+        rows = outcome_rows(self.run.players)
+        frame = with_titles(pd.DataFrame(with_population_columns(rows)), titles_in(rows))
         return frame[sorted(frame, key=lambda name: bool(frame[name].isna().all()))]
 
     def sources_frame(self) -> Any:

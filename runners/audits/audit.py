@@ -17,6 +17,7 @@ from ...agents.models.sampling import classes_of
 from ...agents.streams import keyed_stream
 from ...games import Batch, Game
 from ...games.checks.privacy_caveats import privacy_caveats
+from ...games.game import site_of
 from ...games.specs.rows import exchangeable_rows
 from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import accepting_side_effects
@@ -205,7 +206,7 @@ def audit_batches(
     for number, unit in enumerate(units):
         on_step(number, len(units), f"{what} of {unit}")
         with limited_threads(1):
-            findings.append(_finding(unit, keyed_stream(seed, number, 1)))
+            findings.append(_finding(game, unit, keyed_stream(seed, number, 1)))
     if any(one.sequence > 0 and game.specs[one.sender].start == "data" for one in earliest_messages(kept)):
         notes.append(_FIRST_MESSAGE)
     if any(spec.stratified for spec in game.specs.values()):
@@ -279,7 +280,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence[_Unit]
             reasons[player] = "the messages have no variable in common with the private rows"
         elif members < spec.rows:
             reasons[player] = "incomplete rows were not attacked, as none was held out; raise data.holdout"
-    return reasons
+    return {site_of(game.graph, player): reason for player, reason in reasons.items()}
 
 
 @dataclass(frozen=True, eq=False)
@@ -304,7 +305,7 @@ class _Unit:
     """The membership scores of the training rows and the held-out rows, by attack name. Each attack adds its entry."""
 
     def __str__(self) -> str:
-        return f"player {self.victim.player} at distance {self.distance}"
+        return f"player {self.victim.spec.owner or self.victim.player} at distance {self.distance}"
 
     def received(self) -> Batch:
         """Returns all published rows that the attacker receives, as one batch.
@@ -420,7 +421,7 @@ def _canary_scores(unit: _Unit) -> dict[str, RowScores]:
     return {name: by_membership(values, len(unit.victim.canaries[0]), None) for name, values in scores.items()}
 
 
-def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
+def _finding(game: Game, unit: _Unit, rng: np.random.Generator) -> Finding:
     """Returns the audit results for one attacked player and one distance of the attacker in the graph.
 
     The function summarises the membership inference scores that are stored in `unit`, and searches for copied rows. It
@@ -433,9 +434,9 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
     if unit.victim.groups is not None:  # A group counts as copied if any of its rows is.
         sides = [one_of_each_group(side, copies(side, unit.published)) for side in sides]
     return Finding(
-        player=unit.victim.player,
+        player=site_of(game.graph, unit.victim.player),
         distance=unit.distance,
-        publishers=unit.publishers,
+        publishers=tuple(site_of(game.graph, player) for player in unit.publishers),
         rows=sum(map(len, unit.published)),
         attacks=pooled_attacks([unit.scores]),
         reconstruction=reconstruction(encoder, sides[0], sides[1], unit.published, rows),

@@ -9,6 +9,7 @@ from scipy.special import ndtr
 
 from ...agents.models.describing.description import describe_player
 from ...games import Game, PlayerSpec
+from ...games.game import site_of
 from ...games.privacy import noise_multiplier
 from ...topology._support.notes import Note
 from ...topology._support.reprs import short_repr
@@ -62,7 +63,7 @@ class Finding:
     The target is the private rows of one player, or of all players together.
 
     Arguments:
-        player: the attacked player, or None for all players together.
+        player: the attacked player's site, or else its node. It is None for all players together.
         distance: the number of edges from the player to the attacker. The attacker receives the batches of all players
             that are one edge closer to the attacked player. At distance 1, these are the attacked player's own batches.
         publishers: the players whose batches the attacker receives.
@@ -330,7 +331,7 @@ def budgets_of(game: Game) -> tuple[Budget, ...]:
         spec = game.specs[player]
         if (budget := spec.private) is not None:
             budget = budget.whole or budget
-            players.setdefault((budget.epsilon, budget.delta, auc_bound(spec)), []).append(player)
+            players.setdefault((budget.epsilon, budget.delta, auc_bound(spec)), []).append(site_of(game.graph, player))
     budgets = [Budget(epsilon, delta, tuple(who), auc) for (epsilon, delta, auc), who in players.items()]
     return tuple(sorted(budgets, key=lambda b: (b.epsilon, b.delta)))
 

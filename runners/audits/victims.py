@@ -65,8 +65,8 @@ def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Vic
             members, canaries = (own.restrict(members[0].space),), (planted, decoys)
         if not whole:
             notes.append(
-                f"The training rows and held-out rows of player {player} have different variables, so the "
-                "likelihood-ratio attack, which needs shadow games, was not run on it."
+                f"The training rows and held-out rows of player {spec.owner or player} have different variables, so "
+                "the likelihood-ratio attack, which needs shadow games, was not run on it."
             )
         victim = _with_groups(Victim(player, spec, members, others, canaries, whole), notes)
         if victim is not None:
@@ -118,7 +118,9 @@ def _with_groups(victim: Victim, notes: list[str]) -> Victim | None:
     if groups is None:
         return victim
     if (len(groups.training), len(groups.held_out)) != (row_count(victim.members), row_count(victim.others)):
-        notes.append(f"The rows of player {victim.player} were replaced, so the tests ignore their groups.")
+        notes.append(
+            f"The rows of player {victim.spec.owner or victim.player} were replaced, so the tests ignore their groups."
+        )
         return victim
     # Held-out groups must lose the same share of rows as the training groups, or their sizes would give them away.
     rng = np.random.default_rng(0)

@@ -34,15 +34,9 @@ def view_source(source: str, settings: Sequence[str], *, for_schema: bool) -> Da
         return view_file(source, settings)
     try:
         draft = draft_experiment(path, settings)
-        return _by_owner(replace(view_data(draft.experiment()), drafted=draft.notes))
+        return replace(view_data(draft.experiment()), drafted=draft.notes)
     except ValueError as refusal:
         return _view_refused(path, settings, refusal)
-
-
-def _by_owner(view: DataView) -> DataView:
-    """Lists the rows under the names of their owners, which are the keys that `--json` has for a single source."""
-    names = [owner or player for player, owner in view.owners.items()]
-    return replace(view, rows=dict(zip(names, view.rows.values(), strict=True)))
 
 
 def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> DataView:

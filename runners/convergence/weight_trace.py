@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
+from ...games.game import with_titles
 from ...topology._support.values.mappings import by_position
 from ..engines.observation import PlayerArrays
 
@@ -92,7 +93,7 @@ def shares_of(views: Sequence[PlayerView]) -> dict[int, Mapping[Hashable, float]
     return {i: view.shares for i, view in enumerate(views) if view.shares}
 
 
-def weights_frame(shares: Iterable[Share]) -> Any:
+def weights_frame(shares: Iterable[Share], titles: Mapping[str, str]) -> Any:
     """Returns a pandas frame of aggregation weights, with the columns `time`, `player`, `source` and `weight`.
 
     If the source is the player itself, the weight is 1 minus the weights of its neighbours. This self-weight includes
@@ -106,4 +107,4 @@ def weights_frame(shares: Iterable[Share]) -> Any:
         if sender != player:
             row[sender], row[player] = share, max(0.0, row[player] - share)
     rows = [(time, player, *item) for (time, player), row in weights.items() for item in row.items()]
-    return pd.DataFrame(rows, columns=["time", "player", "source", "weight"])
+    return with_titles(pd.DataFrame(rows, columns=["time", "player", "source", "weight"]), titles, ("player", "source"))

@@ -11,7 +11,7 @@ from ...agents.metrics.gains import CaresAbout, Gains
 from ...games import FleetGame, Game, Prediction
 from ...games.checks.personal_scope import keeps_generator_scores
 from ...games.checks.privacy_caveats import privacy_caveats
-from ...games.game import title_of
+from ...games.game import site_titles, title_of
 from ...games.phases import Change, Phases
 from ...games.specs.rows import own_variables
 from ...games.specs.task import numeric_target
@@ -300,6 +300,7 @@ def _with_measurements(
     final_shares = shares if phases is None else replace(shares, game=phases.games[-1])
     own = {name: own_variables(spec) for name, spec in game.specs.items()}
     differ = len({frozenset(names) for names in own.values() if names}) > 1
+    titles = site_titles({name: spec.owner for name, spec in game.specs.items()})
     for i, (name, player) in enumerate(zip(game.players, players, strict=True)):
         spec, scores = game.specs[name], measurement.scores[i]
         if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
@@ -318,6 +319,7 @@ def _with_measurements(
             conduct=attack_name(spec.conduct),
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
+            _title=titles[str(name)],
             class_names=shares.names,
             own_variables=[v for v in own[name] if v != label] if differ else None,
             own_labels=label in own[name] if differ else None,

@@ -158,7 +158,7 @@ class Outcome:
         return parts.presentation_of(self).figures()
 
     def frame(self, name: str = "outcome") -> Any:
-        """Returns a table as a pandas frame.
+        """Returns a table as a pandas frame, in which players have their `PlayerOutcome.title`.
 
         Arguments:
             name: the table to return. `outcome` has one row per player and the columns of `Run.frame`, with empty
@@ -170,7 +170,7 @@ class Outcome:
             UnknownNameError: no table has this name.
         """
         if require_name("frame", name, ("outcome", "weights", "sources")) == "weights":
-            return weights_frame(self._shares)
+            return weights_frame(self._shares, {str(one.player): one.title for one in self.players})
         if name == "sources":
             return parts.presentation_of(self).sources_frame()
         return parts.presentation_of(self).players_frame()

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from ...agents.metrics.gains import Gain, Gains, Metric, Rows
 from ...agents.metrics.results import RegretEstimate, Scores
-from ...games.game import player_title
+from ...games.game import site_titles
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
 from ..convergence.measurement import Variety
@@ -52,7 +52,7 @@ class PlayerOutcome:
     """The results of one player at the end of a run. A metric that does not apply is None.
 
     Arguments:
-        player: the name of the player.
+        player: the player's node in the graph; see also `title`.
         moves: the number of moves that it made.
         regret: its mean regret over the last quarter of the run, in nats.
         error: the root mean square difference between its mean parameters and their equilibrium values, over the last
@@ -128,6 +128,7 @@ class PlayerOutcome:
     generator_scored: bool = False
     training_loss: list[list[float]] | None = None
     nash_check: dict[str, Any] | None = None
+    _title: str = ""
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy, "r2": self.r2}
@@ -136,8 +137,8 @@ class PlayerOutcome:
 
     @property
     def title(self) -> str:
-        """The name of the player, followed by the name of its data's owner if `owner` is set."""
-        return player_title(self.player, self.owner)
+        """The name of the player in frames and reports: that of its site, or else that of its node."""
+        return self._title or self.owner or str(self.player)
 
     @property
     def own_class_names(self) -> list[str] | None:
@@ -212,4 +213,4 @@ class PlayerOutcome:
 
 def titles_in(rows: Iterable[Mapping[str, Any]]) -> dict[str, str]:
     """Returns the `PlayerOutcome.title` of each row of `players.json`, by the name of the player."""
-    return {row["player"]: player_title(row["player"], row.get("owner")) for row in rows}
+    return site_titles({row["player"]: row.get("owner") for row in rows})

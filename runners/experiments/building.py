@@ -15,7 +15,7 @@ from ...games.data.streams import Purpose, spawned_rng
 from ...games.fleet.game import as_arrays, synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.fleet.prediction import FleetSchedule
-from ...games.game import ROWS_OF
+from ...games.game import ROWS_OF, site_titles
 from ...games.specs.lean import with_release
 from ...topology import named
 from ...topology._support.ignored import collecting_ignored
@@ -222,9 +222,10 @@ def graph_of_players(experiment: Experiment, graph: Any, specs: Mapping[Any, Pla
     """Returns the weighted graph of an experiment, given its `topology_graph` and its players."""
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = designed_graph(experiment, specs) if data_inputs(experiment.topology) else graph.copy()
-    for player, spec in specs.items():
-        if spec.owner is not None and spec.owner != str(player):
-            graph.nodes[player][ROWS_OF] = spec.owner
+    titles = site_titles({player: spec.owner for player, spec in specs.items()})
+    for player, title in zip(specs, titles.values(), strict=True):
+        if title != str(player):
+            graph.nodes[player][ROWS_OF] = title
     return weighted_graph(experiment, graph, sizes)
 
 

@@ -24,7 +24,7 @@ from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.sources.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
-from ...games.game import player_title, title_of
+from ...games.game import site_titles, title_of
 from ...games.metadata.grid import UNKNOWN, Grid
 from ...games.specs.classes import label_of
 from ...topology._support.notes import Note, Remedy, as_note, has_kind
@@ -64,7 +64,6 @@ class DataView:
         source: the value of `data.source`.
         preparation: the fields of the `DataSpec` that decide how rows are converted and divided.
         inferred: what was taken from the rows, and was not declared.
-        owners: the owner of each player's rows, or None if the data names none, in the order of `rows`.
         joined: whether the data sets were read as one table, so that their columns describe all rows together.
         drafted: the lines on what a draft has found and assumed.
     """
@@ -77,15 +76,8 @@ class DataView:
     source: str = ""
     preparation: Mapping[str, Any] = field(default_factory=dict)
     inferred: tuple[str, ...] = ()
-    owners: Mapping[str, str | None] = field(default_factory=dict)
     joined: bool = False
     drafted: tuple[str, ...] = ()
-
-    @property
-    def rows_by_title(self) -> dict[str, int]:
-        """The numbers in `rows`, under the titles that a run prints."""
-        titles = [player_title(player, owner) for player, owner in self.owners.items()]
-        return dict(zip(titles or self.rows, self.rows.values(), strict=True))
 
     @cached_property
     def rules(self) -> tuple[str, ...]:
@@ -143,8 +135,8 @@ def _view_data(experiment: Experiment) -> DataView:
     datasets = tuple(prepared.datasets)
     unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
     rows = {}
-    for player, part in zip(players, prepared.parts.values(), strict=True):
-        title = player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}"
+    owners = {part.player.name: part.shard.owner for part in prepared.parts.values()}
+    for title, part in zip(site_titles(owners).values(), prepared.parts.values(), strict=True):
         rows[title] = len(part.shard.train) + len(part.shard.holdout)
         unplayed.pop(part.shard.owner, None)
     spare = max(0, sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values()))
@@ -166,7 +158,6 @@ def _view_data(experiment: Experiment) -> DataView:
         experiment.data.source,
         prepared.spec.switches(),
         tuple(inferred),
-        owners={player: part.shard.owner for player, part in zip(players, prepared.parts.values(), strict=True)},
         joined=are_joined(prepared.spec.sources, prepared.spec),
     )
 

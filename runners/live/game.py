@@ -13,6 +13,7 @@ from ...agents.models.checkpoints import restore
 from ...agents.parts import model_of
 from ...agents.releases import draws_secret_noise_in_play
 from ...games import Game, Rows
+from ...games.game import title_of, titles_of
 from ...games.model_hooks import users_model
 from ...games.model_traits import ModelFactory, uses_dp_sgd
 from ...games.privacy import PrivacyError
@@ -103,7 +104,7 @@ class LiveGame:
     @property
     def sites(self) -> list[str]:
         """The names of the players."""
-        return [spec.owner or str(player) for player, spec in self._game.specs.items()]
+        return list(titles_of(self._game.graph).values())
 
     @property
     def time(self) -> float:
@@ -243,7 +244,7 @@ class LiveGame:
         graph_at = 0.0 if stage.timing.graphs is None else pause.state()["graph_at"]
         held = held_messages(stage, self.experiment.seed, graph_at, player, pause.player_state(player))
         codebook = game.specs[player].codebook
-        return {game.specs[one].owner or str(one): codebook.rows(batch) for one, batch in held.items()}
+        return {title_of(game.graph, one): codebook.rows(batch) for one, batch in held.items()}
 
     def frame(self, name: str = "run") -> Any:
         """Returns the frame `run`, `players`, `weights` or `messages` of the records so far; see `Run.frame`."""
@@ -258,7 +259,7 @@ class LiveGame:
         game, session = self._game, self._session
         if name != "messages":
             attackers = [str(player) for player, spec in game.specs.items() if spec.conduct is not None]
-            return record_frame(name, session.table, attackers)
+            return record_frame(name, session.table, titles_of(game.graph), attackers)
         timing = stage_of(self._ready, session.lineage.origin).timing
         table = session.table("moves")
         logs = logged_moves(table, len(game.players))

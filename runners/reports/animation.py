@@ -77,6 +77,7 @@ def _frames(view: Run) -> Iterator[Image.Image]:
     if not sheets or plan is None:
         return
     order = by_position(sheets[0].players)
+    titles = view._titles
     drawn = [k for k, name in enumerate(plan.names) if name in order]
     first = Image.open(io.BytesIO(sheets[0].png))
     wide, high = first.width, first.height // len(order)
@@ -97,13 +98,14 @@ def _frames(view: Run) -> Iterator[Image.Image]:
             draw.line([places[i], places[j]], _QUIET, width=1 + round(4 * alpha))
         cells = Image.open(io.BytesIO(sheet.png)).convert("RGB")
         for k in drawn:
-            line = order[plan.names[k]]
+            name = plan.names[k]
+            line = order[name]
             cell = cells.crop((0, line * high, wide, (line + 1) * high))
             x, y = round(places[k][0] - size[0] / 2), round(places[k][1] - size[1] / 2)
             frame = (x - 4, y - 4, x + size[0] + 3, y + size[1] + 3)
             draw.rounded_rectangle(frame, 5, "white", _INK, 1)
             picture.paste(cell.resize(size, Image.Resampling.NEAREST if scale >= 1 else Image.Resampling.BOX), (x, y))
-            draw.text((places[k][0], frame[3] + 8), plan.names[k][:_LONGEST_LABEL], _INK, small, anchor="mm")
+            draw.text((places[k][0], frame[3] + 8), titles.get(name, name)[:_LONGEST_LABEL], _INK, small, anchor="mm")
         moment = "before the first move" if sheet.time == 0 else f"after {view.clock.count(float(f'{sheet.time:.3g}'))}"
         draw.text((_MARGIN, 12), f"{sheet.shows.capitalize()}, {moment}", _INK, large)
         done = _WIDTH * (sheet.time / end if end else 1)

@@ -83,8 +83,10 @@ def drawing_of(view: Run) -> Drawing | None:
     column = by_position(view.names)
     note = ""
     if len(chosen) < count:
+        first = names[chosen[0]]
+        first = view._titles.get(first, first)
         note = (
-            f"The graph shows the {len(chosen):,} of {count:,} players that are nearest to player {names[chosen[0]]}, "
+            f"The graph shows the {len(chosen):,} of {count:,} players that are nearest to player {first}, "
             f"with all {len(edges):,} edges between them. The curves cover all players."
         )
     return Drawing(
@@ -106,16 +108,15 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
     If a weighting rule has set the weights, the last recorded weights are used.
     """
     if view.graph is not None:
-        graph = nx.relabel_nodes(view.graph, str)
+        graph = view.graph
         if view.experiment.alpha.rule is not None and not (weights := view.frame("weights")).empty:
             last = weights.query("time == time.max() and weight > 0")
-            graph = nx.create_empty_copy(graph)
+            graph = nx.empty_graph(view._titles.values(), nx.DiGraph)
             graph.add_weighted_edges_from(last[["source", "player", "weight"]].itertuples(index=False), weight="alpha")
-        nodes = list(graph)
-        matrix = nx.to_scipy_sparse_array(graph, nodes, weight="alpha", format="coo")
+        matrix = nx.to_scipy_sparse_array(graph, weight="alpha", format="coo")
         off = matrix.row != matrix.col
         pairs = (matrix.data[off], (matrix.col[off], matrix.row[off]))
-        return csr_array(pairs, shape=matrix.shape), [str(node) for node in nodes]
+        return csr_array(pairs, shape=matrix.shape), list(map(str, view.graph))
     file, topology = view.folder / "listening.npz", view.experiment.topology
     if file.is_file():
         listening = csr_array(load_npz(io.BytesIO(file.read_bytes())))

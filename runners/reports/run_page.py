@@ -248,7 +248,9 @@ _WIDE = 6.0
 _COLUMNS = {
     column.name: column.heading
     for column in PLAYER_COLUMNS
-    if column.written and (column.single or column.name == "own_class_names") and not column.name.startswith("gain")
+    if column.written
+    and (column.single or column.name == "own_class_names")
+    and not column.name.startswith(("gain", "owner"))
 }
 """The column headings of the report's table of players, taken from `PLAYER_COLUMNS`.
 
@@ -270,6 +272,8 @@ def players_table(view: Run) -> PageTable:
         rows = last.select([name for name in _COLUMNS if name in last.column_names]).to_pylist()
         shown = [{**row, "floor": floors.get(row["player"])} for row in rows]
         title, count = "Metrics of each player at the last record", len(view.names)
+    titles = view._titles
+    shown = [{**row, "player": titles.get(row["player"], row["player"])} for row in shown]
     columns = _COLUMNS | {column.name: column.heading for column in population_columns()}
     columns |= {name: name for name in view.experiment.play.metrics}
     names = [name for name in columns if any(p.get(name) is not None for p in shown)]

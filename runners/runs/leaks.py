@@ -5,7 +5,7 @@ from collections.abc import Callable, Container, Hashable
 from ...games import Game
 from ...games.checks.privacy_caveats import FAITHFUL
 from ...games.exchange.settings import merges_parameters
-from ...games.game import title_of
+from ...games.game import title_of, titles_of
 from ...games.specs.rows import exchangeable_rows
 from ...games.variables.variable import is_text
 from ...topology.graph import names_of
@@ -115,7 +115,8 @@ def caveats_on_rows(run: Run | Outcome) -> list[str]:
     if leak := summary.get("leak"):
         caveats.append(leak["sentence"])
     if copied := (summary.get("copied_rows") or {}).get("flagged"):
-        owners = names_of([one["player"] for one in copied])
+        titles = titles_of(run.graph)
+        owners = names_of([titles.get(one["player"], one["player"]) for one in copied])
         caveats.append(f"The run generated copies of the private rows of {owners}; do not share its generated rows.")
     if isinstance(run, Run):
         signatures = (run.diagnosis or {}).get("signatures", ())

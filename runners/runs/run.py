@@ -14,7 +14,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from ...games.data.spec import OWN_FILES
-from ...games.game import ROWS_OF, Game
+from ...games.game import Game, titles_of, with_titles
 from ...games.model_hooks import users_model
 from ...topology import read_graph
 from ...topology._support.user_code.identity import accepting_side_effects
@@ -28,6 +28,7 @@ from ..answers.in_python import as_html, as_text
 from ..answers.wording import outcome_label
 from ..convergence.measurement import Measurement
 from ..engines.clocks import ROUNDS, Clock
+from ..evaluation.player_outcome import titles_in
 from ..experiments.experiment import Experiment, bound_to_run
 from ..experiments.files.loading import as_written, load_experiment, load_stored
 from ..scoring.honest_scores import without_scores
@@ -274,8 +275,13 @@ class Run:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The names of the recorded players, as strings."""
+        """The nodes of the recorded players, as strings. `frame` has the names of their sites instead."""
         return self._rows.names or (() if self.graph is None else tuple(str(player) for player in self.graph))
+
+    @property
+    def _titles(self) -> dict[str, str]:
+        """The title of each player by its node. The graph of a game that was built by hand does not hold the sites."""
+        return titles_of(self.graph) | titles_in(self.players or ())
 
     @property
     def notes(self) -> tuple[str, ...]:
@@ -446,7 +452,7 @@ class Run:
         return rows[np.searchsorted(self.detailed, at)] if len(rows) else np.empty((0, len(self.names)))
 
     def frame(self, name: str = "run") -> Any:
-        """Returns one table of the run as a pandas frame.
+        """Returns one table of the run as a pandas frame. Players have the names of their sites, if they have sites.
 
         Arguments:
             name: the name of the table. `scores` has one row per `player`, `population` (`own` or `all`) and `metric`,
@@ -471,7 +477,7 @@ class Run:
         import pandas as pd
 
         if name in RECORD_FRAMES:
-            frame = record_frame(name, self._table, self._attackers)
+            frame = record_frame(name, self._table, {} if name == "run" else self._titles, self._attackers)
             if name == "run" and "mmd" in (self.summary or {}) and self.expected is not None:
                 together = self.expected.to_pandas().query("player == ''").set_index("time")["rms"]
                 frame["predicted_error_rms"] = frame["time"].map(together.to_dict())
@@ -488,7 +494,7 @@ class Run:
             return sources_frame(None if self._sources is None else self._sources.to_pydict(), note)
         if name == "scores":
             return pd.DataFrame(score_rows(cast("Answer", self._answer()), self.players), columns=SCORE_COLUMNS)
-        return pd.DataFrame(with_population_columns(self.players))
+        return with_titles(pd.DataFrame(with_population_columns(self.players)), self._titles)
 
     def _messages(self) -> Any:
         from ..experiments.prepare import prepare  # These imports take long, and few runs need them.
@@ -507,7 +513,7 @@ class Run:
         logs = logged_moves(table, len(graph))
         used = used_messages(logs, graph, graphs, experiment.gossip, lineage)
         has_rounds = lineage.forks or self.clock == Clock(ROUNDS)
-        sites = [str(graph.nodes[node].get(ROWS_OF, node)) for node in graph]
+        sites = list(self._titles.values())
         return messages_frame(table, logs, used, sites, experiment.network.compute.average if has_rounds else None)
 
     @accepting_side_effects()

@@ -61,6 +61,7 @@ BREAKS = {
         "the study column mean_NAME",
         "player metrics with the name of a column of a frame",
     ],
+    "A number could mean a site in one frame and a node in another.": ["numbers of nodes in frames and audits"],
     "A placeholder would be learned as a value.": ["codes such as -999", "a declared label with empty cells"],
 }
 """The reason for each deliberate break, and what it breaks."""

@@ -118,8 +118,8 @@ def owner_notes(dataset: Dataset, players: Sequence[str], owners: Sequence[str])
     """Returns a note on the site of each player, if the players are not named after the `owners` of their rows."""
     if dataset.owners is None or list(map(key_of, players)) == list(map(key_of, owners)):
         return []
-    pairs = abridged([f"site {owner} is player {player}" for player, owner in zip(players, owners, strict=True)], 6)
-    note = f"the sites in {dataset.name} get the graph's player numbers: {pairs}"
+    pairs = abridged([f"site {owner} is node {player}" for player, owner in zip(players, owners, strict=True)], 6)
+    note = f"the sites in {dataset.name} get the graph's node numbers: {pairs}"
     is_plain = _are_numbered(players) and set(players).isdisjoint(owners)  # Otherwise, a number may be ambiguous.
     return [Detail(note) if is_plain else note]
 

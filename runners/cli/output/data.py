@@ -39,7 +39,7 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
     if len(data.rules) > _MOST_COLUMNS:
         yield f"and {len(data.rules) - _MOST_COLUMNS:,} rules more: --json has them all"
     if data.rows:
-        yield rows_line(data.rows_by_title)
+        yield rows_line(data.rows)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to no player"
     if changed := _changed_switches(data):

@@ -7,7 +7,7 @@ import numpy as np
 from rich.table import Table
 from rich.text import Text
 
-from ....games.game import title_of
+from ....games.game import title_of, titles_of
 from ....games.phases import Change
 from ....topology import UnanchoredError, effective_sources, influence, self_weights
 from ....topology._support.phrases import counted
@@ -32,7 +32,7 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
             leaves.
     """
     if changes:
-        yield _changes_table(changes)
+        yield _changes_table(changes, titles_of(graph))
         yield ""
     counts = f"{counted(figures['players'], 'player')}, {counted(figures['edges'], 'directed edge')}"
     yield f"{counts}, spectral radius {figures['spectral_radius']:.3g}"
@@ -71,20 +71,24 @@ def _collapse_lines(collapse: Mapping[str, Any]) -> Iterator[str]:
     yield f"real data for {collapse['helper']} would save {collapse['saved']} of {len(drifting)}{edge}"
 
 
-def _changes_table(changes: Sequence[Change]) -> Table:
+def _changes_table(changes: Sequence[Change], titles: Mapping[str, str]) -> Table:
     """Returns a table of the players that are present at the start, and of each time at which players join or leave.
 
     Each line includes the noise floor that is predicted from then on.
     """
+
+    def title(player: Any) -> str:
+        return one_line(titles.get(str(player), str(player)))
+
     table = bare_table("time", "joined", "left", "players", "distance", "largest shift")
     for change in changes:
         table.add_row(
             f"{change.time:g}",
-            ", ".join(map(str, change.joined)),
-            ", ".join(map(str, change.left)),
+            ", ".join(map(title, change.joined)),
+            ", ".join(map(title, change.left)),
             str(change.players),
             number(change.noise_floor_rms),
-            "–" if change.shift is None else f"{change.shift:.3g} (player {change.shifted})",
+            "–" if change.shift is None else f"{change.shift:.3g} (player {title(change.shifted)})",
         )
     return table
 

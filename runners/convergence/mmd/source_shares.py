@@ -8,6 +8,7 @@ import numpy as np
 
 from ....games import Game
 from ....games.families.base import Array
+from ....games.game import site_titles
 from ....games.theory.mixtures import expected_mixtures
 from ..diagnosis.findings import Finding
 from ..monitor import Monitor
@@ -87,10 +88,8 @@ def source_shares(monitor: Monitor, curve: DistanceCurve | None) -> SourceShares
     if curve.replay is not None:
         start = None if monitor.origin is None else np.nan_to_num(measured[0])
         predicted = _predicted(monitor, curve, estimator.sources, kept, start)
-    names = {player: spec.owner or str(player) for player, spec in meter.game.specs.items()}
-    if len(set(names.values())) < len(names):
-        names = {player: str(player) for player in names}
-    players, sources = ([names[player] for player in group] for group in (monitor.players, estimator.sources))
+    names = site_titles({player: spec.owner for player, spec in meter.game.specs.items()})
+    players, sources = ([names[str(player)] for player in group] for group in (monitor.players, estimator.sources))
     times = np.array(list(map(monitor.whole_time, curve.times[kept])))
     return SourceShares(times, players, sources, measured, predicted, equilibrium)
 

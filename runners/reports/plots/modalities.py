@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
-from ....games.game import titles_of
+from ....games.game import title_of, titles_of
 from ....topology.graph import first_names
 from ...answers.pictures import Panels, Picture, bare_picture, show_image
 from ...evaluation.outcome import Outcome
@@ -114,7 +114,7 @@ def _blocks(samples: Sides, examiner: Examiner, omitted: list[str]) -> Iterator[
     *_, final = samples.values()
     for player in examiner.game.players:
         if not (batch := final.get(player)):
-            omitted.append(f"player {player} (no samples)")
+            omitted.append(f"player {title_of(examiner.game.graph, player)} (no samples)")
             continue
         numbers = [replace(v, publish=True) for v in batch.space if v.kind != "categorical"]
         others |= {v.name: None for v in batch.space if v.kind == "categorical" and v.name != examiner.label}

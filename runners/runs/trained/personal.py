@@ -12,6 +12,7 @@ from ....agents.models.protocol import Array, lift_budget
 from ....agents.personal.building import build_personal, personal_model_of
 from ....games import FleetGame, Game, Space, Variable
 from ....games.checks.personal_scope import personal_variables
+from ....games.game import site_titles
 from ....games.model_traits import building_on_cpu
 from ....games.personal import ENSEMBLE
 from ....topology._support.user_code.identity import accepting_side_effects
@@ -62,13 +63,13 @@ def personal_at(run: Stored | Outcome, node: Hashable) -> Any:
     if isinstance(run, Outcome):
         trained = {str(name): name for name in run.personal_states}
         specs = {} if run.examiner is None else run.examiner.game.specs
-        _require_trained(player, list(trained), "this outcome")
+        _require_trained(player, list(trained), run)
         spec, state = specs[trained[player]], run.personal_states[trained[player]]
         new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
     else:
         stored = Run.existing(run)
         index = _index(stored)
-        _require_trained(player, list(index["players"]), str(stored.path))
+        _require_trained(player, list(index["players"]), stored)
         names = index["names"]
         position = names.index(player)
         entry = index["players"][player]
@@ -142,13 +143,16 @@ def _index(run: Run) -> Any:
     return store.load(0) if store.numbers() else {"players": {}}
 
 
-def _require_trained(player: Hashable, trained: list[str], where: str) -> None:
+def _require_trained(player: str, trained: list[str], run: Run | Outcome) -> None:
+    where = "this outcome" if isinstance(run, Outcome) else run.path
     if not trained:
         raise ValueError(
             f"{where} holds no personal model; a run keeps them if it has model.personal and data.where=driver, and "
             "was played to its end"
         )
-    if str(player) not in trained:
+    if player not in trained:
+        titles = site_titles(sites_of(run))
+        others = first_names([titles.get(one, one) for one in trained], 10)
         raise ValueError(
-            f"{where} holds no personal model of player {player}; choose one of {first_names(trained, 10)}"
+            f"{where} holds no personal model of player {titles.get(player, player)}; choose one of {others}"
         )

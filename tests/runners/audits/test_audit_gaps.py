@@ -166,7 +166,7 @@ def test_held_out_rows_lose_the_same_share_of_values_as_training_rows(plan):
 def test_a_player_with_a_gap_in_every_row_is_attacked(plan, tmp_path):
     found = audit_run(run_experiment(plan, out=str(tmp_path / "run"), progress=False).path, shadows=0)
     sizes = {f.player: (f.attacks["nearest"].members, f.attacks["nearest"].others) for f in found.players}
-    assert (sizes, found.untested) == ({0: (70, 30), 1: (70, 30)}, {})
+    assert (sizes, found.untested) == ({"north": (70, 30), "south": (70, 30)}, {})
 
 
 def test_a_constant_column_does_not_hide_copies():

@@ -123,7 +123,7 @@ def test_many_rows_of_few_held_out_groups_are_not_tested(share, visits):
     assert "held-out groups" in read_run("run").summary["leak"]["sentence"]
     audit = audit_run("run")
     assert audit.verdict == "not tested"
-    assert {one.player for one in audit.players} == {0, 1}
+    assert {one.player for one in audit.players} == {"A", "B"}
     assert ["groups" in reason for reason in audit.untested.values()] == [True, True]
 
 

@@ -101,7 +101,7 @@ def test_run_names_its_files_and_its_sites():
     assert result.exit_code == 0, result.output
     shown = " ".join((result.output + call("conclude", "run", "--details").output).split())
     assert shown.count("data read from: rows.npz") == 1
-    assert re.search(r"player (0 east|1 west) has the equivalent of only", shown)
-    assert re.search(r"\((0 east|1 west)\)", shown)
+    assert re.search(r"player (east|west) has the equivalent of only", shown)
+    assert re.search(r"\((east|west)\)", shown)
     assert not re.search(r"(?<!is )player [01] (?!east|west)|\([01](, 1)?\)", shown)
     assert json.loads(Path("run/summary.json").read_text())["gain"]["worst_player"] in ("0", "1")

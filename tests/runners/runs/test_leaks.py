@@ -94,8 +94,8 @@ def test_a_limited_run_says_so_and_plays_shadow_games_of_the_kept_players(monkey
     monkeypatch.setattr(leaks, "_MOST_BYTES", 1)  # Another version may have another limit.
     audit = audit_run("R", shadows=8)
     assert audit.shadows == 8
-    assert [finding.player for finding in audit.players if finding.attacks["likelihood-ratio"]] == [1, 2]
-    assert set(audit.untested) == {0, 3}
+    assert [finding.player for finding in audit.players if finding.attacks["likelihood-ratio"]] == ["s001", "s002"]
+    assert set(audit.untested) == {"s000", "s003"}
     assert any("2 of 4 players" in note for note in audit.notes)
 
 

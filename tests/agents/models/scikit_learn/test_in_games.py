@@ -195,7 +195,7 @@ def test_headline_names_the_players_without_a_score():
     settings = experiment(NeedsThreeClasses(), table, 3, player="site", test_share=0.2)
     settings["topology"] = nx.DiGraph([(0, 1), (1, 0), (2, 0)])  # Player 1 receives the class, and player 2 does not.
     run = run_experiment(settings, out="run", progress=False)
-    sentences = "Player 2 z has no score. Player 1 y has no score for training alone."
+    sentences = "Player z has no score. Player y has no score for training alone."
     assert sentences in run.headline
     assert sentences in answer_of_run(run).lead
     assert sentences not in answer_of_run(run).lines["status"]

@@ -86,7 +86,7 @@ def test_columns_of_a_file_are_left_out_by_a_flag_or_a_setting(folder):
 @pytest.mark.parametrize("source", ["plan.yaml", "run"])
 def test_an_experiment_and_a_run_tell_who_has_how_many_rows(folder, run, source):
     shown = call("data", folder / source).stdout
-    assert "rows: player 0 Birch Hill has 40, 1 Cwm has 50, 2 Åsgård has 60" in shown
+    assert "rows: player Birch Hill has 40, Cwm has 50, Åsgård has 60" in shown
     assert re.search(r"crop +the label: 3 categories", shown)
     assert re.search(r"field +left out, as its 150 texts", shown)
     assert SECRET not in shown
@@ -126,7 +126,7 @@ def test_what_has_no_rows_is_refused(source, reason):
 
 def test_a_run_says_how_its_data_was_understood(run):
     first = run[1].split("\n\n")[0].splitlines()
-    assert "rows: player 0 Birch Hill has 40, 1 Cwm has 50, 2 Åsgård has 60" in first
+    assert "rows: player Birch Hill has 40, Cwm has 50, Åsgård has 60" in first
     assert any(line.startswith("crop: 3 categories") for line in first)
     assert any(line.startswith("field: left out") for line in first)
 
@@ -162,7 +162,7 @@ def table(outcome, width):
 def test_a_terminal_calls_classes_and_owners_by_their_names(outcome):
     wide = table(outcome, 100)
     assert re.search(r"barley +oats +winter wheat", wide)
-    assert "0 Birch Hill" in wide
+    assert "Birch Hill" in wide
     narrow = table(outcome, 50)
     assert "classes: 0 barley, 1 oats, 2 winter wheat" in " ".join(narrow.split())
     assert max(map(len, narrow.splitlines())) <= 50
@@ -191,9 +191,10 @@ def test_data_without_names_has_no_figures_by_name(tmp_path):
 @pytest.mark.slow
 def test_a_report_calls_classes_and_owners_by_their_names(run):
     view = read_run(run[0])
-    assert {"share of barley", "share of winter wheat", "data owner"} <= set(players_table(view).heads)
+    assert {"share of barley", "share of winter wheat"} <= set(players_table(view).heads)
+    assert [row[0] for row in players_table(view).cells] == list(FARMS)
     page = render_report(view)
-    assert '"names":["0 Birch Hill","1 Cwm","2 \\u00c5sg\\u00e5rd"]' in page
+    assert '"names":["Birch Hill","Cwm","\\u00c5sg\\u00e5rd"]' in page
     assert '"classes":["barley","oats","winter wheat"]' in page
 
 

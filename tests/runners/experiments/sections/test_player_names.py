@@ -1,6 +1,7 @@
 """A site's name means that site, under every key, on every kind of graph, and for every kind of name."""
 
 import json
+from dataclasses import replace
 
 import networkx as nx
 import numpy as np
@@ -9,12 +10,15 @@ import pytest
 from typer.testing import CliRunner
 
 import nashgossip as ng
-from nashgossip.runners import ExperimentError, build_game, load_experiment, load_personal
+from nashgossip.games import Game
+from nashgossip.runners import ExperimentError, audit_run, build_game, load_experiment, load_personal
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.files.loading import reloadable_content
 from nashgossip.runners.experiments.prepare import deployment_of, prepare
 from nashgossip.runners.experiments.remote_rows import spec_sources
-from nashgossip.topology import self_weights
+from nashgossip.runners.reports.layout import drawing_of
+from nashgossip.runners.reports.plots.weights import draw_weights
+from nashgossip.topology import attach_alpha, self_weights
 
 from ....summaries import answer_here
 
@@ -266,3 +270,45 @@ def test_a_stored_run_needs_no_data_to_find_its_sites(tmp_path):
     (tmp_path / "table.csv").unlink()
     assert list(ng.generate(run, 4, personal=True).batches) == ["4"]
     assert list(ng.generate(run, 0).batches) == list(ng.generate(run, 1).batches) == ["1"]
+
+
+RULED = {"alpha.rule": "learned", "play.measure": 50}
+
+
+@pytest.mark.parametrize("graph", ["networkx", "generator"])
+@pytest.mark.parametrize("sites", [FROM_1, pytest.param(SITES["words"], marks=SLOW)])
+def test_all_frames_name_sites(graph, sites, tmp_path):
+    experiment = experiment_on(graph, sites, RULED)
+    game = ng.start(experiment, out=tmp_path / "run", progress=False).advance(2)
+    assert sorted(game.sites) == sites
+    paused = [game.frame(name) for name in ("players", "weights", "messages")]
+    run = game.finish()
+    stored = [run.frame(name) for name in ("players", "weights", "messages", "outcome", "scores")]
+    built = build_game(experiment)
+    outcome = ng.play(built, moves=2)
+    for frame in (*paused, *stored, built.frame(), outcome.frame(), outcome.frame("weights")):
+        for column in {"player", "source", "sender"} & set(frame):
+            assert set(frame[column]) == set(sites)
+
+    assert [player.title for player in outcome.players] == game.sites
+    for row in run.frame("outcome").itertuples():
+        assert row.own_class_names == ["a", CLASSES[sites.index(row.player) + 1]]
+
+
+@pytest.mark.slow
+def test_plots_of_weights_and_audits_name_sites(tmp_path):
+    sites = SITES["words"]
+    experiment = experiment_on("generator", sites, RULED | {"audit.batches": 2})
+    run = ng.run_experiment(experiment, out=tmp_path / "run", progress=False)
+    legend = draw_weights(run).axes[0].get_legend()
+    assert [text.get_text() for text in legend.get_texts()] == [f"player {site}" for site in sites]
+    assert drawing_of(run).names == run.names
+    audit = audit_run(run, shadows=0)
+    assert {*audit.untested, *(finding.player for finding in audit.players)} == set(sites)
+
+
+def test_players_with_the_same_site_keep_the_names_of_their_nodes():
+    game = build_game(experiment_on("generator", SITES["words"], {}))
+    specs = {player: replace(spec, owner="bern") for player, spec in game.specs.items()}
+    outcome = ng.play(Game(attach_alpha(nx.complete_graph(4), self_weight=0.3), specs), moves=1)
+    assert outcome.frame()["player"].tolist() == [player.title for player in outcome.players] == list("0123")

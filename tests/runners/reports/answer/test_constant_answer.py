@@ -75,7 +75,7 @@ def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):
     labels = ["yes" if k % 3 and k % 7 == 0 else "no" for k in range(450)]
     run = run_experiment(sites(tmp_path, labels, RARE, 3), ["cares_about=own"], out=tmp_path / "run")
     lead = answer_of_run(run).lead
-    assert "The AUC leaves out player 0" in lead
+    assert "The AUC leaves out player <b>Hospital 0 " in lead
     assert "no score" not in lead
 
 

@@ -236,7 +236,7 @@ def test_numbered_players_keep_their_own_sites_and_take_the_others_in_order() ->
     rng = np.random.default_rng(0)
     data = owned("10", "1", "9")
     assert [shard.owner for shard in split_by_owner(data, ["0", "1", "2"], rng)] == ["9", "1", "10"]
-    assert "site 9 is player 0" in owner_notes(data, ["0", "1", "2"], ["9", "1", "10"])[0]
+    assert "site 9 is node 0" in owner_notes(data, ["0", "1", "2"], ["9", "1", "10"])[0]
     for players in (["0", "1"], ["0", "1", "2", "3"], ["1", "2", "3"]):
         with pytest.raises(SplitError, match="no rows of"):
             split_by_owner(data, players, rng)
@@ -245,7 +245,7 @@ def test_numbered_players_keep_their_own_sites_and_take_the_others_in_order() ->
 def test_the_sites_of_numbered_players_are_noted() -> None:
     data = owned("B", "A")
     assert owner_notes(data, ["0", "1"], ["A", "B"]) == [
-        f"the sites in {data.name} get the graph's player numbers: site A is player 0, site B is player 1"
+        f"the sites in {data.name} get the graph's node numbers: site A is node 0, site B is node 1"
     ]
 
 

@@ -53,7 +53,7 @@ def test_sites_are_in_order_however_they_are_numbered(sites):
 
 
 def test_the_assignment_is_reported():
-    assert any("site 1 is player 0, site 2 is player 1" in note for note in prepare(experiment_on(W)).notes)
+    assert any("site 1 is node 0, site 2 is node 1" in note for note in prepare(experiment_on(W)).notes)
 
 
 def test_a_generated_graph_matches_by_number_and_holds_out_the_same_rows():

@@ -12,8 +12,8 @@ from ...topology._support.json_text import load_json
 from ..experiments.sections.section import Section
 from ..studies.columns.curves import TRAINING_TIME
 from ..studies.columns.trial_results import FAILED
-from ..studies.results import Study, mean_with_error
-from ..studies.rows import rows_by
+from ..studies.results import Study
+from ..studies.rows import mean_with_error, rows_by
 from .quality import METRICS, QUALITY
 from .suite import ALONE, BenchmarkError, Settings, load_suite
 from .task import LoadedTask

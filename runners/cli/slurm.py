@@ -145,7 +145,8 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
         out = source
     if out is not None and out != source and (run_path(out) / "study.yaml").is_file():
         raise ValueError(f"{out} holds a study already; choose another --out, or resume it with: study {out}")
-    if out == source and (settings or options["measure"] or options["objective"] or options["seed"] is not None):
+    is_changed = settings or any(options.get(key) for key in ("measure", "objective", "target_pooled"))
+    if out == source and (is_changed or options["seed"] is not None):
         raise ValueError(f"a job resumes the study in {out} as it was begun; leave out the options that change it")
     experiments = [experiment_of(dict(base), settings=trial.settings) for trial in trials]
     if out != source and source not in study_names():

@@ -123,7 +123,7 @@ def _of_study(study: Study) -> _Material:
             heads[name] += f" on {' or '.join(rows)}"
     excerpt = fitting_columns(words.rename(columns=heads), PAGE, at_least=len(keys) + 1)
     comment = " ".join([_LATEX_NOTES["points"], *map(as_sentence, texts.notes(shown))])
-    return figures, {"points": (study.frame("points"), excerpt, " ".join(comment.split()))}
+    return figures, {"points": (study.points.to_pandas(), excerpt, " ".join(comment.split()))}
 
 
 def _of_run(run: Run, axis: Axis | None) -> _Material:

@@ -58,7 +58,7 @@ def study_data(
         vary: the values of further keys, such as `{"alpha.self_weight": [0.1, 0.5]}`. All combinations are played.
         out: the directory of the study. Its unchanged trials are reused. The default is a new directory in `runs`.
         progress: as for `run_data`.
-        options: further arguments of `study`, such as `measure`, `jobs` and `address`.
+        options: further arguments of `study`, such as `target_pooled`, `measure`, `jobs` and `address`.
 
     Returns:
         The finished study. `study.answer` names the best setting, `study.frame("answer")` has the means that it

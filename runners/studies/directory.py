@@ -28,9 +28,7 @@ from .definition.loading import dump_study, load_study, parse_study, refuse_run
 from .definition.overwrites import applying_order
 from .definition.study_file import StudyError, StudyFile
 from .ranking.budgets import budgets_of
-from .ranking.defaults import default_caveats
 from .ranking.fairness import fairness_notes
-from .ranking.unlike import row_notes
 from .results import MAIN_FIGURES, Study
 from .tuning.record import Candidate, Tuning
 
@@ -130,10 +128,9 @@ def count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result
 def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
     budgets = budgets_of(file.budget)
     notes = (*_read_warnings(where), *notes, *fairness_notes(file, results))
-    unlike = [*row_notes(list(file.vary), results), *default_caveats(file, results)]
     tables = tabulate(results, budgets)
     by_player = table_of_curves(results, PLAYER_CURVES)
-    return Study(where, file, file.planned, *tables, notes, read_tuning(where), _row_notes=unlike, _players=by_player)
+    return Study(where, file, file.planned, *tables, notes, read_tuning(where), _players=by_player)
 
 
 def write_tuning(where: RunPath, tuning: Tuning) -> None:
@@ -345,7 +342,7 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
             key: study.experiment[key] for key in study.experiment.keys() & DESCRIPTIVE_KEYS
         }
         stored = stored.model_copy(update={"experiment": described})
-    free = ["description", "figures", "objective", "claim", "budget"]
+    free = ["description", "figures", "objective", "target_pooled", "claim", "budget"]
     reordered = {
         "vary": list(stored.vary) != list(study.vary),
         "settings": list(stored.settings) != list(study.settings),

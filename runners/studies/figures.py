@@ -11,6 +11,8 @@ from ..reports.figures import save_figure
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .columns.clock_columns import clocks_of, comparable_column
+from .columns.declarations import declaration_of
+from .columns.units import counts_bytes
 from .definition.mean_columns import figure_of_means
 from .definition.study_file import FigureSection, StudyError
 from .directory import as_study
@@ -51,7 +53,7 @@ def draw_figure(
 ) -> Picture | None:
     """Draws a figure of a study with matplotlib.
 
-    The label of the axes, `ax.get_label()`, is set to a caption that includes the figure's notes. Linear axes may show
+    The label of the axes, `ax.get_label()`, is set to a caption that includes the figure's notes. Axes may show
     per cent or multiples of bytes. Only their ticks are converted, so values that you add are fractions or bytes.
 
     Arguments:
@@ -101,12 +103,18 @@ def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = N
 
 @plain_texts
 def _draw(found: Study, section: FigureSection, *, ax: Panels | None, note: bool = True) -> Picture | None:
-    chart = Chart(found, section, ax)
+    scales = {"x_scale": section.x_scale or _scale(section.x), "y_scale": section.y_scale or _scale(section.y[0])}
+    chart = Chart(found, section.model_copy(update=scales), ax)
     shows = _KINDS[section.kind](chart)
     if shows is None:
         return None
     chart.finish(shows, note=note)
     return chart.figure
+
+
+def _scale(column: str) -> str:
+    """Returns the default scale of an axis. A metric of the user, such as `bytes_saved`, may be negative."""
+    return "log" if counts_bytes(column) and declaration_of(column) else "linear"
 
 
 def _section(found: Study, name: str | None, keys: dict[str, Any]) -> FigureSection:

@@ -102,6 +102,7 @@ def render_study(found: Study) -> str:
     choices = _choices(found, texts)
     point_columns = _point_columns(found, texts)
     first = ["trial", *found.varied, *texts.run_columns, "replicate", "outcome", *leading_columns(found)]
+    best = found._ranking.cells if found._has_answer else []
     return render_page(
         "report_study.html",
         scripts=["report_table.js", *(["report_difference.js"] if choices else [])],
@@ -112,7 +113,9 @@ def render_study(found: Study) -> str:
         outcome=trial_count(found),
         about=origin,
         notes=notes,
-        answer=found.answer,
+        answer=found._ranking.sentences if found._has_answer else [],
+        best=PageTable("The best settings", best[0], best[1:]) if best else None,
+        caveats=found._answer_notes,
         claim=file.claim,
         verdict=found.verdict,
         findings=PageTable(

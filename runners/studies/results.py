@@ -11,36 +11,27 @@ import numpy as np
 import pyarrow as pa
 
 from ..storage.paths import RunPath
-from .columns.alone import with_alone_columns
+from .columns.alone import has_misleading_accuracy, with_alone_columns
 from .columns.cells import ColumnTexts
-from .columns.clock_columns import RATES, clocks_of, incomparable_columns
+from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.curves import BUILT_IN_CURVES
 from .columns.measures.section import built_in_measures
 from .columns.metric_references import column_name
-from .columns.notes import as_sentence, column_notes
+from .columns.notes import as_sentence
 from .columns.run_columns import SPECTRAL_GAP
 from .columns.titles import distance_units
 from .columns.trial_results import FAILED, table_of_rows
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
-from .definition.varied_keys import changed_keys
+from .ranking.answer import StudyAnswer
 from .ranking.budgets import WITHIN, budgeted, budgets_of, curve_behind
 from .ranking.claims import ClaimFinding, check_claim
-from .ranking.convergence import (
-    TO_HALF_MIXED,
-    TO_QUARTER,
-    convergence_sentences,
-    misses_quarter,
-    pooled_caveats,
-    with_times,
-)
+from .ranking.convergence import POOLED
 from .ranking.differences import Comparisons
 from .ranking.mean_tests import Difference
 from .ranking.objective import Objective, setting_text
-from .ranking.unlike import window_notes
-from .ranking.wording import headline
-from .rows import ReadOnlyRows, Rows, has_values, readable_value, rows_by
+from .rows import ReadOnlyRows, Rows, has_values, mean_with_error, readable_value, rows_by
 from .tuning.record import Tuning
 
 _MOST_NAMED = 3
@@ -77,11 +68,8 @@ _DEFAULT_OBJECTIVES = (Objective("accuracy_mean", maximise=True), Objective("r2_
 The distance to the equilibrium would be a poor default, because isolated players minimise it.
 """
 
-_POOLED = Objective("pooled_mean", maximise=False)
-"""The distance to the pooled data, whose target is the same for all graphs, weights and rules."""
-
-_STEERING_KEYS = ("alpha.rule", "defence", "verifier", "gossip.send", "gossip.receive")
-"""The keys with which players may aim at another point than the equilibrium of the graph's weights."""
+_AUC = Objective("auc_mean", maximise=True)
+"""The default objective if one of two classes is rare. AUC has no curve, so it has no value within a budget."""
 
 _FINAL_VALUES = {"error_rms": "equilibrium_error_rms", "nash_gap": "nash_gap_max"}
 """Maps the name of a curve to the table column that holds the curve's final value.
@@ -133,7 +121,6 @@ class Study:
     curves: pa.Table | None
     notes: tuple[str, ...] = ()
     tuning: Tuning | None = None
-    _row_notes: Sequence[str] = field(default=(), kw_only=True)
     _players: pa.Table | None = field(default=None, kw_only=True)
     _compared: dict[str, Comparisons] = field(default_factory=dict, init=False)
 
@@ -145,8 +132,8 @@ class Study:
         return f"<Study {self.file.name} in {self.path}: {trial_count(self)}>"
 
     def __str__(self) -> str:
-        """Returns the state of the study, and its answer."""
-        return "\n".join(filter(None, [repr(self), self.answer]))
+        """Returns the state of the study, its answer and its caveats."""
+        return "\n".join(filter(None, [repr(self), self.answer, *(f"Note: {text}" for text in self.caveats)]))
 
     @property
     def varied(self) -> list[str]:
@@ -160,80 +147,48 @@ class Study:
             return 0
         return sum(outcome == FAILED for outcome in self.table.column("outcome").to_pylist())
 
-    @cached_property
+    @property
     def answer(self) -> str | None:
-        """A text that names the best setting according to the objective, and states whether its lead is significant.
+        """At most three sentences and a short table, which name the best settings. Read the `caveats` with them.
 
-        If the study has no objective, the settings are ranked by accuracy or R², and by the time in which the distance
-        to the equilibrium falls to a quarter, as far as these were measured. If a distance never falls that far, they
-        are also ranked by the progress of their source shares, and by their distance to the pooled data. That distance
-        also ranks settings without a score, and settings that differ in a weighting rule, a verifier or a defence. The
-        value is None if there are fewer than two settings, or if the study only checks a claim.
-
-        A setting with a failed trial is not ranked. The text begins by stating any failed or unplayed trials, and
-        how the rows and the derived keys of the settings differ. If convergence rates are ranked, it also states
-        unequal windows.
+        The settings are ranked by the objective, whose default is the score that their runs lead with. Unless the study
+        has an objective, a claim or a budget, they are also ranked by the time and the bytes with which they reach
+        `target_pooled`. A setting with a failed trial is not ranked. The value is None if there are fewer than two
+        settings, or if the study only checks a claim.
         """
-        objective = objective_of(self)
-        if len(rows_by(self.table.to_pylist(), "point")) < 2 or not self.varied:
-            return None
-        caveats = list(self._row_notes)
-        convergence = [] if self.file.objective or self.file.claim else self._convergence_sentences()
-        if objective is not None:
-            trials = successful_trials(self)
-            if objective.column in RATES:
-                caveats += window_notes(self.varied, trials)
-            notes = map(as_sentence, column_notes([objective.column], trials))
-            return _with_gaps(self, " ".join([self._ranking(objective), *notes, *convergence]), caveats)
-        if self.file.claim is not None:
-            return None
-        sentences = convergence or ["The settings are not ranked, because the study has no objective."]
-        advice = "To rank the settings by a column, name it with --objective max:COLUMN or min:COLUMN."
-        return _with_gaps(self, " ".join([*sentences, advice]), caveats)
+        return self._ranking.text() if self._has_answer else None
 
-    def _ranking(self, objective: Objective) -> str:
-        return headline(objective, self.points.to_pylist(), self.varied, successful_trials(self))
+    @property
+    def caveats(self) -> list[str]:
+        """What to read with the answer: failed and unplayed trials, the limits of its rankings, and the `notes`."""
+        return [*self._answer_notes, *self.notes] if self._has_answer else []
 
-    def _convergence_sentences(self) -> list[str]:
-        complete = [row for row in self._timed if row["point"] not in self._failed_points]
-        sentences = convergence_sentences(self.varied, complete)
-        if sentences and self._varies_steering:
-            sentences.append("A rule, defence, verifier or function may aim at another point than the equilibrium.")
-            if any(key.startswith("defence") for key in changed_keys(self.file)):
-                sentences.append("With clipping alone, distances refer to the equilibrium of the clipped weights.")
-        if self._ranks_by_pooled:
-            sentences.append(self._ranking(replace(_POOLED, failed_points=self._failed_points)))
-            if any(key.startswith("gossip.send") for key in changed_keys(self.file)):
-                sentences.append("All distances are measured on the rows that gossip.send returns.")
-            sentences += pooled_caveats(self._timed, self.curves)
-        return sentences
+    @property
+    def _answer_notes(self) -> list[str]:
+        return [*_gaps(self), *map(as_sentence, self._ranking.caveats())] if self._has_answer else []
+
+    @property
+    def target_pooled(self) -> float | None:
+        """The distance to the pooled data by which the settings are timed, or None if they are not.
+
+        By default it lies three quarters of the way to the nearest final distance of any setting.
+        """
+        approach = self._ranking.approach
+        return None if approach is None else approach.target
+
+    @cached_property
+    def _has_answer(self) -> bool:
+        if not self.varied or len(rows_by(self.table.to_pylist(), "point")) < 2:
+            return False
+        return self.file.claim is None or objective_of(self) is not None or self.file.target_pooled is not None
+
+    @cached_property
+    def _ranking(self) -> StudyAnswer:
+        return StudyAnswer(self.file, successful_trials(self), self.curves, objective_of(self), self._failed_points)
 
     @cached_property
     def _failed_points(self) -> frozenset[int]:
         return frozenset(row["point"] for row in self.table.to_pylist() if row["outcome"] == FAILED)
-
-    @cached_property
-    def _timed(self) -> Rows:
-        return with_times(successful_trials(self), self.curves)
-
-    @property
-    def _varies_steering(self) -> bool:
-        return any(key.startswith(_STEERING_KEYS) for key in changed_keys(self.file))
-
-    @property
-    def _ranks_by_pooled(self) -> bool:
-        """Whether the answer ranks the settings by their final distance to the pooled data.
-
-        That distance must have one unit, and it may have been measured beyond a budget. Its target depends on the
-        privacy budgets, because first messages then stand for the private rows.
-        """
-        trials = self._timed
-        is_measured = any(row.get("pooled_first") is not None for row in trials) and len(distance_units(trials)) == 1
-        if not is_measured or self.file.objective or self.file.claim or self.file.budget:
-            return False
-        if any(key.startswith("privacy") for key in changed_keys(self.file)):
-            return False
-        return objective_of(self) is None or self._varies_steering or misses_quarter(trials)
 
     @cached_property
     def findings(self) -> list[ClaimFinding]:
@@ -257,7 +212,7 @@ class Study:
             text = f"{counts['undecided']} of {counts.total()} points are undecided: play more seeds."
         else:
             text = f"The measurement agrees with the claim in all of its {counts.total()} points."
-        return _with_gaps(self, text)
+        return " ".join([*_gaps(self), text])
 
     @cached_property
     def figures(self) -> dict[str, FigureSection]:
@@ -297,7 +252,7 @@ class Study:
             curves = ["error_rms", "predicted_error_rms"] if "mmd_predicted" in filled else ["error_rms"]
             figures["convergence"] = FigureSection(kind="curves", y=curves, y_scale="log", by=x, where=where)
             if "pooled_first" in filled:
-                figures["pooled"] = FigureSection(kind="curves", y=[_POOLED.column], by=x, where=where)
+                figures["pooled"] = FigureSection(kind="curves", y=[POOLED], by=x, where=where)
         for name in self._own_metrics:
             figures[name] = FigureSection(kind="curves", y=[name], by=x, where=where)
         return figures
@@ -317,48 +272,38 @@ class Study:
         the answer quotes. `NAME_error` is the standard error of a mean. A mean is missing unless all trials have a
         value. `players` has the curves by player, with a row for each `trial`, `time` and `player`. Its columns are
         `moves`, `error`, `regret`, `staleness`, `staleness_since_sent` and your own player metrics. `curves` and
-        `players` also have the `point`, the varied keys and the `seed` of each trial. In these three frames, a varied
-        function or class has its name, and None is `"none"` among other texts.
+        `players` also have the `point`, the varied keys and the `seed` of each trial.
+
+        In every frame, a varied function or class has its name, and None is `"none"` among other texts. Columns without
+        any value are left out.
 
         Raises:
             ValueError: no such table.
         """
-        if name == "answer":
-            return self._named_frame(self._quoted_means())
         curves = {"curves": self.curves, "players": self._players}
         tables = {"table": self.table, "points": self.points, "answer": self.points, **curves}
         if tables.get(name) is None:
             names = [key for key, table in tables.items() if table is not None]
             raise ValueError(f"frame is {name!r}, expected one of: {', '.join(names)}")
-        frame = tables[name].to_pandas()
-        if name not in curves:
-            return frame
-        settings = self._named_frame(self.table.select(["trial", "point", *self.varied, "seed"]))
-        # A varied key may have the name of a curve, as `moves` does.
-        return frame.merge(settings, on="trial", suffixes=("", "_varied"))
+        if name == "answer":
+            frame = self._named_frame(table_of_rows(self._ranking.points))
+            counts = [column for column in frame if column.endswith("_count") and column[:-6] + "_error" in frame]
+            frame = frame.drop(columns=["point", *counts], errors="ignore")
+        elif name in curves:
+            settings = self._named_frame(self.table.select(["trial", "point", *self.varied, "seed"]))
+            # A varied key may have the name of a curve, as `moves` does.
+            frame = tables[name].to_pandas().merge(settings, on="trial", suffixes=("", "_varied"))
+        else:
+            frame = self._named_frame(tables[name])
+        empty = [column for column in frame if column not in self.varied and frame[column].isna().all()]
+        counts = [f"{column}_count" for column in empty if name == "points"]
+        return frame.drop(columns=[*empty, *counts], errors="ignore")
 
     def _named_frame(self, table: pa.Table) -> Any:
         frame = table.to_pandas()
         for key in frame.filter(self.varied).select_dtypes(exclude="number"):
             frame[key] = frame[key].fillna("none").map(readable_value)  # pandas drops missing keys from groups.
         return frame
-
-    def _quoted_means(self) -> pa.Table:
-        """Returns the table of `frame("answer")`."""
-        objective = objective_of(self)
-        names = [] if objective is None else [objective.column]
-        if self._ranks_by_pooled:
-            names.append(_POOLED.column)
-        names = with_alone_columns([*names, TO_QUARTER, TO_HALF_MIXED])
-        names = [name for name in names if any(name in row for row in self._timed)]
-        means = []
-        for rows in rows_by(self._timed, "point").values():
-            mean = {key: rows[0][key] for key in self.varied} | {"trials": len(rows)}
-            for name in names:
-                values = [row[name] for row in rows if row.get(name) is not None]
-                mean |= mean_with_error(name, values if len(values) == len(rows) else [])
-            means.append(mean)
-        return table_of_rows(means)
 
     @cached_property
     def points(self) -> pa.Table:
@@ -477,7 +422,7 @@ class Study:
         """Returns a summary of the study as plain values for JSON. An entry that does not apply is None."""
         rows = self.table.to_pylist()
         objective = objective_of(self)
-        ranked = objective.best_first(self.points.to_pylist()) if objective else []
+        ranked = self._ranking.ranked
         ratios = [abs(row["rate_ratio"] - 1) for row in rows if row.get("rate_ratio") is not None]
         return {
             "study": self.file.name,
@@ -490,6 +435,8 @@ class Study:
             "objective": None if objective is None else str(objective),
             "best": {key: ranked[0][key] for key in self.varied} if ranked else None,
             "answer": self.answer,
+            "caveats": self.caveats,
+            "target_pooled": self.target_pooled,
             "notes": list(self.notes),
             **({} if self.tuning is None else {"tuning": asdict(self.tuning)}),
             "claim": self.file.claim
@@ -510,22 +457,25 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        """Returns the answer, and a narrow table of the settings from the best to the worst."""
+        """Returns the answer with its caveats. Without times to the pooled data, the table has the leading results."""
+        import pandas as pd  # slow to import, and only a notebook needs it
+
         title = f"{self.file.name}: {trial_count(self)}{'' if self.failed else ', 0 failed'}"
-        answer = "" if self.answer is None else f"<p><b>{escape(self.answer)}</b></p>"
+        answer = f"<p>{escape(' '.join(self._ranking.sentences))}</p>" if self._has_answer else ""
+        notes = "".join(f"<p><small>{escape(text)}</small></p>" for text in self.caveats)
         if not len(self.points):
-            return f"{answer}<p>{escape(title)}</p>"
-        rest = f"all {len(self.points):,} settings and all columns" if len(self.points) > _MOST_SHOWN else "all columns"
+            return f"{answer}<p>{escape(title)}</p>{notes}"
+        is_timed = self._has_answer and self._ranking.approach and self._ranking.cells
+        heads, *rows = self._ranking.cells if is_timed else _leading_cells(self)
+        rest = f"all {len(self.points):,} settings and all columns" if len(self.points) > len(rows) else "all columns"
         return (
             f"{answer}<p>{escape(title)}; mean ± standard error over seeds</p>"
-            f"{_narrow_frame(self).to_html(index=False)}<p><code>frame()</code> has {rest}.</p>"
+            f"{pd.DataFrame(rows, columns=heads).to_html(index=False)}{notes}<p><code>frame()</code> has {rest}.</p>"
         )
 
 
-def _narrow_frame(study: Study) -> Any:
-    """Returns a pandas frame with the varied keys and the leading results of the best settings, as texts."""
-    import pandas as pd  # slow to import, and only a notebook needs it
-
+def _leading_cells(study: Study) -> list[list[str]]:
+    """Returns the headings and the rows of a table with the varied keys and leading results of the best settings."""
     texts = ColumnTexts(successful_trials(study), study.points.to_pylist(), study.varied, study._averaged)
     objective = objective_of(study)
     points = (texts.points if objective is None else objective.ranked(texts.points))[:_MOST_SHOWN]
@@ -533,8 +483,7 @@ def _narrow_frame(study: Study) -> Any:
     results = [name for name in dict.fromkeys(leading_columns(study) or known) if name not in study.varied]
     counts = ["trials"] if study.failed or len(study.table) < study.planned else []
     names = [*study.varied, *texts.run_columns, *counts, *results[:_MOST_RESULTS]]
-    cells = [[texts.cell(point, name) for name in names] for point in points]
-    return pd.DataFrame(cells, columns=[texts.heading(name) for name in names])
+    return [list(map(texts.heading, names)), *([texts.cell(point, name) for name in names] for point in points)]
 
 
 def trial_count(study: Study) -> str:
@@ -556,11 +505,11 @@ def failure_note(study: Study) -> str:
     return f"{study.failed:,} of {study.planned:,} trials failed{': ' * bool(settings)}{'; '.join(settings)}."
 
 
-def _with_gaps(study: Study, conclusion: str, caveats: Sequence[str] = ()) -> str:
-    """Puts sentences about failed and unplayed trials, and any further caveats, before a conclusion."""
+def _gaps(study: Study) -> list[str]:
+    """Returns the sentences about failed and unplayed trials."""
     played = len(study.table)
     partial = f"Only {played:,} of {study.planned:,} trials have been played." if played < study.planned else ""
-    return " ".join(filter(None, [failure_note(study), partial, *map(as_sentence, caveats), conclusion]))
+    return list(filter(None, [failure_note(study), partial]))
 
 
 def successful_trials(study: Study) -> Rows:
@@ -571,13 +520,17 @@ def successful_trials(study: Study) -> Rows:
 def objective_of(study: Study) -> Objective | None:
     """Returns the objective by which a study ranks its settings.
 
-    The default is the highest accuracy or R². The result is None if the study names no objective and measured neither.
+    The default is the highest accuracy or R², or the highest AUC if the runs lead with it. The result is None if the
+    study names no objective and measured none of them.
     If the study has budgets, the objective is taken within the first, unless it names another.
     """
     budgets = budgets_of(study.file.budget)
+    defaults = list(_DEFAULT_OBJECTIVES)
+    if not budgets and has_misleading_accuracy(successful_trials(study)):
+        defaults.insert(0, _AUC)
     if study.file.objective is not None:
         objective = budgeted(Objective.parse(study.file.objective), budgets)
-    elif known := [one for one in _DEFAULT_OBJECTIVES if any(map(one.is_known, study.points.to_pylist()))]:
+    elif known := [one for one in defaults if any(map(one.is_known, study.points.to_pylist()))]:
         objective = budgeted(known[0], budgets)
     else:
         return None
@@ -631,10 +584,3 @@ def figure_columns(names: Sequence[str]) -> list[str]:
     means = [name for name in names if f"{name}_count" in names]
     beside = {f"{name}_{what}" for name in means for what in ("error", "count")}
     return [name for name in names if name not in beside]
-
-
-def mean_with_error(name: str, values: Sequence[float]) -> dict[str, float | None]:
-    """Returns the mean as `name`, and its standard error as `name_error`. Each is None if there are too few values."""
-    mean = float(np.mean(values)) if len(values) else None
-    error = float(np.std(values, ddof=1) / np.sqrt(len(values))) if len(values) > 1 else None
-    return {name: mean, f"{name}_error": error}

@@ -5,6 +5,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+import numpy as np
+
 from ...topology._support.values.mappings import by_key
 from ..plain_values import finite
 
@@ -60,6 +62,13 @@ def selects(selection: Selection, values: Mapping[str, Any]) -> bool:
 def value_name(value: Any) -> str:
     """Returns the name of a varied value as a key in `tune`. A mapping such as `{kind: fedavg}` goes by its kind."""
     return str(value.get("kind", value) if isinstance(value, Mapping) else value)
+
+
+def mean_with_error(name: str, values: Sequence[float]) -> dict[str, float | None]:
+    """Returns the mean as `name`, and its standard error as `name_error`. Each is None if there are too few values."""
+    mean = float(np.mean(values)) if len(values) else None
+    error = float(np.std(values, ddof=1) / np.sqrt(len(values))) if len(values) > 1 else None
+    return {name: mean, f"{name}_error": error}
 
 
 def _matches(value: Any, wanted: Any) -> bool:

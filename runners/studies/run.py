@@ -38,6 +38,7 @@ def study(
     settings: Settings = (),
     measure: _Metric | Sequence[_Metric] = (),
     objective: str | None = None,
+    target_pooled: float | None = None,
     seed: int | None = None,
     jobs: int | None = None,
     address: str | None = None,
@@ -73,6 +74,8 @@ def study(
             imported, such as a lambda or a function of the main script. To resume the study, pass such a metric again.
         objective: `max:COLUMN` or `min:COLUMN`. It overrides the objective of the study file. Changing the objective
             does not cause any trial to be played again.
+        target_pooled: the mean distance to the pooled data for which the answer gives the time and the bytes. By
+            default it lies three quarters of the way to the nearest final distance. Changing it repeats no trial.
         seed: the seed of the study. It overrides the seed of the study file.
         jobs: the maximum number of parallel trials. The default is the number of CPUs of the machine or the cluster.
         address: the Ray cluster to play on, as `host:port` or `auto`. The default is the open Ray session or
@@ -96,7 +99,9 @@ def study(
     """
     if jobs is not None and jobs < 1:
         raise StudyError(f"jobs is {jobs}, expected at least 1")
-    request = read_request(source, out=out, settings=settings, measure=measure, objective=objective, seed=seed)
+    request = read_request(
+        source, out=out, settings=settings, measure=measure, objective=objective, seed=seed, target_pooled=target_pooled
+    )
     with showing_notes(progress):
         return play_request(
             request, jobs=jobs, address=address, on_start=on_start, on_trial=on_trial, progress=progress

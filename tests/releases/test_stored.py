@@ -108,7 +108,7 @@ def test_every_record_is_read_and_nothing_is_written(stored, tmp_path):
 def test_a_study_has_frames_with_its_varied_keys(stored):
     found = read_study(stored / "study")
     assert found.frame("answer")["trials"].tolist() == [2, 2]
-    assert {"alpha.self_weight", "time_to_quarter"} <= set(found.frame("answer"))
+    assert "alpha.self_weight" in found.frame("answer")
     assert found.frame("curves")["alpha.self_weight"].nunique() == 2
 
 

@@ -123,6 +123,7 @@ def study(
                     return
                 if target_error is not None:
                     term.fail("--target-error is an option of --forecast; add that", 2)
+                changes = overrides(changes, {"target_pooled": target_pooled})
                 definition: str | dict[str, Any] = source
                 if names_study_data(source):
                     own = overrides(changes, {"objective": objective, "seed": seed})

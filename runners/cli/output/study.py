@@ -47,12 +47,21 @@ def study_output(study: Study, width: int) -> list[Any]:
     claim = study.file.claim
     if claim is not None:
         parts += [f"{claim.says}\n({claim.source})\n", claim_table(study), study.verdict]
-    only_checks_claim = claim is not None and study.file.objective is None
+    only_checks_claim = claim is not None and study.file.objective is None and study.file.target_pooled is None
     if study.answer is not None and not only_checks_claim:
-        parts.append(study.answer)
+        parts.append(_answer(study))
     if len(study.points):
         parts.append(study_table(study, width))
     return parts
+
+
+def _answer(study: Study) -> Group:
+    """Returns the answer with its caveats. Its table is left out if `study_table` has the same columns."""
+    answer = study._ranking
+    lines: list[Table | Text] = [Text(sentence) for sentence in answer.sentences]
+    if answer.approach and answer.cells:
+        lines += [Text(), _table_of_cells(answer.cells)]
+    return Group(*lines, *(Text(f"Note: {text}", "dim") for text in study.caveats), Text())
 
 
 def study_table(study: Study, width: int) -> Group:
@@ -120,11 +129,7 @@ def differences_table(study: Study, rows: ReadOnlyRows, reference: Mapping[str, 
 
 def tuning_table(tuning: Tuning) -> Group:
     """Returns a table of the candidates of a study, with their validation scores and the choices."""
-    heads, *rows = tuning.cells()
-    table = _folding_table(heads)
-    for row in rows:
-        table.add_row(*map(Text, row))
-    return Group(Text(tuning.caption, "italic"), table, Text())
+    return Group(Text(tuning.caption, "italic"), _table_of_cells(tuning.cells()), Text())
 
 
 def claim_table(study: Study) -> Group:
@@ -134,6 +139,14 @@ def claim_table(study: Study) -> Group:
         table.add_row(*finding_cells(finding))
     note = findings_note(study.findings)
     return Group(table, Text(note, "dim italic")) if note else Group(table)
+
+
+def _table_of_cells(cells: Sequence[Sequence[str]]) -> Table:
+    """Returns a folding table whose headings are the first row of `cells`."""
+    table = _folding_table(cells[0])
+    for row in cells[1:]:
+        table.add_row(*map(Text, row))
+    return table
 
 
 def _folding_table(heads: Iterable[str]) -> Table:

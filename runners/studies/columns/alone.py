@@ -2,14 +2,17 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from statistics import fmean
 from typing import Any
 
 from ....agents.metrics.declaration import AGGREGATES, NON_NEGATIVE, Count, Declaration
+from ...scoring.constant_answer import has_rare_class
 from ..ranking.budgets import curve_behind
 from ..rows import ReadOnlyRows
 from .run_columns import TRIAL_METRICS
 
 SCORE_ROWS = "score_rows"
+RARE_CLASS = "rare_class"
 WITHOUT_BASELINE = "players_without_baseline"
 
 _WORST = {"accuracy": "min", "auc": "min", "r2": "min", "rmse": "max"}
@@ -29,6 +32,7 @@ def _trained_alone(score: Declaration) -> Declaration:
 ALONE_METRICS = (
     *(_trained_alone(metric) for metric in TRIAL_METRICS if metric.name in _SCORES),
     Declaration(SCORE_ROWS, "rows on which the scores are measured", kind=str | None),
+    Declaration(RARE_CLASS, "whether AUC leads because a class is rare", kind=bool),
     Declaration(WITHOUT_BASELINE, "scored players without a baseline", kind=Count, limits=NON_NEGATIVE),
 )
 """The declarations of the `alone_columns`."""
@@ -45,7 +49,14 @@ def alone_columns(players: ReadOnlyRows) -> dict[str, Any]:
             row[f"{column}_alone"] = float(AGGREGATES[key].combine(values))
             row[SCORE_ROWS] = rows
             row[WITHOUT_BASELINE] = max(row[WITHOUT_BASELINE] or 0, len(baselines) - len(values))
+    row[RARE_CLASS] = _auc_leads(honest, rows)
     return row
+
+
+def has_misleading_accuracy(trials: ReadOnlyRows) -> bool:
+    """Returns whether the runs of at least half of the trials lead with AUC, as far as that is recorded."""
+    known = [trial[RARE_CLASS] for trial in trials if trial.get(RARE_CLASS) is not None]
+    return any(known) and 2 * sum(known) >= len(known)
 
 
 def alone_column(column: str) -> str | None:
@@ -68,6 +79,18 @@ def with_alone_columns(columns: Sequence[str]) -> list[str]:
     ['r2_mean', 'r2_mean_alone', 'bytes', 'mean_r2']
     """
     return list(dict.fromkeys(name for column in columns for name in (column, alone_column(column)) if name))
+
+
+def _auc_leads(players: ReadOnlyRows, rows: str) -> bool | None:
+    """Applies the rule of a run's answer: a class is rare, and most players have an AUC. It is None without classes."""
+    scored = [player for player in players if player.get("accuracy") is not None]
+    by_rows = [player.get("constant_answer") or {} for player in scored]
+    constants = [one.get(rows) or one.get("pooled") or one.get("held_out") or {} for one in by_rows]
+    constants = [one for one in constants if "accuracy" in one]
+    if not constants:
+        return None
+    constant = constants[0] | {"accuracy": fmean(one["accuracy"] for one in constants)}
+    return has_rare_class(constant) and 2 * sum(player.get("auc") is not None for player in scored) > len(scored)
 
 
 def _baseline(player: Mapping[str, Any], rows: str, score: str) -> float | None:

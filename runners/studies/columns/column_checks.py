@@ -12,7 +12,7 @@ from ..definition.study_file import FigureSection, StudyError, StudyFile
 from ..ranking.budgets import BEST_OF, WITHIN, budgeted, budgets_of
 from ..ranking.objective import Objective
 from ..rows import ReadOnlyRows
-from .alone import ALONE_METRICS, SCORE_ROWS
+from .alone import ALONE_METRICS, RARE_CLASS, SCORE_ROWS
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .declarations import DECLARED
 from .measures.catalogue import TRIAL_MEASURES
@@ -27,7 +27,7 @@ CONTEXT_COLUMNS = tuple(metric.name for metric in (*ALONE_METRICS, *METHOD_METRI
 
 _TEXTS = (
     *("time_unit", "simulated_time_unit", "predicted_long_run", "gain_rows", DERIVED_SETTINGS),
-    *(SCORE_ROWS, GENERATOR, PREDICTOR, MESSAGES),
+    *(SCORE_ROWS, RARE_CLASS, GENERATOR, PREDICTOR, MESSAGES),
 )
 
 _NOT_METRICS = ("trial", "point", "replicate", "seed", "outcome", "error", "runner", "reached", *_TEXTS)

@@ -112,7 +112,8 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 def dump_study(study: StudyFile) -> str:
     """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
-    unused: dict[str, Any] = {key: True for key in ("budget", "tune", "seed_streams") if getattr(study, key) is None}
+    optional = ("budget", "tune", "seed_streams", "target_pooled")
+    unused: dict[str, Any] = {key: True for key in optional if getattr(study, key) is None}
     if not study.exclude:
         unused["exclude"] = True
     if study.tune is not None and not study.tune.reuse:

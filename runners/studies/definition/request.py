@@ -43,6 +43,7 @@ def read_request(
     measure: Any,
     objective: str | None,
     seed: int | None,
+    target_pooled: float | None = None,
 ) -> StudyRequest:
     """Loads a study, and applies the caller's arguments to it. These are described in `study`."""
     source = _plain_source(source)
@@ -57,7 +58,7 @@ def read_request(
         if resumed and out is None:
             out = source
     added_metrics = _entries(measure)
-    file = _overridden(file, added_metrics, objective, seed)
+    file = _overridden(file, added_metrics, {"objective": objective, "target_pooled": target_pooled}, seed)
     measures = _with_objects(file.measure, listed_metrics | added_metrics)
     return StudyRequest(source, file, measures, out, resumed, accepts_unused=resumed)
 
@@ -77,12 +78,10 @@ def _entries(measure: Any) -> dict[str, Any]:
         raise StudyError(f"measure: {error}") from None
 
 
-def _overridden(file: StudyFile, metrics: dict[str, Any], objective: str | None, seed: int | None) -> StudyFile:
-    changes: dict[str, Any] = {}
+def _overridden(file: StudyFile, metrics: dict[str, Any], keys: dict[str, Any], seed: int | None) -> StudyFile:
+    changes = {key: value for key, value in keys.items() if value is not None}
     if metrics:
         changes["measure"] = file.measure | metrics
-    if objective is not None:
-        changes["objective"] = objective
     if changes:
         file = parse_study(file.model_dump(by_alias=True) | changes)
     if seed is None:

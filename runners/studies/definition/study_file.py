@@ -58,7 +58,7 @@ class FigureSection(Section):
     `where` maps columns to the value, or to a list of the values, that a trial must have to be shown. `best` maps a
     varied key to a column. For each combination of the other varied keys, `best` keeps only one value of this key: the
     value with the largest mean in the column. `labels` maps columns to the texts that replace their default names on
-    axes and in legends.
+    axes and in legends. By default, an axis of bytes is logarithmic, and any other axis is linear.
     """
 
     kind: Literal["lines", "scatter", "dots", "curves", "map"] = "lines"
@@ -67,8 +67,8 @@ class FigureSection(Section):
     by: str | None = None
     where: dict[str, Any] = Field(default_factory=dict)
     best: dict[str, str] = Field(default_factory=dict)
-    x_scale: Literal["linear", "log"] = "linear"
-    y_scale: Literal["linear", "log"] = "linear"
+    x_scale: Literal["linear", "log"] | None = None
+    y_scale: Literal["linear", "log"] | None = None
     title: str = ""
     labels: dict[str, str] = Field(default_factory=dict)
     level: float = 0.5
@@ -231,6 +231,8 @@ class StudyFile(Section):
     check. `budget` compares the trials at equal bytes or simulated seconds, and `tune` chooses settings on validation
     rows. `seed_streams` is written when points of a changed study keep their seeds; see `seed_stream`.
 
+    `target_pooled` is the distance to the pooled data by which the settings are timed.
+
     `exclude` lists the combinations that a grid leaves out. Each entry maps varied keys to a value or a list of values.
     """
 
@@ -249,6 +251,7 @@ class StudyFile(Section):
     seed_streams: list[Annotated[int, Field(ge=0)]] | None = None
     measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(stored_measures)] = Field(default_factory=dict)
     objective: Annotated[str, AfterValidator(_objective)] | None = None
+    target_pooled: float | None = Field(None, gt=0, allow_inf_nan=False)
     curves: bool = True
     figures: dict[Annotated[str, AfterValidator(_figure_name)], FigureSection] = Field(default_factory=dict)
     claim: ClaimSection | None = None
@@ -259,6 +262,8 @@ class StudyFile(Section):
     def _curves_for_budget(self) -> StudyFile:
         if self.budget is not None and not self.curves:
             raise ValueError("a budget is read from the curves, but curves is false; leave one of them out")
+        if self.target_pooled is not None and not self.curves:
+            raise ValueError("target_pooled is read from the curves, but curves is false; leave one of them out")
         return self
 
     @model_validator(mode="after")

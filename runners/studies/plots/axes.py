@@ -15,7 +15,7 @@ from ....topology._support.units import Dimension, is_quantity, quantity
 from ....topology._support.values.mappings import by_position
 from ...answers.pictures import BESIDE, Picture, round_ticks
 from ..columns.titles import Titles
-from ..columns.units import unit_of
+from ..columns.units import counts_bytes, unit_of
 from ..definition.study_file import FigureSection
 from ..rows import Rows
 from .labels import Labels, has_unit, value_text
@@ -90,10 +90,12 @@ def show_units(panel: Axes, section: FigureSection, x: str | None) -> None:
     """Writes the ticks and labels of a finished panel in per cent or in multiples of bytes, where these apply.
 
     The plotted values stay as they are stored. An axis with the user's own label is left alone, because that label may
-    name a unit, and so is a logarithmic axis. `x` is the metric on the horizontal axis, or None for a varied key.
+    name a unit, and so is a logarithmic axis of other values than bytes. `x` is the metric on the horizontal axis, or
+    None for a varied key.
     """
     for axis, columns in ((panel.xaxis, [x] if x else []), (panel.yaxis, section.y)):
-        if axis.get_scale() != "linear" or section.labels.keys() & columns:
+        has_fixed_unit = axis.get_scale() != "linear" and not all(map(counts_bytes, columns))
+        if has_fixed_unit or section.labels.keys() & columns:
             continue
         units = {unit_of(column, axis.get_data_interval()) for column in columns}
         if len(units) == 1 and (unit := units.pop()) is not None:

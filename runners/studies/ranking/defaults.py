@@ -61,12 +61,6 @@ def default_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
     return [] if study.budget else _small_message_notes(trials, varied)
 
 
-def default_caveats(study: StudyFile, results: Sequence[Result]) -> list[str]:
-    """Returns the sentence with which an answer names the derived keys that differ, and their values, if any do."""
-    unequal = _unequal_keys(_trials_of(results))
-    return [_differences(unequal, list(study.vary))] if unequal else []
-
-
 class _Trial(NamedTuple):
     """The row of a trial, the values of the keys that it left out, as texts, and its `defaults_record`."""
 

@@ -326,8 +326,6 @@ def test_a_played_study_names_the_graph_that_converges_first():
     settings = UNSCORED | {"play.baseline": False, "play.moves": 3, "play.samples": 300, "seeds": 1}
     settings["model.options.faithful"] = True  # Sites of 80 rows would otherwise stay above a quarter on the path.
     study = ng.study_data("rows.csv", **ROLES, graph=graphs, settings=settings, out="study", jobs=1)
-    distances = study.frame("curves").query("trial == 1")["error_rms"].to_numpy()
-    time = np.log(4) / np.log(distances[0] / distances[1])
-    assert f"falls to a quarter first with topology=complete, after {time:.3g} rounds" in study.answer
-    assert "one seed cannot show" in study.answer
-    assert f"`converged` in {(study.frame()['outcome'] == 'converged').sum()} of 2 trials" in study.answer
+    reached = study.frame("curves").query(f"trial == 1 and pooled_mean <= {study.target_pooled}")
+    assert study.frame("answer")["time_to_pooled"][1] == reached["time"].min()
+    assert "topology=complete reaches a distance of" in study.answer

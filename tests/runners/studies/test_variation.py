@@ -79,7 +79,7 @@ def test_common_values_ignore_rounding_but_not_gaps_or_small_scales():
 
 def test_answer_table_and_figure_name_the_rows_of_the_gain(graphs):
     assert graphs.table["gain_rows"].to_pylist() == ["held_out"] * 2
-    for text in (graphs.answer, printed(graphs), draw_figure(graphs, "gain").get_label()):
+    for text in (str(graphs), printed(graphs), draw_figure(graphs, "gain").get_label()):
         assert OWN_ROWS in text
 
 

@@ -61,6 +61,6 @@ def test_trials_with_actors_equal_those_in_rounds_and_resume(tmp_path):
         replayed = []
         second = study(tmp_path, on_trial=replayed.append).frame()
         assert wait_until(lambda: free_cpus() == 2)
-    assert first["error"].isna().all()
+    assert "error" not in first
     assert [row["trial"] for row in replayed] == [0]
     assert len({*first["equilibrium_error_rms"], *second["equilibrium_error_rms"]}) == 1

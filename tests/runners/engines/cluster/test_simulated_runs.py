@@ -153,7 +153,7 @@ def test_trials_have_the_same_results_on_both_engines(session):
         "seeds": [3],
     }
     trials = study(source, out="study", jobs=2).frame()
-    assert trials["error"].isna().all()
+    assert "error" not in trials
     results = trials.drop(columns=["trial", "point", "play.runner", "runner", "seconds"]).to_dict("records")
     np.testing.assert_equal(results[:2], results[2:])
 

@@ -88,8 +88,8 @@ def test_terminal_shows_score_training_alone_and_traffic_with_the_names_of_their
 
 def test_answer_uses_the_title_and_the_unit():
     answer = made().answer
-    assert "the highest mean accuracy, 61.23 ± 0.30 % (30.0 % alone)." in answer
-    assert " 15.7 points (" in answer
+    assert "the highest mean accuracy, 61.23 ± 0.30 % (30.0 % alone), " in answer
+    assert "(by 15.7 points; " in answer
 
 
 @pytest.mark.slow

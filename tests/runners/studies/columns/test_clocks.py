@@ -101,7 +101,8 @@ def test_axes_of_an_earlier_version_are_derived(runs, tmp_path):
 def test_compare_uses_an_axis_that_means_the_same_in_all_runs(runs, tmp_path, names, axis, label, column):
     figure = draw_figure(compare([runs[name] for name in names], out=tmp_path / "c", axis=axis), "error_rms")
     assert figure.axes[0].get_xlabel() == label
-    assert figure.axes[0].lines[1].get_xdata() == pytest.approx(runs[names[1]].column(column))
+    drawn = [x for x in runs[names[1]].column(column) if x > 0 or column != "bytes"]  # Bytes have a logarithmic axis.
+    assert figure.axes[0].lines[1].get_xdata() == pytest.approx(drawn)
     assert ("share no clock" in figure.get_label()) == (column == "moves")
 
 

@@ -102,7 +102,7 @@ try:
 except ValueError as error:
     print(error)
 table = play(seven)
-print(table["error"].tolist())
+print(table.get("error"))
 print(table["own"].tolist())
 """
 

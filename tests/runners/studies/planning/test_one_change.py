@@ -58,7 +58,7 @@ def test_a_python_study_of_a_rule_has_equal_costs_and_no_warning(tmp_path, caplo
     vary = {"alpha.rule": [None, same]}
     found = study_data(arrays(), label="y", graph=nx.path_graph(2), vary=vary, settings=settings, out=tmp_path, jobs=1)
     assert found.frame()[["moves", "bytes"]].nunique().tolist() == [1, 1]
-    assert DIFFER not in caplog.text + found.answer
+    assert DIFFER not in caplog.text + str(found)
 
 
 def test_a_study_warns_once_before_it_plays_and_its_answer_names_the_values(experiment, tmp_path, caplog):
@@ -68,8 +68,8 @@ def test_a_study_warns_once_before_it_plays_and_its_answer_names_the_values(expe
     found = study(content, out=tmp_path, jobs=1, on_start=lambda *_: before.append(caplog.text))
     assert before[0].count(DIFFER) == caplog.text.count(DIFFER) == 1
     sentence = f"D{DIFFER}: play.moves is 3 (topology.generator=path) against 2 (topology.generator=complete)."
-    for text in (found.answer, str(found), str(read_study(tmp_path)), render_study(found)):
-        assert sentence in text
+    for text in (str(found), str(read_study(tmp_path)), found._repr_html_(), render_study(found)):
+        assert sentence[1:] in text
 
 
 def test_an_option_that_a_variant_gives_may_differ(experiment, tmp_path, caplog):
@@ -77,4 +77,4 @@ def test_an_option_that_a_variant_gives_may_differ(experiment, tmp_path, caplog)
     content = {"experiment": experiment, "seeds": 1, "variants": variants, "vary": {"option": ["derived", "given"]}}
     found = study(content, out=tmp_path, jobs=1)
     assert "rows_per_cluster" in found.frame()["derived_settings"][0]
-    assert DIFFER not in caplog.text + found.answer
+    assert DIFFER not in caplog.text + str(found)

@@ -277,7 +277,7 @@ def test_a_point_shows_the_mean_over_the_seeds_that_know_a_figure(tmp_path: Path
     assert points["measured_rate_error"].to_pylist() == [pytest.approx(0.1), None, pytest.approx(0)]
     assert "-0.3 ± 0.1" in shown
     found = read_study(tmp_path / "s")
-    assert "<td>-0.30 ± 0.10 (2 of 3)</td>" in found._repr_html_()
+    assert "<th>bytes to target</th>" in found._repr_html_()
     assert ">-0.30 ± 0.10 (2 of 3)</td>" in render_study(found)
     assert "measured" in told([None] * 9), "the column stays where a rate is predicted"
 

@@ -52,8 +52,8 @@ def test_the_one_better_setting_among_ten_is_found(paired):
     rows = differences_from(found, {"x": 0})
     assert [row["setting"] for row in rows if row["adjusted_p"] <= LEVEL] == [{"x": 9}]
     assert [row["setting"] for row in rows if not row["adjusted_low"] < 0 < row["adjusted_high"]] == [{"x": 9}]
-    assert "It leads the runner-up" in found.answer
-    assert found.answer.endswith("The tests use Holm's correction for all 45 pairs of 10 settings.")
+    assert "is significantly ahead" in found.answer
+    assert found.caveats == ["The tests use Holm's correction for all 45 pairs of 10 settings."]
     assert "Holm's correction for all 45 pairs of 10 settings" in shown_table(found)
 
 
@@ -71,8 +71,8 @@ def test_adjusted_values_stand_beside_the_plain_ones():
 
 def test_a_lead_that_is_significant_between_two_settings_is_not_among_ten():
     best, second = [5.0, 5.2, 5.1, 5.3, 5.4], [4.9, 5.0, 4.7, 5.0, 5.3]
-    assert "It leads the runner-up" in made(best, second).answer
-    assert "not distinguishable from the runner-up" in made(best, second, *(4 + NOISE[:8] / 3).tolist()).answer
+    assert "is significantly ahead" in made(best, second).answer
+    assert "not significantly ahead" in made(best, second, *(4 + NOISE[:8] / 3).tolist()).answer
 
 
 def test_very_many_settings_get_bonferronis_correction():
@@ -90,9 +90,9 @@ def test_equal_differences_get_the_sign_test_and_no_interval(precision):
     one = found.difference({"x": 0}, {"x": 1})
     assert one.p == one.adjusted_p == stats.binomtest(3, 3).pvalue
     assert (one.low, one.high, one.adjusted_low, one.adjusted_high) == (None,) * 4
-    assert "not distinguishable" in found.answer
+    assert "not significantly ahead" in found.answer
     assert " to " not in shown_table(found)
-    assert "It leads the runner-up" in made(*np.tile(values, 2).tolist()).answer
+    assert "is significantly ahead" in made(*np.tile(values, 2).tolist()).answer
 
 
 def test_constant_unpaired_settings_get_the_permutation_test():

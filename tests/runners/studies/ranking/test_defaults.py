@@ -84,7 +84,7 @@ def test_a_study_of_graphs_notes_unequal_moves(table, tmp_path):
     (note,) = found.notes
     assert remedy(note) == {"play.moves": "3"}
     assert read_study(found.path).notes == found.notes
-    assert "play.moves is 3 (topology.generator=ring) against 2 (topology.generator=complete)." in found.answer
+    assert "play.moves is 3 (topology.generator=ring) against 2 (topology.generator=complete)." in str(found)
 
 
 def test_settings_that_the_user_gives_may_differ(table):

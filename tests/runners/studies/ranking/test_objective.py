@@ -56,9 +56,9 @@ def printed(found, width):
 
 def test_pairing_resolves_a_difference_that_welchs_test_does_not():
     paired, unpaired = made(LOW, HIGH).answer, made(LOW, HIGH, paired=False).answer
-    assert paired.startswith("x=1 has the highest y, 16.0 ± 6.5. It leads the runner-up, x=0, by 0.98")
-    assert paired.endswith(f"± {stats.sem(HIGH - LOW):.3f} (paired t-test over 4 seeds, p < 0.001).")
-    assert "It is not distinguishable from the runner-up, x=0" in unpaired
+    assert paired.startswith("x=1 has the highest y, 16.0 ± 6.5, and is significantly ahead of x=0 (by 0.98")
+    assert f"± {stats.sem(HIGH - LOW):.3f}; paired t-test over 4 seeds, p < 0.001)." in paired
+    assert "is not significantly ahead of x=0" in unpaired
     assert made(LOW, HIGH, objective="min:y").answer.startswith("x=0 has the lowest y")
 
 
@@ -73,31 +73,30 @@ def test_p_values_agree_with_scipy():
     [
         (
             (LOW, HIGH, SEED_EFFECT + np.array([-9, 8, -7, 6])),
-            "from x=2. The tests use Holm's correction for all 3 pairs of 3 settings.",
+            "from x=2.\nNote: The tests use Holm's correction for all 3 pairs of 3 settings.",
         ),
-        ((HIGH, HIGH), "It is tied with x=1."),
-        ((HIGH, HIGH + 2), "the difference is 2 (the same for every seed; sign test over 4 seeds, p = 0.12)."),
-        (([1.0], [3.0]), "It leads x=0 by 2, but one seed cannot show whether that is chance."),
+        ((HIGH, HIGH), "is tied with x=1."),
+        ((HIGH, HIGH + 2), "(by 2; the same for every seed; sign test over 4 seeds, p = 0.12)."),
+        (([1.0], [3.0]), "but one seed cannot show whether its lead over x=0 is chance."),
         ((LOW, HIGH, [99.0, None, 99.0, 99.0]), "Not ranked for lack of values: 1 of 3 settings."),
         ((LOW, [None] * 4), "so nothing is ranked."),
         (([None], [None]), "because none has a value of y for all its seeds."),
     ],
 )
 def test_the_headline_claims_only_what_the_seeds_show(settings, end):
-    assert made(*settings).answer.endswith(end)
+    assert end in str(made(*settings))
 
 
 def test_failed_settings_are_named_and_not_ranked():
     found = made(LOW, HIGH, [FAILS] * 4, [99.0, 99.0, 99.0, FAILS])
     assert repr(found).endswith(": 11 of 16 trials succeeded, 5 failed>")
-    assert found.answer.startswith(
-        "5 of 16 trials failed: 4 of 4 with x=2; 1 of 4 with x=3. Among the 2 ranked settings, x=1 has the highest y"
-    )
+    assert found.caveats[0] == "5 of 16 trials failed: 4 of 4 with x=2; 1 of 4 with x=3."
+    assert found.answer.startswith("Among the 2 ranked settings, x=1 has the highest y")
     assert found.summary()["best"] == {"x": 1}
-    alone = made(LOW, [FAILS] * 4).answer
-    assert alone.startswith("4 of 8 trials failed: 4 of 4 with x=1.")
-    assert alone.endswith("so nothing is ranked.")
-    assert made([FAILS], [FAILS]).answer.startswith("2 of 2 trials failed")
+    alone = made(LOW, [FAILS] * 4)
+    assert "4 of 8 trials failed: 4 of 4 with x=1." in str(alone)
+    assert "so nothing is ranked." in alone.answer
+    assert "2 of 2 trials failed" in str(made([FAILS], [FAILS]))
 
 
 def test_a_notebook_counts_the_trials_of_each_setting_if_some_failed():
@@ -115,25 +114,8 @@ def test_a_notebook_names_the_runs_that_a_setting_averages():
     assert re.search("<td>early.*late</td>", found._repr_html_())
 
 
-def test_a_setting_that_starts_at_its_equilibrium_is_not_the_fastest():
-    measured = [[0.4, 0.2, 0.1], [0.4, 0.1, 0.05], [0.06, 0.0, 0.0]]
-    predicted = [*measured[:2], [0.0, 0.0, 0.0]]
-    trials = [
-        {
-            "row": {"trial": x, "point": x, "replicate": 0, "x": x, "seed": 0, "outcome": "budget reached"},
-            "curve": {"time": [0.0, 1.0, 2.0], "error_rms": measured[x], "predicted_error_rms": predicted[x]},
-        }
-        for x in range(3)
-    ]
-    file = parse_study({"experiment": "ring", "vary": {"x": [0, 1, 2]}, "seeds": 1})
-    answer = Study(Path("nowhere"), file, 3, *tabulate(trials)).answer
-    assert "falls to a quarter first with x=1, after 1 " in answer
-    assert "With x=2, the players start at their equilibrium" in answer
-    assert "`converged` in 0 of 3 trials" in answer
-
-
-def test_an_unfinished_study_says_so_before_its_answer():
-    assert replace(made(LOW, HIGH), planned=12).answer.startswith("Only 8 of 12 trials have been played. x=1 has")
+def test_an_unfinished_study_says_so_beside_its_answer():
+    assert replace(made(LOW, HIGH), planned=12).caveats == ["Only 8 of 12 trials have been played."]
 
 
 def test_a_verdict_mentions_failed_trials():
@@ -157,7 +139,7 @@ def test_a_study_in_python_logs_its_failed_setting(tmp_path, caplog):
 
 def test_only_accuracy_is_a_default_objective():
     distance = made(LOW, HIGH, objective=None, columns=["equilibrium_error_rms"])
-    assert distance.answer.startswith("Every setting has a trial whose distance to the equilibrium never falls")
+    assert distance.answer.startswith("The settings are not ranked")
     assert "--objective" in distance.answer
     assert distance.summary()["best"] is None
     assert made(LOW, HIGH, objective=None, columns=["accuracy_mean"]).summary()["best"] == {"x": 1}

@@ -43,19 +43,19 @@ def test_a_missing_site_is_named_wherever_results_are_shown(table, caplog):
     stored = read_study(found.path)
     assert stored.notes == found.notes
     assert stored.answer == found.answer
-    assert note[1:] in found.answer
+    assert note[1:] in str(found)
     assert note in render_study(stored)
 
     for file in (found.path / "trials").iterdir():
         file.write_text(json.dumps({key: one for key, one in json.loads(file.read_text()).items() if key != ROWS}))
-    assert "topology=triangle (3 players instead of 4)" in read_study(found.path).answer
+    assert "topology=triangle (3 players instead of 4)" in str(read_study(found.path))
 
 
 @pytest.mark.slow
 def test_compared_runs_name_a_further_site(table):
     options = {"label": "kind", "player": "site", "settings": SETTINGS | {"topology.isolated": "drop"}}
     runs = [run_data(table, graph=GRAPHS[name], out=name, **options) for name in ("triangle", "chain")]
-    assert "(also Zadar)" in compare(runs, out="both").answer
+    assert "(also Zadar)" in str(compare(runs, out="both"))
 
 
 @pytest.mark.slow
@@ -144,4 +144,4 @@ def test_rates_are_measured_down_to_the_same_fraction_unless_the_run_ends(tmp_pa
         assert row["mmd_rate_until"] == pytest.approx(0.25)
         assert row["predicted_rate"] == pytest.approx(-np.log(4) / time)
         assert row["measured_rate"] == pytest.approx(np.interp(time, curve.time, measured) / time)
-    assert f"but {short['mmd_rate_until']:.0%} with alpha.self_weight=0.05" in read_study(found.path).answer
+    assert f"but {short['mmd_rate_until']:.0%} with alpha.self_weight=0.05" in str(read_study(found.path))

@@ -178,7 +178,7 @@ def test_continual_training_is_charged_once_or_reported_as_free(digits, curves, 
     if curves:
         assert found.table["time_within_budget"].equals(found.table["simulated_time"])
         assert "and none in others" in draw_figure(found, "time").get_label()
-        assert "is optimistic" in found.answer
+        assert "is optimistic" in str(found)
 
 
 @pytest.mark.slow

@@ -55,6 +55,8 @@ def forecast_study(
     """
     target = Target.of(target_error, target_pooled)
     request = read_request(source, out=None, settings=settings, measure=(), objective=None, seed=seed)
+    if target.distance is None:
+        target = Target(request.file.target_pooled)
     reviews: list[Review] = []
     with reporting_all_problems(source, request.file):
         file = request.file.whole()

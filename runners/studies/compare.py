@@ -230,7 +230,7 @@ def _result_of(run: Run, trial: Trial) -> Result:
     known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
     of_players = partial(_player_values, run, by_position(run.times[run.detailed].tolist()))
     curve = curve_of(records, run._honest_measurements(), known, of_players)
-    player_curves = player_curves_of(records["time"], run.measurements, of_players)
+    player_curves = player_curves_of(records["time"], run.measurements, of_players, run._titles)
     result: Result = finite({"row": row, "curve": curve, PLAYER_CURVES: player_curves})
     result[ROWS] = {"sites": [one.get("owner") or one["player"] for one in run.players or ()]}
     return result | {DEFAULTS: defaults_record(run.experiment, run.about.get(LEFT_OUT, ()))}

@@ -72,4 +72,4 @@ figures:
     - '{sum(trials.accused()):.0} accused, largest ratio {max(trials.ratio()):.2}'
   nash-cost:
     - '{added_percent("letters"):.1} % and {added_percent("fashion"):.1} %'
-constants: 30 15 0.1 0.3 0.2 0.5 0.8
+constants: 30 15 0.2 0.5 0.8

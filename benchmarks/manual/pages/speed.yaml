@@ -75,6 +75,8 @@ timings:
   python -m benchmarks.timing.modules two-actors: 1.12 1.15 1.11 1.27 1.20 1.21
   python -m benchmarks.timing.modules two-actors --steps 10 --moves 20 --seeds 1: 0.07
   python -m benchmarks.timing.modules one-step --seeds 1 --engines rounds virtual: 1.66 1.85 1.57 1.51 1.87 2.01
+  python benchmarks/timing/forks.py --moves 40 --whole 1 --models module: 27 31 30 0.99
+  python benchmarks/timing/forks.py --moves 240 --whole 1 --models trees: 44 38 44 0.1 1.03
   python benchmarks/timing/own_data.py --layouts heart: 4.4
   python benchmarks/cluster/sleeping_players.py: 0.5 92 82 94 88 65 44
   python benchmarks/cluster/sleeping_players.py --modes simulated --sizes equal --players-per-core 16: 87
@@ -82,4 +84,4 @@ timings:
   python benchmarks/timing/simulated_time.py hosts: 82 2.8
   python benchmarks/timing/simulated_estimate.py: 13 41 48 49 131
   python benchmarks/timing/processes.py costs: 3.5 5.6 2.3 3.7 30 42 40 60 23 32 9 14
-constants: 5 1.42
+constants: 5 1.42 29

@@ -159,15 +159,16 @@ def curve_of(
 
 
 def player_curves_of(
-    times: Sequence[float], measurements: Sequence[Measurement], of_players: PlayerValues
+    times: Sequence[float], measurements: Sequence[Measurement], of_players: PlayerValues, titles: Mapping[str, str]
 ) -> Columns | None:
     """Returns the curves of a trial with one row for each time and player, or None if the game is too large.
 
     The `times` of the records are thinned evenly. If the user has player metrics, all measurements are kept as well.
+    `titles` has the site of each node.
     """
     if not measurements or len(measurements[0].players) > MOST_PLAYER_ROWS // 2:
         return None
-    names = list(map(str, measurements[0].players))
+    names = [titles.get(node, node) for node in map(str, measurements[0].players)]
     own = own_metrics(figures for measurement in measurements for figures in measurement.figures)
     measured = {one.time: {name: one.figure(name) for name in own} for one in measurements if own}
     kept = evenly_spaced(len(times), min(CURVE_POINTS, MOST_PLAYER_ROWS // len(names)))

@@ -251,7 +251,7 @@ def _unscored(played: Played) -> dict[str, str]:
             continue
         has_failed = one.generator_scored and has_kind(one.gains.note, "failed")
         if has_failed or (one.personal and one.scores is None and not one.gains.measured):
-            return {UNSCORED: f"player {one.player}: {one.gains.note}"}
+            return {UNSCORED: f"player {one.title}: {one.gains.note}"}
     return {}
 
 
@@ -270,7 +270,8 @@ def _curves(played: Played) -> tuple[Columns, Columns | None]:
         known[at][TRAINING_TIME] = duration
     of_players = partial(_player_values, outcome.trace, by_position(columns["time"]))
     curve = curve_of(columns, honest_measurements(outcome), known, of_players)
-    return curve, player_curves_of(columns["time"], outcome.measurements, of_players)
+    titles = {str(one.player): one.title for one in outcome.players}
+    return curve, player_curves_of(columns["time"], outcome.measurements, of_players, titles)
 
 
 def _player_values(trace: Sequence[Record], places: Mapping[float, int], time: float) -> Columns:

@@ -363,6 +363,42 @@ class Study:
             )
         return rows
 
+    def differences(self, key: str, value: Any) -> pa.Table:
+        """Compares each setting (point) of the study with a reference setting, and returns the mean differences.
+
+        The study must be `paired`, which means that all points have the same seeds. The reference of a point is the
+        point at which `key` equals `value` and all other varied keys are the same. Trials are subtracted seed by seed.
+
+        Arguments:
+            key: a varied key.
+            value: the value of `key` at the reference points.
+
+        Returns:
+            A table like `points` with the mean differences, without the reference points. `trials` is the number of
+            seeds at which both points were played. A seed is left out of a metric's mean if either of its two trials
+            lacks that metric.
+
+        Raises:
+            StudyError: the study is not paired, or has no such key or value.
+        """
+        if not self.file.shares_seeds:
+            raise StudyError(f"study {self.file.name} has different seeds at every point; play it with paired: true")
+        points = rows_by(successful_trials(self), "point").values()
+        if not any(trials[0].get(key) == value for trials in points) or key not in self.varied:
+            raise StudyError(
+                f"no trial has {key} = {value!r}, expected a varied key ({', '.join(self.varied)}) and a value of it"
+            )
+        others = [name for name in self.varied if name != key]
+        bases = {tuple(trials[0][k] for k in others): trials for trials in points if trials[0][key] == value}
+        means = []
+        for trials in points:
+            base = {row["replicate"]: row for row in bases.get(tuple(trials[0][k] for k in others), [])}
+            pairs = [(row, base[row["replicate"]]) for row in trials if row["replicate"] in base]
+            differences = [a | {name: _less(a[name], b[name]) for name in self._averaged} for a, b in pairs]
+            if trials[0][key] != value and differences:
+                means.append(self._mean(differences))
+        return table_of_rows(means)
+
     def _mean(self, rows: ReadOnlyRows) -> dict[str, Any]:
         """Averages the trials of one setting over their seeds, and returns a row of the table `points`."""
         point = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
@@ -533,6 +569,10 @@ def leading_columns(study: Study) -> list[str]:
     if not any(options.get("single") for _, options in built_in_measures(study.file.measure)):
         names += [name for name in study._averaged if name not in built_in and not (budgets and WITHIN in name)]
     return [name for name in with_alone_columns([name for name in names if name in present]) if name in present]
+
+
+def _less(one: float | None, other: float | None) -> float | None:
+    return None if one is None or other is None else one - other
 
 
 def figure_columns(names: Sequence[str]) -> list[str]:

@@ -315,6 +315,24 @@ def test_frames(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+def test_differences_are_taken_seed_by_seed(tmp_path: Path) -> None:
+    found = study({**SMALL, "paired": True, "curves": False}, jobs=1, out=tmp_path / "s")
+    table = found.differences("alpha.self_weight", 0.2)
+    assert table.column("alpha.self_weight").to_pylist() == [0.4, 0.6]
+    rows = {(r["alpha.self_weight"], r["replicate"]): r["equilibrium_error_rms"] for r in found.table.to_pylist()}
+    apart = [rows[0.4, k] - rows[0.2, k] for k in range(2)]
+    assert table.column("equilibrium_error_rms").to_pylist()[0] == pytest.approx(sum(apart) / 2)
+    assert table.column("equilibrium_error_rms_error").to_pylist()[0] == pytest.approx(abs(apart[0] - apart[1]) / 2)
+    assert table.column("trials").to_pylist() == [2, 2]
+    with pytest.raises(StudyError, match="no trial has alpha.self_weight = 0.3, expected a varied key"):
+        found.differences("alpha.self_weight", 0.3)
+    with pytest.raises(StudyError, match="has different seeds at every point; play it with paired: true"):
+        study({**SMALL, "seeds": 1, "vary": {}, "figures": {}}, jobs=1, out=tmp_path / "t").differences(
+            "alpha.self_weight", 0.2
+        )
+
+
+@pytest.mark.slow
 def test_a_study_on_another_storage(tmp_path: Path) -> None:
     where = f"memory://{tmp_path.name}/s"
     found = study({**SMALL, "seeds": 1}, jobs=1, out=where)

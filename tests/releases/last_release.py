@@ -105,7 +105,7 @@ OLD_NAMES = {
 
 def is_exempt(broken: str) -> bool:
     """Returns whether something that `test_contract.py` misses is a deliberate break, or was never promised."""
-    if any(broken in names for names in BREAKS.values()):
+    if "(_" in broken or any(broken in names for names in BREAKS.values()):  # A private argument is no promise.
         return True
     owner, _, member = broken.rpartition(".")
     return any(fnmatchcase(owner, pattern) and member in members.split() for pattern, members in OLD_NAMES.items())

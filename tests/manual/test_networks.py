@@ -53,7 +53,6 @@ def test_the_guide_to_pauses_and_forks(capsys):
 @pytest.mark.slow
 def test_the_guide_to_graphs(folder):
     smaller = {
-        "--moves auto": "--set model.kind=naive-bayes --moves 3",
         '"auto"': "3",
         "--out runs/own-": "--set seeds=1 --jobs 1 --set model.kind=naive-bayes --moves 3 --out runs/own-",
         "seeds: 3": "seeds: 1",

@@ -197,7 +197,7 @@ class StartedError(Exception):
 
 def run(data: Any, settings: Mapping[str, Any], out: str, **roles: Any) -> None:
     settings = {"after_play": [], "play.measure": 0, "play.baseline": False, **settings}
-    ng.run_data(data, settings=settings, out=out, progress=False, **roles)
+    ng.run_data(data, settings=settings, out=out, **roles)
 
 
 def study(data: Any, settings: Mapping[str, Any], out: str, **roles: Any) -> None:

@@ -22,9 +22,9 @@ from ..experiments.files.plain_yaml import dump_yaml
 from ..reports.frame import write_page
 from ..reports.layout import drawing_of
 from ..reports.run_page import MOST_POINTS, page_of, write_run_report
-from ..runs.history import ObservedFile
 from ..runs.provenance import about
 from ..runs.record_tables.record_writer import RecordWriter
+from ..runs.recording.history import ObservedFile
 from ..runs.run import Run
 from ..runs.samples import SHEETS, draw_sheet, sheet_name, written
 from ..runs.writer import RunWriter

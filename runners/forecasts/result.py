@@ -57,7 +57,7 @@ class SettingForecast:
         titles: the title of each player of the runs.
         assumptions: sentences on what the forecast takes for granted.
         caveats: clauses on what the figures leave out.
-        reason: a clause that says why there is no forecast, or None.
+        reason: a clause with the cause of a missing forecast, or None.
     """
 
     values: Mapping[str, Any]

@@ -24,8 +24,8 @@ from ..engines.pause import Timing
 from ..experiments.experiment import ExperimentError
 from ..experiments.files.overrides import overlap
 from ..experiments.prepare import Prepared
-from ..runs.message_log import logged_moves, used_messages
-from ..runs.snapshot import Lineage, Snapshot
+from ..runs.recording.message_log import logged_moves, used_messages
+from ..runs.recording.snapshot import Lineage, Snapshot
 from .branching import Branch
 
 _KEYS_OF_PARTS = {

@@ -498,8 +498,8 @@ class Run:
 
     def _messages(self) -> Any:
         from ..experiments.prepare import prepare  # These imports take long, and few runs need them.
-        from .message_log import logged_moves, messages_frame, used_messages
-        from .snapshot import Lineage
+        from .recording.message_log import logged_moves, messages_frame, used_messages
+        from .recording.snapshot import Lineage
 
         experiment, graph, table = self.experiment, self.graph, self._table("moves")
         if graph is None or table is None or experiment.play.exchange != "data":

@@ -52,7 +52,6 @@ from .continuing import require_same_run, require_same_texts
 from .creation import record_input_files
 from .directory import MODELS, PERSONAL_MODELS
 from .driver_scores import keep_held_out_accuracies
-from .history import History
 from .interruption import interruptible
 from .introduction import introduce
 from .leaks import first_messages, measures_leak
@@ -63,10 +62,11 @@ from .progress import Progress
 from .provenance import ROWS_HASH, Request, requests_in, rows_hash
 from .record_tables.record_schemas import SCHEMAS
 from .record_tables.records import read_measurements, read_trace
-from .recorder import Recorder
+from .recording.history import History
+from .recording.recorder import Recorder
+from .recording.snapshot import Lineage, Snapshot, detached
 from .run import Run
 from .samples import MOST_SHOWN
-from .snapshot import Lineage, Snapshot, detached
 from .trackers import Observers, PlayerMetrics, open_observers
 from .trained.personal import keep_personal
 from .trained.stored_models import keep_models

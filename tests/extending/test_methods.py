@@ -30,7 +30,7 @@ from nashgossip.runners import (
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import Simulation
 from nashgossip.runners.engines.checkpointing import Interrupted
-from nashgossip.runners.runs.recorder import Recorder
+from nashgossip.runners.runs.recording.recorder import Recorder
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.runners.studies.columns.metric_references import stored_entries
 from nashgossip.topology import attach_alpha, membership

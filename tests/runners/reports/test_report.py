@@ -40,7 +40,7 @@ from nashgossip.runners.reports.plots.matrices import draw_influence
 from nashgossip.runners.reports.plots.samples import draw_samples
 from nashgossip.runners.reports.run_page import chosen_records, players_table, render_report
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, RunWriter
-from nashgossip.runners.runs.history import ObservedFile
+from nashgossip.runners.runs.recording.history import ObservedFile
 from nashgossip.runners.runs.samples import SHEETS, draw_sheet, read_sheets, sheet_name
 from nashgossip.runners.runs.writer import parquet_bytes
 from nashgossip.runners.storage.journal import Journal

@@ -15,7 +15,7 @@ from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
 from nashgossip.runners.answers.columns import PLAYER_COLUMNS
 from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RunDirectoryError, RunWriter
-from nashgossip.runners.runs.history import ObservedFile
+from nashgossip.runners.runs.recording.history import ObservedFile
 from nashgossip.runners.runs.samples import written
 from nashgossip.topology import read_graph
 

@@ -4,23 +4,23 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast, final
 
-from ...games import Game
-from ...games.training_weights import filters_rows
-from ..answers.columns import metric_names
-from ..convergence.reference.choice import judged_without_equilibrium
-from ..convergence.reference.costs import has_hostile, has_private
-from ..convergence.trace import Record
-from ..engines.observation import Observation, PlayerArrays, mean_column
-from ..engines.published import PublishedBatches
-from ..experiments.prepare import Prepared
-from ..playing import Step
-from ..storage.growing_table import Tables
+from ....games import Game
+from ....games.training_weights import filters_rows
+from ...answers.columns import metric_names
+from ...convergence.reference.choice import judged_without_equilibrium
+from ...convergence.reference.costs import has_hostile, has_private
+from ...convergence.trace import Record
+from ...engines.observation import Observation, PlayerArrays, mean_column
+from ...engines.published import PublishedBatches
+from ...experiments.prepare import Prepared
+from ...playing import Step
+from ...storage.growing_table import Tables
+from ..length import position_of
+from ..optional_steps import OptionalSteps
+from ..record_tables.record_writer import RecordWriter
+from ..samples import SHEETS, STORY, Sheet, draw_sheet, sheet_name, written
+from ..story import AnimationRecorder
 from .history import History, ObservedFile, read_history
-from .length import position_of
-from .optional_steps import OptionalSteps
-from .record_tables.record_writer import RecordWriter
-from .samples import SHEETS, STORY, Sheet, draw_sheet, sheet_name, written
-from .story import AnimationRecorder
 
 _MOST_MEANS = 100_000
 """The largest number of mean parameters, of all players together, that a record without errors stores."""

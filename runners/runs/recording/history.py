@@ -8,15 +8,15 @@ from typing import final
 
 import pyarrow as pa
 
-from ...games import Game
-from ..engines.published import NoBatchesError, PublishedBatch, read_published
-from ..storage.atomic import write_whole
-from ..storage.growing_table import read_table
-from ..storage.journal import append_line, read_journal
-from ..storage.paths import RunPath, listing
-from .directory import WRITTEN
-from .record_tables.record_schemas import SCHEMAS
-from .samples import SHEETS, STORY
+from ....games import Game
+from ...engines.published import NoBatchesError, PublishedBatch, read_published
+from ...storage.atomic import write_whole
+from ...storage.growing_table import read_table
+from ...storage.journal import append_line, read_journal
+from ...storage.paths import RunPath, listing
+from ..directory import WRITTEN
+from ..record_tables.record_schemas import SCHEMAS
+from ..samples import SHEETS, STORY
 
 
 @final

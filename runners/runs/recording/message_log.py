@@ -9,14 +9,14 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ...games import Gossip
-from ...games.theory.replays.log_codes import RESTORED
-from ...games.theory.replays.move_log import senders_by_graph
-from ...topology import GraphSequence
-from ...topology._support.values.mappings import by_position
-from ...topology.graph import DiGraph
-from ..engines.observation import ANSWERED
-from .record_tables.records import unpack_heard
+from ....games import Gossip
+from ....games.theory.replays.log_codes import RESTORED
+from ....games.theory.replays.move_log import senders_by_graph
+from ....topology import GraphSequence
+from ....topology._support.values.mappings import by_position
+from ....topology.graph import DiGraph
+from ...engines.observation import ANSWERED
+from ..record_tables.records import unpack_heard
 from .snapshot import Lineage
 
 type _Log = list[tuple[float, list[int]]]

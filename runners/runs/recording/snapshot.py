@@ -9,15 +9,15 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch
-from ..convergence.origin import Origin
-from ..engines.pause import Pause
-from ..storage.directory import write_note
-from ..storage.tree_files import read_tree, write_tree
-from .directory import RunDirectoryError
+from ....games import Batch
+from ...convergence.origin import Origin
+from ...engines.pause import Pause
+from ...storage.directory import write_note
+from ...storage.tree_files import read_tree, write_tree
+from ..directory import RunDirectoryError
+from ..provenance import FORKS
+from ..record_tables.records import unpack_heard
 from .history import History
-from .provenance import FORKS
-from .record_tables.records import unpack_heard
 
 _ORIGIN = "fork.safetensors"
 

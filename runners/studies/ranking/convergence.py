@@ -7,6 +7,7 @@ from typing import final
 import numpy as np
 import pyarrow as pa
 
+from ....games.theory.graph_design.mixing import held
 from ....topology._support.values.mappings import by_key
 from ...convergence.forecast.expected_run import common_target, first_at
 from ...engines.clocks import shared_axis
@@ -60,7 +61,7 @@ class Approach:
             target = common_target(ways) if ways else None
         for row in timed:
             times, (distances, sizes) = found[row["trial"]]
-            if target is not None and (record := first_at(distances, target)) is not None:
+            if target is not None and (record := first_at(held(distances), target)) is not None:
                 row[TIME_TO_POOLED] = float(times[record])
                 row[BYTES_TO_POOLED] = float(sizes[record])
         return Approach(rows, target, unit)

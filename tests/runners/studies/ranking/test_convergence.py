@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+import nashgossip as ng
 from nashgossip import study_data
 from nashgossip.runners import Study, draw_figure, read_study, study
 from nashgossip.runners.cli.main import app
@@ -177,3 +178,27 @@ def test_a_ranking_by_the_pooled_distance_says_if_that_had_not_settled():
     assert "play.moves" in caveats([0.4, 0.3, 0.2, 0.1])
     assert "play.moves" not in caveats([0.4, 0.2, 0.1, 0.1])
     assert "privacy budget" in caveats([0.4, 0.2, 0.1, 0.1], privacy_budgets=2)
+
+
+def test_a_setting_that_only_swings_through_the_target_has_not_reached_it(tmp_path):
+    """At a low self-weight, the leaves of a star are near the pooled data in every second round."""
+    experiment = {
+        "topology": {"generator": "star", "arguments": {"n": 7}},
+        "alpha": {"self_weight": 0.02},
+        "model": {"family": "gaussian", "dimension": 16},
+        "play": {"moves": 9, "samples": 10_000},
+    }
+    plan = {
+        "name": "swings",
+        "experiment": experiment,
+        "vary": {"topology.generator": ["star", "complete"]},
+        "seeds": 1,
+    }
+    star = ng.study(plan, out=tmp_path / "study", jobs=1).frame("curves").query("trial == 0")["pooled_mean"]
+    target = float(star[2] + star[3]) / 2
+    assert star[2] < target < star[3]
+    answer = ng.study(plan, out=tmp_path / "study", jobs=1, target_pooled=target).frame("answer")
+    assert answer.set_index("topology.generator")["time_to_pooled"].isna().to_dict() == {
+        "star": True,
+        "complete": False,
+    }

@@ -23,7 +23,7 @@ class WeightContext:
     """The information that a weighting rule receives before a move.
 
     Arguments:
-        player: the name of the player's node in the graph, which may differ from the name of its site.
+        player: the player's node in the graph; see docs/reference/networks.md#names-of-players.
         move: the number of the coming move, from 1.
         own: the self-weight α_ii in the graph.
         alpha: the weight α_ij that the graph gives to each neighbour j. A neighbour is included only if the player

@@ -74,8 +74,6 @@ def compare(data: str, sites: int, seed: int, *, plays: bool) -> None:
     """Prints a line for each family of graphs."""
     rows = divided(data, sites, seed)
     settings = {"seed": seed, "play.runner": "rounds"}
-    if data in ("letters", "alike"):
-        settings["data.classes"] = sorted(set(rows["label"]))
     ready = ng.start(rows, **ROLES, graph="ring", settings=settings)._ready
     means = ClosedForm.of(linear_game_of(ready.experiment, ready.game, None)).anchors
     grid = designing._grid(ready, means, designing.Wish())

@@ -109,7 +109,7 @@ def rows_for_error(
 def require_target_error(target_error: float) -> None:
     """Raises a `ValueError` unless the target is a finite number above 0."""
     if not (is_nonnegative(target_error) and target_error > 0):
-        raise ValueError(f"the target error is {target_error!r}, expected a finite distance above 0, such as 0.01")
+        raise ValueError(f"the target is {target_error!r}, expected a finite distance above 0, such as 0.01")
 
 
 def _require_noise_floor(game: Game) -> None:

@@ -45,7 +45,7 @@ def optimise_topology(
     chosen = {
         key: value for key, value in design.settings.items() if not is_among(key, set(named) - {*experiment.variants})
     }
-    command = _run_command(source, [*settings, *(override_text(*one) for one in chosen.items())], file)
+    command = _run_command(source, settings, file, chosen)
     edges = len(used_edges(design.graph))
     summary: dict[str, Any] = {
         "objective": wish.objective,
@@ -69,12 +69,12 @@ def _output_file(experiment: Experiment, out: Path | None) -> Path:
     return file
 
 
-def _run_command(source: str, settings: Sequence[str], file: Path) -> str:
-    """Returns the command that runs the experiment on the optimised graph.
+def _run_command(source: str, settings: Sequence[str], file: Path, chosen: Mapping[str, Any]) -> str:
+    """Returns the command that runs the experiment on the optimised graph, with the `chosen` settings.
 
     The command resets the section `alpha`, because that section would override the weights α in the graph file.
     """
     kept = [one for one in settings if one.partition("=")[0].split(".")[0].strip() not in ("topology", "alpha")]
-    changes = [*kept, file_setting(str(file)), "alpha={}"]
+    changes = [*kept, file_setting(str(file)), "alpha={}", *(override_text(*one) for one in chosen.items())]
     flags = [*(("--set", change) for change in changes), *(("--trust", module) for module in trusted())]
     return shlex.join(["nashgossip", "run", source, *(word for flag in flags for word in flag)])

@@ -26,7 +26,7 @@ from ...games.theory.graph_design.candidates import (
     senders_of,
     shares_of,
 )
-from ...games.theory.graph_design.links import Links, assigned_links, links_for_two_rounds, usual_links
+from ...games.theory.graph_design.links import Links, assigned_links, links_for_two_rounds, one_way, usual_links
 from ...games.theory.graph_design.mixing import Mixing
 from ...topology import listening_matrix
 from ...topology.data_graphs import MOST_PLAYERS
@@ -122,6 +122,8 @@ def design_experiment(experiment: Experiment, wish: Wish) -> Design:
         means = ClosedForm.of(linear).anchors
         grid = _grid(ready, means, wish)
         target = QUARTER * grid.mixing.first if wish.target_pooled is None else wish.target_pooled
+        if target >= grid.mixing.first > 0:
+            raise NoForecastError(f"training alone has a distance of {grid.mixing.first:.2g}; lower the target")
         shortlist = _shortlist(game, grid, target, wish)
         played = [_forecast(ready, means, candidate, target) for candidate in shortlist]
     except (NoForecastError, NoClosedFormError) as error:
@@ -131,11 +133,14 @@ def design_experiment(experiment: Experiment, wish: Wish) -> Design:
     graph = nx.relabel_nodes(best.game.graph, {player: spec.owner or player for player, spec in game.specs.items()})
     for _, attributes in graph.nodes(data=True):
         attributes.pop(ROWS_OF, None)
+    graph.remove_edges_from([(j, i) for j, i, alpha in graph.edges(data="alpha") if j != i and not alpha])
     settings = {f"gossip.{key}": value for key, value in ready.derived.within("gossip").items()}
+    if isolated_players(graph):
+        settings["topology.isolated"] = "alone"
     settings |= {"play.samples": best.candidate.samples, "play.moves": len(best.run.times) - 1}
     forecast = setting_forecast(replace(ready, game=best.game), best.run, Target(target), {})
     forecast = replace(forecast, rows=best.candidate.samples)
-    return Design(graph, settings, Forecast((), [forecast]), _summary(best.candidate, wish))
+    return Design(graph, settings, Forecast((), [forecast]), _summary(best.candidate, graph, wish))
 
 
 def _require_designable(experiment: Experiment, wish: Wish) -> None:
@@ -217,27 +222,43 @@ def _shortlist(game: Game, grid: Grid, target: float, wish: Wish) -> list[Candid
     for shares, nearer in product((reaching[0].shares, plain), (MARGIN * target, MARGIN**3 * target)):
         safer += [one for one in grid.candidates(shares, nearer) if one.distance <= nearer]
     safer.sort(key=lambda one: one.rounds * one.rows_per_round if wish.objective == "bytes" else one.rounds)
-    return [reaching[0], *safer[:1], *reaching[1:], *safer[1:]][: min(max(_FORECAST_PLAYERS // len(rows), 2), 16)]
+    best = reaching[0]
+    larger = [best._replace(samples=size) for size in grid.sizes if size > best.samples][:9:3]
+    shortlist = [best, *safer[:1], *larger, *reaching[1:], *safer[1:]]
+    return shortlist[: min(max(_FORECAST_PLAYERS // len(rows), 2), 16)]
 
 
 def _graphs(game: Game, mixing: Mixing, rows: Array, wish: Wish) -> Iterator[Links]:
     """Yields the senders of each player, `[N, N]`, in each graph that is tried."""
     count = len(rows)
     allowed = np.asarray(listening_matrix(game.graph) > 0) if wish.is_restricted else ~np.eye(count, dtype=bool)
+    is_complete = not wish.is_restricted
+    if (useful := allowed & _shares_features(game)).any() and useful.sum() < allowed.sum():
+        allowed, is_complete = useful, False
     if not allowed.any():
         raise NoForecastError("the given graph has no edge to choose from")
     widest = int(max(allowed.sum(axis=0).max(), allowed.sum(axis=1).max()))
     limit = min(wish.max_neighbours or widest, widest)
-    if limit == widest and (wish.is_restricted or count <= _MOST_COMPLETE):
+    if limit == widest and (not is_complete or count <= _MOST_COMPLETE):
         yield allowed
     offsets = mixing.offsets * (rows / rows.mean())[:, None]  # Players weight their senders by their rows.
     degrees = sorted({min(degree, limit) for degree in _DEGREES})
     for degree in degrees if count <= _MOST_COMPLETE else degrees[-1:]:
         yield (links := assigned_links(offsets, degree, allowed))
+        if degree == 1 and not is_complete:
+            yield assigned_links(offsets, degree, one_way(allowed))
         if 1 < degree < widest and links.any():
             yield links_for_two_rounds(links, offsets, allowed)
-    if not wish.is_restricted and count <= _MOST_COMPLETE:
+    if is_complete and count <= _MOST_COMPLETE:
         yield from usual_links(count, degrees[-1])
+
+
+def _shares_features(game: Game) -> Links:
+    """Returns whether each player would receive more than the label from each other one, `[N, N]`."""
+    specs = specs_of(game)
+    names = {name for spec in specs for name in spec.variables.names} - {spec.label for spec in specs}
+    has = np.array([[name in spec.variables for name in names] for spec in specs], np.float32)
+    return np.asarray(has @ has.T > 0)
 
 
 def _forecast(ready: Prepared, means: Array, candidate: Candidate, target: float) -> _Played:
@@ -278,14 +299,16 @@ def _rank(run: ExpectedRun, target: float, objective: Objective) -> tuple[float,
     return run.times[record], run.pooled_curve[record] > MARGIN * target, run.bytes[record]
 
 
-def _summary(candidate: Candidate, wish: Wish) -> str:
+def _summary(candidate: Candidate, graph: DiGraph, wish: Wish) -> str:
     own = candidate.self_weight + (1 - candidate.self_weight) * candidate.shares.diagonal()
     weights = " to ".join(dict.fromkeys(f"{value:.2f}" for value in (own.min(), own.max())))
     text = (
         f"Each site receives from at most {senders_of(candidate.shares).max()} of the others, with a self-weight of "
         f"{weights} and {candidate.samples:,} rows in a message."
     )
-    if wish.max_neighbours is None and not wish.is_restricted:
+    if (parts := nx.number_weakly_connected_components(graph)) > 1:
+        text += f" The graph has {parts} separate parts; a higher limit on neighbours, or more edges, may join them."
+    elif wish.max_neighbours is None and not wish.is_restricted and len(graph) > 2:
         text += " Without a limit on neighbours, a dense graph with small messages is hard to beat."
     return text
 

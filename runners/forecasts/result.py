@@ -149,7 +149,7 @@ class SettingForecast:
         if not any(run.bytes.any() for run in self.runs):
             return "no message arrives"
         if self.target.is_pooled:
-            return f"the players end at a distance of {self.curve['pooled_mean'][-1]:.2g} from the pooled data"
+            return f"the players miss {goal}, and end at {self.curve['pooled_mean'][-1]:.2g}"
         if self.figures["noise_floor"] is not None and any(
             (self.target.distance or 0) <= run.floor for run in self.runs
         ):

@@ -58,7 +58,9 @@ def design(
     if not isinstance(settings, Mapping):
         settings = {setting_key(one): setting_value(one) for one in overrides_of(settings)}
     kept = {key: value for key, value in settings.items() if full_key(key).split(".")[0] not in ("topology", "alpha")}
-    chosen = {key: value for key, value in found.settings.items() if not _is_given(key, given)}
+    chosen = {
+        key: value for key, value in found.settings.items() if key.startswith("topology.") or not _is_given(key, given)
+    }
     forecast = replace(found.forecast, notes=notes_for_caller(draft.notes))
     return replace(found, settings=kept | chosen, forecast=forecast)
 

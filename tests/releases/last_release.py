@@ -67,7 +67,9 @@ BREAKS = {
         "topology --heterogeneity",
         "topology --row-variance",
     ],
-    "A number could mean a site in one frame and a node in another.": ["numbers of nodes in frames and audits"],
+    "A number could mean a site in one frame and a node in another.": [
+        "numbers of nodes in frames, audits and runs on data"
+    ],
     "A placeholder would be learned as a value.": ["codes such as -999", "a declared label with empty cells"],
 }
 """The reason for each deliberate break, and what it breaks."""

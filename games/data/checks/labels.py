@@ -132,8 +132,9 @@ def _placeholder_among(classes: set[str], dataset: Dataset) -> str | None:
 def _differently_coded(sites: Sequence[Site]) -> tuple[Site, Site] | None:
     """Returns two sites that have equally many classes under other names, and seem to mean the same by them.
 
-    They do if only one site shares no class with the others, or if their names or their features correspond. A site
-    with the classes of both shows that these differ, and so does a shared class among more than two codings.
+    They do if only one site shares no class with the others, if their names correspond, or if the features of
+    all codings do. A site with the classes of both shows that these differ, and so does a shared class among more than
+    two codings.
     """
     codings = by_key((site.classes, site) for site in sorted(sites, key=lambda one: -len(one.rows)) if site.classes)
     for (first, *more), (second, *others) in combinations(list(codings.values())[:10], 2):
@@ -144,7 +145,13 @@ def _differently_coded(sites: Sequence[Site]) -> tuple[Site, Site] | None:
             continue
         is_exception = are_disjoint and len(codings) == 2 and bool(more) != bool(others)
         are_synonyms = are_disjoint and _names_correspond(first.classes, second.classes)
-        if is_exception or are_synonyms or _have_same_classes(first, second):
+        if is_exception or are_synonyms:
+            return first, second
+        # Among many different sets of classes, two resemble each other by chance.
+        rivals = [
+            site for site, *_ in codings.values() if site is not first and len(site.classes) == len(first.classes)
+        ]
+        if all(_have_same_classes(first, rival) for rival in rivals):
             return first, second
     return None
 

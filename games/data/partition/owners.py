@@ -76,11 +76,16 @@ def in_order_of_owners(shards: list[Shard], players: Sequence[str]) -> list[Shar
     if not _are_numbered(players):
         return shards
     by_owner = {str(shard.owner): shard for shard in shards}
-    try:
-        owners = sorted(by_owner, key=float)  # Natural order knows neither signs nor decimals.
-    except ValueError:
-        owners = sorted(by_owner, key=natural_key)
+    owners = sorted_sites(by_owner)
     return [by_owner[owners[int(player)]] for player in players]
+
+
+def sorted_sites(sites: Collection[str]) -> list[str]:
+    """Returns sites in the order in which they get the nodes 0, 1, …."""
+    try:
+        return sorted(sites, key=float)  # Natural order knows neither signs nor decimals.
+    except ValueError:
+        return sorted(sites, key=natural_key)
 
 
 def site_findings(

@@ -12,7 +12,7 @@ from ...families.base import Array
 from .links import Links
 from .mixing import HELD, Mixing, held
 
-SELF_WEIGHTS = (0.5, 0.3, 0.2, 0.1, 0.05, 0.02)
+SELF_WEIGHTS = (0.5, 0.4, 0.3, 0.25, 0.2, 0.15, 0.1, 0.05, 0.02)
 """The self-weights that are tried."""
 
 MARGIN = 0.75
@@ -26,7 +26,10 @@ _MOST_ROUNDS = 40
 _TUNING_STEPS = 20
 _FIRST_OWN_SHARE = 0.03
 _LARGEST_LOG_SHARE = 3.0
-"""The bound on the change of the logarithm of a share, which keeps every edge in use."""
+"""The bound on the change of the logarithm of a share."""
+
+_NEGLIGIBLE = 0.03
+"""The fraction of a player's mean share below which an edge is not worth its messages."""
 
 
 class Candidate(NamedTuple):
@@ -62,7 +65,7 @@ def shares_of(links: Links, rows: Array) -> csr_array:
 
 
 def tuned_shares(mixing: Mixing, candidate: Candidate, rounds: int, variance: float, *, with_own: bool) -> csr_array:
-    """Returns shares on the same edges that lower the squared distance after some rounds.
+    """Returns shares on these edges that lower the squared distance after some rounds.
 
     `variance` is that of one row. `with_own` lets players raise their self-weights, as a large site must.
     """
@@ -87,6 +90,9 @@ def tuned_shares(mixing: Mixing, candidate: Candidate, rounds: int, variance: fl
     bounds = [(-_LARGEST_LOG_SHARE, _LARGEST_LOG_SHARE)] * len(logs)
     options: Any = {"maxiter": _TUNING_STEPS}
     set_shares(minimize(log_loss, np.zeros(len(logs)), jac=True, method="L-BFGS-B", bounds=bounds, options=options).x)
+    is_negligible = shares.data * np.diff(shares.indptr)[receivers] < _NEGLIGIBLE
+    set_shares(np.where(is_negligible, -np.inf, np.log(shares.data) - logs))
+    shares.eliminate_zeros()
     return shares
 
 
@@ -109,6 +115,8 @@ class Grid(NamedTuple):
         nearest = []
         for self_weight in self.self_weights:
             distances = self._distances(shares, self_weight, noise, target)
+            if distances.min() <= target < (limit := self.mixing.limit(shares, self_weight)):
+                distances = np.maximum(distances, limit)  # The players would only pass through the target.
             for rounds, by_size in enumerate(held(distances)[:-HELD], 1):
                 for size in np.flatnonzero(by_size <= target)[:1]:
                     reaching.append(Candidate(shares, self_weight, self.sizes[size], rounds, by_size[size]))

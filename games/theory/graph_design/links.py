@@ -99,6 +99,20 @@ def _best_pairs(change: Array, receivers: NDArray[np.int64]) -> NDArray[np.int64
     return np.array(pairs, np.int64).reshape(-1, 2)
 
 
+def one_way(allowed: Links) -> Links:
+    """Returns the allowed links with one direction of each two-way edge, chosen so that cycles remain cycles.
+
+    Of a ring, a directed ring remains, whereas an assignment may split it into pairs. The edges of a depth-first search
+    keep their direction, and all others lead back towards its root.
+    """
+    graph = nx.from_numpy_array(allowed)
+    visited = np.argsort(list(nx.dfs_preorder_nodes(graph)))
+    is_kept = visited[:, None] > visited
+    for parent, child in nx.dfs_edges(graph):
+        is_kept[parent, child], is_kept[child, parent] = True, False
+    return np.asarray(allowed & (is_kept | ~allowed.T))
+
+
 def usual_links(count: int, degree: int) -> Iterator[Links]:
     """Yields graphs of this degree that ignore the data: a random regular graph, and a directed exponential one."""
     if degree < count and degree * count % 2 == 0:

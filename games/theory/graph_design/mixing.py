@@ -1,5 +1,6 @@
 """The expected distance to the pooled data in rounds, for any self-weight and message size, with its gradient."""
 
+import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
@@ -59,6 +60,15 @@ class Mixing:
             state = own * self.offsets + weights @ state
             noise = weights @ (noise + rng.standard_normal(noise.shape))
             yield (state**2).sum(axis=1), (noise**2).mean(axis=1)
+
+    def limit(self, shares: csr_array, self_weight: float) -> float:
+        """Returns the mean distance of the equilibrium, to within 2 % of that of the private rows."""
+        own, weights = _weights(shares, self_weight)
+        anchors = own * self.offsets
+        state = self.offsets
+        for _ in range(math.ceil(4 / max(self_weight, 0.02))):
+            state = anchors + weights @ state
+        return float(np.linalg.norm(state, axis=1).mean())
 
     def gradient(self, shares: csr_array, self_weight: float, rounds: int, variance: float) -> tuple[float, Array]:
         """Returns the mean squared distance after some rounds, and its gradient in `shares.data`.

@@ -150,8 +150,8 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         notes.append(simulate_sites(content["data"], layout, has_label=has_label))
     content["description"] = content["description"] or description
     content["topology"] = _topology(len(sites) or SIMULATED_SITES, given.get("topology", {}))
-    if _addresses_sites(given, sites) and "file" not in content["topology"]:
-        content["data"].setdefault("players", {site: {} for site in sites})  # They name the numbered nodes.
+    if "file" in content["data"] and set(sites) != set(map(str, range(len(sites)))):
+        content["data"].setdefault("sites", sites)
     content.setdefault("after_play", ["plots", "leak", "report"])
     if layout.separate:
         content = with_table_models(content)
@@ -199,13 +199,6 @@ def _merged(defaults: Any, given: Any) -> Any:
     if not (isinstance(defaults, Mapping) and isinstance(given, Mapping)):
         return given
     return {**defaults, **{key: _merged(defaults.get(key), value) for key, value in given.items()}}
-
-
-def _addresses_sites(given: Mapping[str, Any], sites: Sequence[str]) -> bool:
-    """Returns whether a key such as `model.players` has an entry for a site whose name is no number."""
-    entries = [section.get("players") for section in given.values() if isinstance(section, Mapping)]
-    names = [str(name) for entry in entries if isinstance(entry, Mapping | list) for name in entry]
-    return any(name in sites and not name.isdecimal() for name in names)
 
 
 def _real_sites(content: Mapping[str, Any]) -> list[str]:

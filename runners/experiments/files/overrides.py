@@ -147,6 +147,8 @@ def put_key(content: dict[str, Any], key: str, value: Any) -> None:
             place[section] = {}
         place = place[section]
     place[last] = value
+    if sections == ["data"] and last in ("source", "file", "player"):
+        place.pop("sites", None)  # They are those of the former data.
 
 
 def unknown_key(key: str) -> str:

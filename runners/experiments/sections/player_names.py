@@ -4,11 +4,12 @@ A player has up to two names: that of its site, which owns its rows, and that of
 that site. The name of a node means that node unless a site has the same name.
 """
 
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, final
 
+from ....games.data.partition.owners import sorted_sites
 from ....games.data.partition.splits import natural_key
 from ....topology._support.names import did_you_mean, require_name
 from ....topology.formats.assembly import plain_name
@@ -26,6 +27,7 @@ class PlayerNames:
         read_sites: returns the site of each player that has one, by the name of its node. It may read the data, so it
             is called only if the nodes alone cannot decide.
         may_clash: whether a site may have the name of another site's node.
+        numbers: the site of each number, if the nodes of a numbered graph have got the names of sites.
 
     >>> names = PlayerNames(range(3), lambda: {"0": "1", "1": "2", "2": "3"}, may_clash=True)
     >>> names.nodes(["1", "3"], "commons"), names.nodes(["0"], "commons")
@@ -35,6 +37,7 @@ class PlayerNames:
     players: Sequence[Hashable]
     read_sites: Callable[[], Mapping[str, str]] = dict
     may_clash: bool = False
+    numbers: Mapping[str, str] = field(default_factory=dict)
 
     @cached_property
     def sites(self) -> dict[str, Hashable]:
@@ -94,7 +97,8 @@ class PlayerNames:
 
     @cached_property
     def _nodes(self) -> dict[str, Hashable]:
-        return {str(player): player for player in self.players}
+        nodes = {str(player): player for player in self.players}
+        return {number: nodes[site] for number, site in self.numbers.items() if site in nodes} | nodes
 
     @cached_property
     def _site_of(self) -> dict[Hashable, str]:
@@ -125,8 +129,21 @@ class PlayerNames:
         return found
 
 
+def sites_by_number(sites: Collection[str]) -> dict[str, str]:
+    """Returns the site of each node of a numbered graph, or nothing if a number could also mean a site.
+
+    >>> sites_by_number(["Rome", "Oslo"]), sites_by_number(["1", "2"])
+    ({'0': 'Oslo', '1': 'Rome'}, {})
+    """
+    if any(map(str.isdecimal, sites)):
+        return {}
+    return {str(number): site for number, site in enumerate(sorted_sites(sites))}
+
+
 def node_named(name: str, sites: Mapping[str, str | None]) -> str:
     """Returns the node that the argument `player` of a function means, given the site of each node of a run.
+
+    Sites whose names are no numbers can also be given by their position in natural order.
 
     Raises:
         UnknownNameError: no player has this name.
@@ -134,6 +151,7 @@ def node_named(name: str, sites: Mapping[str, str | None]) -> str:
     nodes = {site or node: node for node, site in sites.items()}
     if name not in nodes and name in sites:
         return name
+    name = sites_by_number(nodes).get(name, name)
     return nodes[require_name("player", name, nodes)]
 
 

@@ -53,8 +53,7 @@ def load_personal(run: Stored | Outcome, player: Hashable) -> Any:
         ValueError: the run holds no trained personal model of this player.
     """
     sites = sites_of(run)
-    is_known = str(player) in (*sites, *sites.values())
-    return personal_at(run, node_named(str(player), sites) if is_known else player)
+    return personal_at(run, node_named(str(player), sites) if sites else player)
 
 
 def personal_at(run: Stored | Outcome, node: Hashable) -> Any:

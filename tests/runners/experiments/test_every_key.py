@@ -134,6 +134,7 @@ PROBES = {
     "data.test": ("{seed: 5}", *ZIPF),
     "data.test_share": ("0.25", *FAMILY),
     "data.group": ("g", "data={source: table, file: groups.csv, label: c, holdout: 0}", "model={kind: naive-bayes}"),
+    "data.sites": ("[a, b, c, d]", *FAMILY),
     "data.plain_split": ("true", "data={source: table, file: twice.csv, label: c}", "model={kind: naive-bayes}"),
     "data.test_groups": (
         "g",

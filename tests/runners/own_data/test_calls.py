@@ -158,7 +158,7 @@ def test_a_site_plays_a_class_with_fit_and_sample_on_the_terms_of_the_others(tab
     default = prepared(table, "kind", "site")
     assert own.game.specs["west"].owner == "west"
     assert type(own.game.specs["west"].model()).__name__ == "SynthesizerModel"
-    assert own.game.specs["west"].samples == default.game.specs[0].samples
+    assert own.game.specs["west"].samples == default.game.specs["west"].samples
     assert own.experiment.play.moves == default.experiment.play.moves
 
 

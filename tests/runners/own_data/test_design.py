@@ -79,7 +79,7 @@ def test_a_slow_uplink_gets_smaller_messages_and_given_settings_are_kept():
 def test_a_target_out_of_reach_gives_the_nearest_graph_and_says_so():
     design = ng.design(table(list(range(8))), **ROLES, max_neighbours=1, target_pooled=1e-6, settings=PLAIN)
     assert design.forecast.frame()["time_to_target"].isna().all()
-    assert "the players end at a distance of" in repr(design)
+    assert "the players miss a distance of" in repr(design)
 
 
 @pytest.mark.parametrize(
@@ -96,3 +96,55 @@ def test_a_target_out_of_reach_gives_the_nearest_graph_and_says_so():
 def test_what_a_design_does_not_cover_is_refused(arguments, cause):
     with pytest.raises(ValueError, match=cause):
         ng.design(table(list(range(4))), **ROLES, **arguments)
+
+
+def clusters(sizes, seed=0):
+    rng = np.random.default_rng(seed)
+    parts = [pd.DataFrame(rng.normal(size=(n, 3)) + 2 * rng.normal(size=3), columns=list("abc")) for n in sizes]
+    return pd.concat([part.assign(site=f"s{k}") for k, part in enumerate(parts)], ignore_index=True)
+
+
+def figures(rows, **arguments):
+    design = ng.design(rows, player="site", progress=False, **arguments)
+    return design, design.forecast.frame().iloc[0]
+
+
+def test_two_sites_need_the_rounds_of_the_best_self_weight():
+    rounds = []
+    for weight in np.arange(0.05, 0.5, 0.01):
+        offsets = [1.0]
+        for _ in range(40):
+            offsets.append(weight - (1 - weight) * offsets[-1])
+        rounds.append(np.flatnonzero(np.abs(offsets) > 0.25)[-1] + 1)
+    assert figures(clusters([100, 100]))[1]["time_to_target"] <= min(rounds) + 2
+
+
+def test_the_equilibrium_of_unequal_sites_is_within_the_target():
+    design, row = figures(clusters([40, 80, 160, 320]), max_neighbours=2)
+    assert row["pooled_mean"] <= design.forecast.frame("curves")["pooled_mean"].iloc[0] / 4
+
+
+def test_a_ring_with_one_neighbour_stays_connected():
+    design, _ = figures(clusters([50] * 6), graph="ring", max_neighbours=1)
+    assert nx.is_strongly_connected(design.graph)
+
+
+def test_sites_that_are_cut_off_have_no_edges_and_can_play():
+    rows = clusters([50] * 6)
+    design, _ = figures(rows, graph="star", max_neighbours=1, settings={"after_play": []})
+    assert max(degree for _, degree in design.graph.out_degree) == 2  # with the self-loop
+    assert "separate parts" in design.summary
+    assert len(ng.start(rows, player="site", graph=design.graph, settings=design.settings).sites) == 6
+
+
+def test_no_edge_carries_only_the_label():
+    rows = table(range(5), kinds=5).groupby("site")
+    columns = {"u0": ["u"], "u1": ["u"], "both": ["u", "v"], "v0": ["v"], "v1": ["v"]}
+    sites = {name: rows.get_group(k)[[*own, "kind"]] for k, (name, own) in enumerate(columns.items())}
+    design = ng.design(sites, label="kind", max_neighbours=2, progress=False)
+    assert all(set(columns[j]) & set(columns[i]) for j, i in design.graph.edges)
+
+
+def test_a_target_that_training_alone_reaches_is_refused():
+    with pytest.raises(ValueError, match="lower the target"):
+        figures(clusters([50, 50]), target_pooled=5)

@@ -185,7 +185,7 @@ def test_a_setting_without_a_forecast_is_named_with_its_reason():
 def test_wrong_arguments_are_refused():
     with pytest.raises(TypeError, match="'graphs'"):
         forecast(graphs=[PATH])
-    with pytest.raises(ValueError, match="target error is 0"):
+    with pytest.raises(ValueError, match="target is 0"):
         forecast(target_error=0)
     with pytest.raises(ValueError, match="frame is 'table'"):
         forecast().frame("table")

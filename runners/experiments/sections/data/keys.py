@@ -194,6 +194,11 @@ class DataSection(_WithSchema):
         _NEEDS_TABLE,
         _replaced_by_option("player"),
     )
+    sites: list[str] | None = key(
+        None,
+        "The sites in the column `player`. They [name the nodes](networks.md#names-of-players) of a numbered graph.",
+        _NOT_WITH_SYNTHETIC,
+    )
     columns: list[str] | None = key(
         None,
         "The columns or arrays to keep.",

@@ -17,7 +17,7 @@ from .....games.data.sources.parsed import parsed
 from .....games.data.spec import OWN_FILES, DataSpec, PlayerData
 from .....games.data.streams import Purpose, spawned_rng
 from ...experiment import Experiment, ExperimentError, known_sites
-from ..player_names import PlayerNames
+from ..player_names import PlayerNames, sites_by_number
 from .entries import entries_of, groups_of
 from .keys import SizeRange
 from .spec import spec_of_groups
@@ -36,7 +36,9 @@ def names_in(experiment: Experiment, players: Iterable[Hashable]) -> PlayerNames
         return PlayerNames(nodes)
     # Only the numbered nodes of a user's graph get their sites in order, and not by name.
     may_clash = experiment.topology._is_own and "0" in map(str, nodes)
-    return PlayerNames(nodes, partial(_sites, experiment, nodes), may_clash)
+    return PlayerNames(
+        nodes, partial(_sites, experiment, nodes), may_clash, sites_by_number(experiment.data.sites or ())
+    )
 
 
 def model_entries(experiment: Experiment, players: Iterable[Hashable]) -> dict[Hashable, dict[str, Any]]:

@@ -6,6 +6,7 @@ from typing import Any
 import networkx as nx
 
 from .....games import Exchange
+from .....games.data.partition.owners import sorted_sites
 from .....games.data.partition.splits import natural_key
 from .....games.exchange.dpsgd import DPSGD
 from .....games.exchange.methods import METHODS
@@ -48,17 +49,22 @@ def topology_roles(experiment: Experiment) -> Roles:
 
 
 def with_site_names(experiment: Experiment, graph: Any) -> Any:
-    """Returns the graph with the names in `data.players`, if its nodes are only numbered.
+    """Returns the graph with the names in `data.players` or `data.sites`, if its nodes are only numbered.
 
     The names are assigned in natural order, like the owners in a column, so the order of the entries has no effect.
 
     Raises:
         ExperimentError: the entries have names of their own, but there is not one for each node.
     """
-    names = sorted(experiment.data.players.keys() - {"default"}, key=lambda name: (natural_key(name), name))
-    if not names or experiment.changes.kind == "contacts":  # Each contact refers to the nodes again.
+    if experiment.changes.kind == "contacts":  # Each contact refers to the nodes again.
         return graph
+    names = sorted(experiment.data.players.keys() - {"default"}, key=lambda name: (natural_key(name), name))
     is_numbered = set(graph) == set(range(len(graph)))
+    sites = experiment.data.sites or ()
+    # Settings may refer to the nodes of a user's graph, whose numbers must then not be taken by sites.
+    may_clash = experiment.topology._is_own and any(map(str.isdecimal, sites))
+    if is_numbered and not names and len(sites) == len(graph) and not may_clash:
+        return nx.relabel_nodes(graph, dict(enumerate(sorted_sites(sites))))
     if not is_numbered or {name.strip() for name in names} <= set(map(str, graph)):
         return graph
     if len(names) == len(graph):

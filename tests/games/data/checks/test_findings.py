@@ -168,6 +168,12 @@ def test_label_skew_is_no_difference_in_coding(owned):
     assert findings(plan(*frames)) == []
 
 
+def test_two_of_many_sets_of_classes_may_resemble_each_other():
+    means = [(0, 5), (0, 5), (10, 20), (30, 40)]
+    frames = [table(seed=k, classes=list(own), means=means[k]) for k, own in enumerate(("ab", "cd", "ef", "gh"))]
+    assert findings(plan(*frames)) == []
+
+
 @pytest.mark.parametrize("form", ["table", "npz"])
 def test_a_column_that_reveals_the_label_or_the_site(form):
     frame = table()

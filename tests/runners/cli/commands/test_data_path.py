@@ -36,7 +36,7 @@ def test_sites_numbered_from_one(file):
     y = np.arange(60) % 2
     np.savez("rows.npz", x_train=table().a, y_train=y, site_train=sites, x_test=table(1).a, y_test=y)
     assert data(file, "--json")["rows"] == {"1": 10, "2": 20, "3": 30}
-    assert "player 3 has 30, 1 has 10, 2 has 20" in data(file)
+    assert "player 1 has 10, 2 has 20, 3 has 30" in data(file)
 
 
 def test_images_in_subfolders_and_in_a_table_of_paths():

@@ -19,7 +19,9 @@ def described(folder, columns, settings=()):
     frame = pd.DataFrame({**columns, "site": ["A", "B"] * 100, "size": size, "price": price})
     frame.to_csv(folder / "t.csv", index=False)
     ready = prepare(draft_experiment(folder / "t.csv", ["data.label=price", *settings]).experiment())
-    return data_lines(ready.game, ready.notes, "more"), [column.variable for column in ready.game.specs[0].columns]
+    return data_lines(ready.game, ready.notes, "more"), [
+        column.variable for column in next(iter(ready.game.specs.values())).columns
+    ]
 
 
 @pytest.mark.slow_after(1)

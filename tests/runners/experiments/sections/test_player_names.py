@@ -307,6 +307,30 @@ def test_plots_of_weights_and_audits_name_sites(tmp_path):
     assert {*audit.untested, *(finding.player for finding in audit.players)} == set(sites)
 
 
+@pytest.mark.parametrize(
+    ("graph", "sites", "hub"),
+    [("star", FROM_1, "1"), ("star", SITES["mixed"], "1"), (nx.star_graph(3), SITES["words"], "bern")],
+)
+def test_the_nodes_of_a_run_on_data_are_its_sites(graph, sites, hub, tmp_path):
+    settings = {"model.kind": "naive-bayes", "play.moves": 2, "data.classes": CLASSES, "after_play": []}
+    settings["alpha.self_weight"] = {"default": 0.5, 0 if hub == "bern" else hub: 0.9}
+    run = ng.run_data(
+        table_of(sites), label="kind", player="site", graph=graph, settings=settings, out=tmp_path / "run"
+    )
+    assert sorted(map(str, run.graph)) == sorted(run.names) == sites
+    assert dict(zip(run.names, self_weights(run.graph), strict=True)) == dict.fromkeys(sites, 0.5) | {hub: 0.9}
+    assert str(max(run.graph, key=run.graph.degree)) == hub
+    for row in run.players:
+        assert row["own_class_names"] == ["a", CLASSES[sites.index(row["player"]) + 1]]
+
+
+def test_other_data_brings_its_own_sites():
+    experiment = experiment_on("generator", SITES["words"], {"data.sites": SITES["words"]})
+    assert build_game(experiment).players == SITES["words"]
+    game = build_game(load_experiment(experiment, {"data.file": table_of(SITES["tens"])}))
+    assert sites_at(game, game.players) == SITES["tens"]
+
+
 def test_players_with_the_same_site_keep_the_names_of_their_nodes():
     game = build_game(experiment_on("generator", SITES["words"], {}))
     specs = {player: replace(spec, owner="bern") for player, spec in game.specs.items()}

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 import numpy as np
@@ -63,7 +64,7 @@ def seeded_globals(seed: int) -> Iterator[None]:
             np.random.seed(seed % 2**32)  # noqa: NPY002
             if (torch := sys.modules.get("torch")) is not None:
                 torch.default_generator.manual_seed(seed)
-                if torch.accelerator.current_accelerator() is not None:
+                if _has_accelerator():
                     torch.manual_seed(seed)
             yield
     finally:
@@ -155,12 +156,18 @@ def _save_states(at_end: ExitStack) -> None:
     if (torch := sys.modules.get("torch")) is None:
         return
     at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
-    if (accelerator := torch.accelerator.current_accelerator()) is not None:
-        devices = torch.get_device_module(accelerator)
+    if _has_accelerator():
+        devices = torch.get_device_module(torch.accelerator.current_accelerator())
         # Reading a state would initialise CUDA, whereas seeding is postponed until something else does.
         if getattr(devices, "is_initialized", devices.is_available)():
             for index in range(devices.device_count()):
                 at_end.callback(devices.set_rng_state, devices.get_rng_state(index), index)
+
+
+@cache
+def _has_accelerator() -> bool:
+    """Returns whether torch can use a GPU. Seeding for one takes milliseconds, also in a CUDA build without any."""
+    return bool(sys.modules["torch"].accelerator.is_available())
 
 
 def _numpy_state() -> dict[str, Any]:

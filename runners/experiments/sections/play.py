@@ -130,13 +130,14 @@ class PlaySection(Section):
         "Whether to measure the [gain over training alone](outcomes.md#gain-over-training-alone): `true`, `false` "
         "or `auto`.",
         NoEffect(
-            lambda s, e: e.data.pool or e.data.distil,
+            lambda s, e: s.baseline and (e.data.pool or e.data.distil),
             "with data.pool or data.distil no player has only its own rows to train on",
         ),
         NoEffect(
             lambda s, e: (
                 not (e.data.holdout or e.data.test_share or e.data.train_rows or e.data.options.get("flamby_split"))
                 and e.data.test is None
+                and s.baseline
             ),
             "there are no held-out or test rows",
             "set data.holdout",

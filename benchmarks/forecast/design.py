@@ -1,12 +1,14 @@
 """Compares the graphs that `design` proposes with tuned baselines of at most four neighbours.
 
     python -m benchmarks.forecast.design [--data letters fashion schools alike] [--seeds 0 1 2] [--play]
+        [--network]
 
 Each site has 160 rows of Letter Recognition or of Fashion-MNIST, in two shards of the rows sorted by class. With
 `alike`, the letters are dealt at random. `schools` has 65 real sites.
 The target is 15 % of the distance to the pooled data that sites have alone.
 The baselines are random regular graphs, directed exponential graphs, and D-Cliques of four that form a ring. Each gets
-the search over self-weights and message sizes that a design has. With `--play`, the proposal and the best random
+the search over edge weights, self-weights and message sizes that a design has. With `--network`, messages take
+0.2 moves on average, and each site sends 200 kB in the time of a move. With `--play`, the proposal and the best random
 regular graph are played with the default models.
 """
 
@@ -23,7 +25,6 @@ import pandas as pd
 
 import nashgossip as ng
 from nashgossip.games.theory.equilibrium import ClosedForm
-from nashgossip.games.theory.graph_design.candidates import shares_of
 from nashgossip.games.theory.graph_design.links import usual_links
 from nashgossip.runners.convergence.forecast.expected_run import Target
 from nashgossip.runners.experiments.forecasting import linear_game_of
@@ -31,6 +32,7 @@ from nashgossip.runners.forecasts import designing
 from nashgossip.topology import d_cliques
 
 ROWS, NEIGHBOURS, SHARE, MOST_MOVES = 160, 4, 0.15, 10
+NETWORK = {"play.runner": "virtual", "network.latency.mean": 0.2, "network.uplink": 200_000}
 ROLES = {"label": "label", "player": "site", "progress": False}
 
 
@@ -70,10 +72,10 @@ def baselines(game: Any, seed: int) -> Iterator[tuple[str, Any]]:
     yield "D-Cliques", links
 
 
-def compare(data: str, sites: int, seed: int, *, plays: bool) -> None:
+def compare(data: str, sites: int, seed: int, *, plays: bool, has_network: bool) -> None:
     """Prints a line for each family of graphs."""
     rows = divided(data, sites, seed)
-    settings = {"seed": seed, "play.runner": "rounds"}
+    settings = {"seed": seed} | (NETWORK if has_network else {"play.runner": "rounds"})
     ready = ng.start(rows, **ROLES, graph="ring", settings=settings)._ready
     means = ClosedForm.of(linear_game_of(ready.experiment, ready.game, None)).anchors
     grid = designing._grid(ready, means, designing.Wish())
@@ -82,7 +84,7 @@ def compare(data: str, sites: int, seed: int, *, plays: bool) -> None:
     sizes = np.array([spec.rows for spec in ready.game.specs.values()], float)
     found: dict[str, list[Any]] = {}
     for name, links in baselines(ready.game, seed):
-        found.setdefault(name, []).extend(grid.candidates(shares_of(links, sizes), target))
+        found.setdefault(name, []).extend(grid.on_links(links, sizes, target))
     results = {}
     for name, candidates in found.items():
         reaching = designing.front([one for one in candidates if one.distance <= target], target)
@@ -131,8 +133,10 @@ if __name__ == "__main__":
     parser.add_argument("--sites", type=int, default=100)
     parser.add_argument("--seeds", type=int, nargs="+", default=[0, 1, 2])
     parser.add_argument("--play", action="store_true")
+    parser.add_argument("--network", action="store_true")
     options = parser.parse_args()
     print("data,graph,seed,rounds,megabytes,played_rounds,design_seconds")
     for source in options.data:
         for one in options.seeds:
-            compare(source, options.sites, one, plays=options.play and source in ("letters", "fashion"))
+            plays = options.play and source in ("letters", "fashion")
+            compare(source, options.sites, one, plays=plays, has_network=options.network)

@@ -28,7 +28,7 @@ from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
-from .columns.alone import alone_columns
+from .columns.alone import alone_columns, leading_scores
 from .columns.curves import (
     CURVE_COLUMNS,
     PREDICTED_CURVES,
@@ -75,7 +75,7 @@ _MOST_NAMED = 12
 _OF_THE_GAME = ("error_rms", "nash_gap", "total_variation")
 """The curves that measure a distance from the game's equilibrium, which other methods do not aim at."""
 
-_QUALITIES = {"accuracy_mean": "accuracy", "r2_mean": "r2", "mean_held_out": "held_out"}
+_QUALITIES = {"accuracy_mean": "accuracy", "auc_mean": "auc", "r2_mean": "r2", "mean_held_out": "held_out"}
 """The columns by which runs can be ranked, each with its curve."""
 
 
@@ -86,8 +86,9 @@ def compare(runs: Sequence[Stored], *, out: RunPath | str | None = None, axis: A
     holds the name of each run's directory. If the runs leave out a model, a message size or the number of moves, and
     its default differs between them, a warning is logged and kept in `Study.notes`.
 
-    Runs are ranked by accuracy or R², and the first figure shows it. If a run exchanges parameters, no figure shows a
-    distance from the game's equilibrium, and runs without either are ranked by their held-out log-density.
+    Runs are ranked by the score that they lead with, and the first figure shows it. If a run exchanges parameters, no
+    figure shows a distance from the game's equilibrium, and runs without a score are ranked by their held-out
+    log-density.
 
     Arguments:
         runs: at least two runs, as directories, URLs or `Run` objects.
@@ -246,10 +247,10 @@ def _player_values(run: Run, places: Mapping[float, int], time: float) -> Column
 
 
 def _ranking_column(results: Sequence[Result]) -> str | None:
-    for column in _QUALITIES:
-        if any(result["row"].get(column) is not None for result in results):
-            return column
-    return None
+    rows = [result["row"] for result in results]
+    if scores := leading_scores(rows):
+        return f"{scores[0]}_mean"
+    return "mean_held_out" if any(row.get("mean_held_out") is not None for row in rows) else None
 
 
 def _figures(results: Sequence[Result], x: str, *, by: str | None, only_games: bool) -> dict[str, FigureSection]:

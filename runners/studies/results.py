@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from ..storage.paths import RunPath
-from .columns.alone import has_misleading_accuracy, with_alone_columns
+from .columns.alone import leading_scores, with_alone_columns
 from .columns.cells import ColumnTexts
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
@@ -62,15 +62,6 @@ MAIN_COLUMNS = (
 )
 """The built-in columns that tables show after the `leading_columns`."""
 
-_DEFAULT_OBJECTIVES = (Objective("accuracy_mean", maximise=True), Objective("r2_mean", maximise=True))
-"""The default objectives of a study, of which the first that was measured applies.
-
-The distance to the equilibrium would be a poor default, because isolated players minimise it.
-"""
-
-_AUC = Objective("auc_mean", maximise=True)
-"""The default objective if one of two classes is rare. AUC has no curve, so it has no value within a budget."""
-
 _FINAL_VALUES = {"error_rms": "equilibrium_error_rms", "nash_gap": "nash_gap_max"}
 """Maps the name of a curve to the table column that holds the curve's final value.
 
@@ -108,7 +99,7 @@ class Study:
             `simulated_time`, `moves` (per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`,
             `consensus_distance`, `pooled_mean`, `pooled_worst`, `mmd_mixed`, `predicted_error_rms` with its limits
             `predicted_error_low` and `predicted_error_high`, and the means of player metrics such as `accuracy`,
-            `staleness`, `staleness_since_sent` and your own. Missing values are null.
+            `auc`, `staleness`, `staleness_since_sent` and your own. Missing values are null.
         notes: warnings about settings without effect, about trials that cannot be read or trusted, and about trials
             that are not compared on equal terms.
         tuning: the candidates of `tune` with their validation scores and the choices, or None before any choice.
@@ -524,17 +515,15 @@ def objective_of(study: Study) -> Objective | None:
     study names no objective and measured none of them.
     If the study has budgets, the objective is taken within the first, unless it names another.
     """
-    budgets = budgets_of(study.file.budget)
-    defaults = list(_DEFAULT_OBJECTIVES)
-    if not budgets and has_misleading_accuracy(successful_trials(study)):
-        defaults.insert(0, _AUC)
     if study.file.objective is not None:
-        objective = budgeted(Objective.parse(study.file.objective), budgets)
-    elif known := [one for one in defaults if any(map(one.is_known, study.points.to_pylist()))]:
-        objective = budgeted(known[0], budgets)
+        objective = Objective.parse(study.file.objective)
     else:
-        return None
-    return replace(objective, failed_points=study._failed_points)
+        defaults = [Objective(f"{score}_mean", maximise=True) for score in leading_scores(successful_trials(study))]
+        known = [one for one in defaults if any(map(one.is_known, study.points.to_pylist()))]
+        if not known:
+            return None
+        objective = known[0]
+    return replace(budgeted(objective, budgets_of(study.file.budget)), failed_points=study._failed_points)
 
 
 def leading_columns(study: Study) -> list[str]:

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from ....topology._support.values.mappings import only
+from ..columns.alone import leading_scores
 from ..columns.column_checks import measure_columns, with_known_means
 from ..columns.declarations import is_prediction
 from ..columns.measures.section import measures_at
@@ -38,7 +39,8 @@ def empty_column_warnings(study: StudyFile, result: Result) -> Iterator[str]:
     row = result["row"]
     curve = result["curve"] or {}
     skipped = set(measure_columns(study.measure)) - set(measure_columns(measures_at(study.measure, row)))
-    default = "max:accuracy_mean" if row.get("r2_mean") is None else "max:r2_mean"
+    score, *_ = leading_scores([row]) or ["accuracy"]
+    default = f"max:{score}_mean"
     for who, column, of_curves, where in _requests(with_known_means(study, more=row), default):
         if column in skipped or not selects(only(where, row), row):
             continue

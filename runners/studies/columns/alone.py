@@ -53,10 +53,17 @@ def alone_columns(players: ReadOnlyRows) -> dict[str, Any]:
     return row
 
 
-def has_misleading_accuracy(trials: ReadOnlyRows) -> bool:
-    """Returns whether the runs of at least half of the trials lead with AUC, as far as that is recorded."""
-    known = [trial[RARE_CLASS] for trial in trials if trial.get(RARE_CLASS) is not None]
-    return any(known) and 2 * sum(known) >= len(known)
+def leading_scores(trials: ReadOnlyRows) -> list[str]:
+    """Returns the measured scores by which trials can be ranked by default, the preferred one first.
+
+    That is AUC if the runs of at least half of the trials lead with it, as far as this is recorded. The distance to the
+    equilibrium would be a poor default, because isolated players minimise it.
+    """
+    scores = ["accuracy", "r2"]
+    rare = [trial[RARE_CLASS] for trial in trials if trial.get(RARE_CLASS) is not None]
+    if any(rare) and 2 * sum(rare) >= len(rare):
+        scores.insert(0, "auc")
+    return [score for score in scores if any(trial.get(f"{score}_mean") is not None for trial in trials)]
 
 
 def alone_column(column: str) -> str | None:

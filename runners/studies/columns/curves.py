@@ -74,6 +74,7 @@ _TOTAL_VARIATION = Declaration(
     "total_variation", "class-share error", unit="mean over players", limits=FRACTION, note=CLASS_SHARE_NOTE
 )
 _ACCURACY = Declaration("accuracy", "accuracy", unit="mean over players", limits=FRACTION, percent=True)
+_AUC = Declaration("auc", "AUC", unit="mean over players", limits=FRACTION)
 _R2 = Declaration("r2", "R²", unit="mean over players", limits=AT_MOST_ONE)
 _RMSE = Declaration("rmse", "RMSE", unit="mean over players", limits=NON_NEGATIVE)
 
@@ -82,6 +83,7 @@ _MEASURED_CURVES: dict[Declaration, Callable[[Measurement], float | None]] = {
     BITS_TOGETHER: lambda measurement: measurement.bits_together,
     _TOTAL_VARIATION: lambda measurement: mean_or_none(measurement.total_variations),
     _ACCURACY: lambda measurement: mean_or_none(measurement.accuracies),
+    _AUC: lambda measurement: mean_or_none(measurement._score("auc")),
     _R2: lambda measurement: mean_or_none(measurement._score("r2")),
     _RMSE: lambda measurement: mean_or_none(measurement._score("rmse")),
 }
@@ -98,7 +100,7 @@ TRAINING_TIME = "personal_training_time"
 
 _TRAINING = Declaration(TRAINING_TIME, "training time of personal networks", limits=NON_NEGATIVE, clock="duration")
 
-SCORE_CURVES = (_ACCURACY.name, _R2.name, _RMSE.name, BITS_PER_BYTE.name, BITS_TOGETHER.name)
+SCORE_CURVES = (_ACCURACY.name, _AUC.name, _R2.name, _RMSE.name, BITS_PER_BYTE.name, BITS_TOGETHER.name)
 """The curve columns that describe personal models if there are any. All other columns describe the generators."""
 
 CURVE_METRICS = (*RECORD_METRICS.values(), *_PREDICTED, *_MEASURED_CURVES, *MEASURES, _TRAINING)

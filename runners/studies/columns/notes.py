@@ -54,8 +54,8 @@ def column_notes(columns: Collection[str], trials: ReadOnlyRows) -> list[str]:
     if any(column.startswith(name + WITHIN) for column in columns for name in BEST_OF):
         notes.append("the best value within a budget is optimistic, because it is selected on the scored rows")
     if any(trial.get("generators_scored") for trial in trials):
-        if "accuracy" in map(curve_behind, columns):
-            notes.append("accuracy is that of the generators until the personal models are first trained")
+        if {"accuracy", "auc"}.intersection(map(curve_behind, columns)):
+            notes.append("scores are those of the generators until the personal models are first trained")
         if _LIKELIHOODS.intersection(columns):
             notes.append("log-likelihoods and their gains are those of the generators")
     if {"gain_gained", "gain_lost"}.intersection(columns):

@@ -9,7 +9,7 @@ import pyarrow as pa
 
 from ...answers.wording import amount_text
 from ...reports.numbers import size_text, with_error
-from ..columns.alone import alone_column, has_misleading_accuracy, with_alone_columns
+from ..columns.alone import alone_column, with_alone_columns
 from ..columns.cells import ColumnTexts
 from ..columns.declarations import declaration_of
 from ..columns.notes import column_notes
@@ -17,7 +17,6 @@ from ..columns.titles import Titles
 from ..columns.units import Unit
 from ..definition.study_file import StudyFile
 from ..rows import Rows, mean_with_error, rows_by
-from .budgets import curve_behind
 from .convergence import BYTES_TO_POOLED, POOLED, TIME_TO_POOLED, Approach, pooled_caveats, why_incomparable
 from .differences import Comparisons
 from .mean_tests import LEVEL, Difference, p_text
@@ -217,9 +216,6 @@ class StudyAnswer:
                 yield f"the tests use {comparisons.correction}"
             if left_out := len(self._complete) - len(ranked):
                 yield f"not ranked for lack of values: {left_out} of {len(self._complete) + len(self._failed)} settings"
-        is_accuracy = curve_behind(score.column) in ("accuracy", "accuracy_mean", "mean_accuracy")
-        if is_accuracy and has_misleading_accuracy(self._trials):
-            yield "one class is rare, so a constant answer also has a high accuracy; compare auc_mean"
         yield from column_notes([score.column], self._trials)
 
 

@@ -1,7 +1,7 @@
 """Budgets of bytes and simulated seconds, and the results that trials reach within them."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from statistics import fmean
 from typing import Any
@@ -20,6 +20,7 @@ WITHIN = "_within_"
 
 BEST_OF = {
     "best_accuracy": "accuracy",
+    "best_auc": "auc",
     "best_r2": "r2",
     "best_rmse": "rmse",
     "best_held_out": "held_out",
@@ -33,7 +34,7 @@ LEAST_USE = "least_use"
 It holds the `bytes` and `seconds` that one move needs with the smallest messages that could be derived.
 """
 
-_SCORES = {"accuracy": "accuracy", "r2": "R²"}
+_SCORES = {"accuracy": "accuracy", "auc": "AUC", "r2": "R²"}
 """The curves by which a study ranks by default, with their titles."""
 
 _LIMITS: dict[str, Dimension] = {"bytes": "size", "seconds": "time"}
@@ -45,7 +46,7 @@ _ENOUGH = 0.8
 """A study warns if a trial's result was measured before this fraction of a budget was used."""
 
 _CLEAR_DROP = 0.02
-"""A study warns if accuracy or R² at a budget is lower than an earlier one by more than this, on average over seeds."""
+"""A study warns if the score at a budget is lower than an earlier one by more than this, on average over seeds."""
 
 _Curve = Mapping[str, Sequence[Any]]
 
@@ -157,18 +158,16 @@ def budgeted(objective: Objective, budgets: Sequence[Budget]) -> Objective:
     return Objective(budgets[0].column(metric), objective.maximise)
 
 
-def budget_notes(budgets: Sequence[Budget], results: ReadOnlyRows, varied: Sequence[str]) -> list[str]:
-    """Returns warnings about the settings whose trials a budget does not compare on equal terms."""
+def budget_notes(budgets: Sequence[Budget], results: ReadOnlyRows, varied: Sequence[str], score: str) -> list[str]:
+    """Returns warnings about the settings whose trials a budget does not compare on equal terms in a score."""
     trials = [result for result in results if result["curve"]]
     notes = []
     for budget in budgets:
-        affected = by_key((problem, trial["row"]) for trial in trials for problem in _problems(budget, trial))
-        for metric, title in _SCORES.items():
-            if not (rows := _at_low_points(budget, trials, metric)):
-                continue
+        affected = by_key((problem, trial["row"]) for trial in trials for problem in _problems(budget, trial, score))
+        if rows := _at_low_points(budget, trials, score):
             problem = (
-                f"end more than {100 * _CLEAR_DROP:g} points below their best earlier {title}, so they may oscillate "
-                f"or degrade; see {budget.column(f'best_{metric}')}, or let the learning rate decay"
+                f"end more than {100 * _CLEAR_DROP:g} points below their best earlier {_SCORES[score]}, so they may "
+                f"oscillate or degrade; see {budget.column(f'best_{score}')}, or let the learning rate decay"
             )
             affected[problem] = rows
         notes += [f"budget of {budget}: {trials_text(varied, rows)} {problem}" for problem, rows in affected.items()]
@@ -185,28 +184,29 @@ def _at_low_points(budget: Budget, trials: ReadOnlyRows, metric: str) -> list[Ma
     return [trial["row"] for trial in trials if trial["row"]["point"] in low]
 
 
-def _problems(budget: Budget, trial: Mapping[str, Any]) -> list[str]:
+def _problems(budget: Budget, trial: Mapping[str, Any], score: str) -> Iterator[str]:
     row, curve = trial["row"], trial["curve"]
-    problems = []
     measurements = _measurements(curve)
     k = budget.last_within(curve)
-    remedy = "raise play.measurements" + (
-        " (a final training also needs model.personal.curve=true)" if row.get("personal_models") else ""
-    )
-    scores = curve.get("accuracy" if row.get("r2_mean") is None else "r2") or [None] * len(curve["time"])
-    if row.get("personal_models") == 0 and (k is None or scores[k] is None):
-        problems.append("have no score within it, because no personal model was scored; training may have diverged")
-    elif (k is None or curve["time"][k] == 0 or scores[k] is None) and (cause := _why_no_move_fits(budget, trial)):
-        problems.append(f"have no score within it after an exchange, because {cause}")
-    elif k is None or (scores[k] is None and scores[measurements[-1]] is not None):
-        problems.append(f"have no score within it; raise the budget, or {remedy}")
-    elif budget.share(curve, k) < _ENOUGH and k == measurements[-1]:
-        if not _is_cut_to_budget(budget, trial, k):
-            share = f"{100 * _ENOUGH:.0f} %"
-            problems.append(f"ended before they had used {share} of it; raise play.moves if they can improve")
-    elif budget.share(curve, k) < _ENOUGH:
-        problems.append(f"were last measured before they had used {100 * _ENOUGH:.0f} % of it; {remedy}")
-    return problems
+    scores = curve.get(score) or [None] * len(curve["time"])
+    is_unscored = k is None or scores[k] is None
+    enough = f"{100 * _ENOUGH:.0f} % of it"
+    remedy = "raise play.measurements"
+    if row.get("personal_models"):
+        remedy += " (a final training also needs model.personal.curve=true)"
+
+    if is_unscored and row.get("personal_models") == 0:
+        yield "have no score within it, because no personal model was scored; training may have diverged"
+    elif (is_unscored or curve["time"][k] == 0) and (cause := _why_no_move_fits(budget, trial)):
+        yield f"have no score within it after an exchange, because {cause}"
+    elif k is None or (is_unscored and scores[measurements[-1]] is not None):
+        yield f"have no score within it; raise the budget, or {remedy}"
+    elif budget.share(curve, k) >= _ENOUGH:
+        return
+    elif k != measurements[-1]:
+        yield f"were last measured before they had used {enough}; {remedy}"
+    elif not _is_cut_to_budget(budget, trial, k):
+        yield f"ended before they had used {enough}; raise play.moves if they can improve"
 
 
 def _is_cut_to_budget(budget: Budget, trial: Mapping[str, Any], k: int) -> bool:

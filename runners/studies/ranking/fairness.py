@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from ....games.checks.privacy_caveats import FAITHFUL, REPEATABLE_NOISE
+from ..columns.alone import leading_scores
 from ..columns.clock_columns import IN_SIMULATED_TIME
 from ..columns.column_checks import measure_columns
 from ..columns.curves import TRAINING_TIME
@@ -30,12 +31,15 @@ def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
     """Returns the warnings about unequal rows, windows, simulated times and defaults, and about budgets."""
     results = sorted(results, key=lambda result: result["row"]["trial"])
     simulated = [result for result in results if _has_simulated_time(result)]
+    varied = list(study.vary)
+    rows = [result["row"] for result in results]
+    score, *_ = leading_scores(rows) or ["accuracy"]
     return [
-        *row_notes(list(study.vary), results),
-        *window_notes(list(study.vary), [result["row"] for result in results]),
+        *row_notes(varied, results),
+        *window_notes(varied, rows),
         *_free_training_notes(study, simulated),
         *_late_training_notes(study, simulated),
-        *budget_notes(budgets_of(study.budget), results, list(study.vary)),
+        *budget_notes(budgets_of(study.budget), results, varied, score),
         *default_notes(study, results),
         *_privacy_notes(results),
     ]

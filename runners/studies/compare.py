@@ -1,6 +1,5 @@
 """Builds a study from runs that have already been played."""
 
-import logging
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
@@ -226,7 +225,7 @@ def _result_of(run: Run, trial: Trial) -> Result:
     try:
         times = training_times(with_sites(run.experiment, sites_of(run)), run.measurements, partial(personal_at, run))
     except ValueError as error:
-        logging.getLogger(__name__).warning("the time of %s lacks the training of personal models: %s", run.path, error)
+        warn(f"the time of {run.path} lacks the training of personal models: {error}")
         times = {}
     known = {time: {TRAINING_TIME: duration} for time, duration in times.items()}
     of_players = partial(_player_values, run, by_position(run.times[run.detailed].tolist()))

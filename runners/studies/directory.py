@@ -1,8 +1,7 @@
 """Reads and writes the directory of a study."""
 
 import json
-import logging
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
 from datetime import UTC, datetime
@@ -10,8 +9,9 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from ...topology._support.json_text import load_json, load_record
+from ...topology._support.json_text import load_json
 from ...topology._support.permissions import make_private
+from ...topology._support.values.mappings import by_key
 from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.outdated import stored_rules
 from ..runs.provenance import about
@@ -27,6 +27,7 @@ from .columns.trial_results import FAILED, PLAYER_CURVES, Result, table_of_curve
 from .definition.loading import dump_study, load_study, parse_study, refuse_run
 from .definition.overwrites import applying_order
 from .definition.study_file import StudyError, StudyFile
+from .log import warn
 from .ranking.budgets import budgets_of
 from .ranking.fairness import fairness_notes
 from .results import MAIN_FIGURES, Study
@@ -49,9 +50,6 @@ _WARNINGS = "warnings.json"
 _TUNING = "tuning.json"
 """The file with the candidates of `tune`, their validation scores and the choices."""
 
-_METRIC_CODE = "metric_code.json"
-"""The file with the digests of the metrics with which the study was last played."""
-
 _PLAYED = "played.yaml"
 """A copy of `study.yaml`, which still describes the stored trials after the user has edited that file."""
 
@@ -59,7 +57,7 @@ RESULT_FILES = (
     "trials",
     _TUNING,
     TUNING_FOLDER,
-    _METRIC_CODE,
+    "metric_code.json",  # Releases up to 0.10.0 wrote it.
     _WARNINGS,
     "table.parquet",
     "points.parquet",
@@ -82,7 +80,6 @@ def read_study(path: Stored) -> Study:
     """Reads the finished trials from the directory of a study. The study may be complete, running or killed.
 
     If a trial's file cannot be read, the trial counts as not played. The problem is logged and listed in `Study.notes`.
-    The same holds for a trial that was measured before a metric was edited, and has not been played again yet.
 
     Arguments:
         path: the directory, its URL, or a `Study` to read again.
@@ -98,17 +95,12 @@ def read_study(path: Stored) -> Study:
         raise StudyError(f"{where} is not a study directory: it holds no study.yaml")
     file = load_study(where / "study.yaml")
     results, notes = read_trials(where, file)
-    code = read_metric_code(where)
-    if edited := edited_metrics(results, code):
-        results = [result for result in results if not edited_metrics([result], code)]
-        notes += (f"trials that were measured before {edited} changed are left out; resume the study in {where}",)
-        logging.getLogger(__name__).warning(notes[-1])
     if mislabelled := count_mislabelled(where, file, results):
         notes += (
             f"{mislabelled} trials were played by an earlier version, in which a varied mapping replaced a varied key "
             "inside it, so the table shows values that were not played; play the study again with another --out",
         )
-        logging.getLogger(__name__).warning(notes[-1])
+        warn(notes[-1])
     return _study_of(where, file, results, notes)
 
 
@@ -126,9 +118,8 @@ def count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result
 
 
 def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
-    budgets = budgets_of(file.budget)
-    notes = (*_read_warnings(where), *notes, *fairness_notes(file, results))
-    tables = tabulate(results, budgets)
+    notes = (*_read_warnings(where), *notes, *_mixed_metrics(results), *fairness_notes(file, results))
+    tables = tabulate(results, budgets_of(file.budget))
     by_player = table_of_curves(results, PLAYER_CURVES)
     return Study(where, file, file.planned, *tables, notes, read_tuning(where), _players=by_player)
 
@@ -150,24 +141,12 @@ def read_tuning(where: RunPath) -> Tuning | None:
         raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
 
 
-def edited_metrics(results: Iterable[Result], code: Mapping[str, str]) -> str:
-    """Names the metrics that measured any of these trials with other code, or returns an empty string.
-
-    `code` holds the digest of each metric by name. A trial that has no digest of a metric is not compared.
-    """
-    names = {name for one in results for name, old in one.get(METRIC_CODE, {}).items() if code.get(name, old) != old}
-    return " and ".join(f"the metric {name!r}" for name in sorted(names))
-
-
-def write_metric_code(where: RunPath, code: Mapping[str, str]) -> None:
-    """Stores the digests of the metrics with which a study is being played."""
-    if code:
-        write_file(where / _METRIC_CODE, _json(code))
-
-
-def read_metric_code(where: RunPath) -> dict[str, str]:
-    """Returns the digests of the metrics with which a study was last played."""
-    return load_record(where / _METRIC_CODE, "remove it and resume the study", StudyError) or {}
+def _mixed_metrics(results: Iterable[Result]) -> Iterator[str]:
+    """Yields a note for each metric whose code differs between trials, as after an interruption of an early release."""
+    played = (result for result in results if result["row"]["outcome"] != FAILED)
+    for name, digests in by_key(item for one in played for item in one.get(METRIC_CODE, {}).items()).items():
+        if len(set(digests)) > 1:
+            yield f"the metric {name!r} was edited between trials; play the study again from its study.yaml"
 
 
 def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
@@ -196,7 +175,7 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
             results[result["row"]["trial"]] = result
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
-            logging.getLogger(__name__).warning(notes[-1])
+            warn(notes[-1])
     return list(results.values()), tuple(notes)
 
 
@@ -295,7 +274,7 @@ def _keep_handwritten_definition(where: RunPath) -> None:
     copies = (where / f"study-original-{number}.yaml" for number in count(1))
     copy = next(one for one in copies if not one.exists() or one.read_bytes() == content)
     write_file(copy, content)
-    logging.getLogger(__name__).warning("the study stores its settings in %s, so your file is kept as %s", file, copy)
+    warn(f"the study stores its settings in {file}, so your file is kept as {copy}")
 
 
 def write_trial(where: RunPath, result: Result) -> None:

@@ -1,11 +1,10 @@
 """Runs a study: plans its trials, reconciles them with its directory, tunes, and plays."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import Any
 
+from ...topology._support.ignored import warn_ignored
 from ...topology._support.plugins import Reference
 from ..experiments.derived.notice import showing_notes, tell_caller
 from ..experiments.files.overwriting import check_directory
@@ -13,7 +12,8 @@ from ..experiments.files.python_values import Settings
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
 from .checks.problems import reporting_all_problems
-from .checks.study_checks import StudyChecks
+from .checks.study_checks import check_before_play, setting_warnings
+from .columns.column_checks import require_study_columns
 from .columns.metrics import StudyMetric
 from .columns.notes import derived_notes
 from .definition.request import StudyRequest, read_request
@@ -22,7 +22,7 @@ from .directory import lock_study, read_study, write_warnings
 from .log import warn
 from .planning.study_plan import plan_study
 from .playing.scheduling import joins_cluster
-from .playing.session import Session
+from .playing.session import Session, ignored_in_trials
 from .ranking.fairness import fairness_notes
 from .results import Study, failure_note, successful_trials
 from .reuse.reconciling import reconcile
@@ -125,36 +125,43 @@ def play_request(
             if (found := _finished_study(request)) is None:
                 raise
             return found
-        checks = StudyChecks(plan)
-        checks.before_play(joins_cluster=partial(joins_cluster, address, jobs))
+        require_study_columns(plan.main.file, plan.player_metrics, plan.stored_rows)
+        of_defaults = []
+        if not plan.is_finished:
+            of_defaults = check_before_play(plan, is_local=not joins_cluster(address, jobs, plan.main.trials))
+        of_settings = setting_warnings(plan.main)
+    warn(*of_defaults)
+    for message in of_settings:
+        warn_ignored(message)
 
-    with lock_study(request.out, plan.file.name) as where:
+    with lock_study(request.out, plan.main.file.name) as where:
         check_directory(where, plan.inputs)
-        stored = reconcile(where, plan)
-        write_warnings(where, checks.setting_warnings)
-        session = Session(
-            stored,
-            request.measures,
-            jobs=jobs,
-            address=address,
-            on_start=on_start,
-            on_trial=on_trial,
-            progress=progress,
-        )
+        outdated = reconcile(where, plan)
+        write_warnings(where, of_settings)
+        session = Session(where, plan, jobs, address, on_start, on_trial, progress)
         try:
-            with _resumable(session):
-                tuning = session.tune(plan.candidates)
-                session.play(tuning, checks)
+            session.play()
+        except KeyboardInterrupt:
+            session.write_tables()
+            raise KeyboardInterrupt(f"resume with: nashgossip study {where}") from None
+        except StudyError as error:
+            session.write_tables()
+            error.args = (f"{error} (finished trials are kept; correct this and resume the study in {where})",)
+            raise
         finally:
             plan.sources.accept_side_effects()
-        checks.after_play(session.finished)
-        write_warnings(where, checks.setting_warnings)
+        for message in ignored_in_trials(session.finished):
+            of_settings.append(message)
+            warn_ignored(message)
+        write_warnings(where, of_settings)
         found = session.write_tables()
 
     tell_caller(derived_notes(successful_trials(found)))
-    warn(*(note for note in fairness_notes(plan.file, session.finished) if note not in checks.default_warnings))
-    warn(_failure_warning(found))
-    return replace(found, notes=(*found.notes, *stored.notes))
+    warn(*(note for note in fairness_notes(plan.main.file, session.finished) if note not in of_defaults))
+    if found.failed:
+        first = next(filter(None, found.table["error"].to_pylist()))
+        warn(f"{failure_note(found)} The column `error` gives the reasons. The first is: {first}")
+    return replace(found, notes=(*found.notes, *outdated))
 
 
 def _finished_study(request: StudyRequest) -> Study | None:
@@ -164,24 +171,3 @@ def _finished_study(request: StudyRequest) -> Study | None:
     found = read_study(request.out)
     is_complete = len(found.table) == found.file.planned and not found.failed
     return found if is_complete and request.file == found.file else None
-
-
-@contextmanager
-def _resumable(session: Session) -> Iterator[None]:
-    """If a study stops early, writes the tables of its finished trials, and explains how to resume it."""
-    try:
-        yield
-    except KeyboardInterrupt:
-        found = session.write_tables()
-        raise KeyboardInterrupt(f"resume with: nashgossip study {found.path}") from None
-    except StudyError as error:
-        found = session.write_tables()
-        error.args = (f"{error} (finished trials are kept; correct this and resume the study in {found.path})",)
-        raise
-
-
-def _failure_warning(found: Study) -> str | None:
-    if not found.failed:
-        return None
-    first = next(filter(None, found.table["error"].to_pylist()))
-    return f"{failure_note(found)} The column `error` gives the reasons. The first is: {first}"

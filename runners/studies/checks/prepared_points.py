@@ -22,7 +22,7 @@ from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from ..planning.trials import Trial
 from ..ranking.defaults import DEFAULTS, default_notes, defaults_record
-from .problems import Problems
+from .problems import Problems, problems_text
 
 _MOST_POINTS = 12
 """The number of points that are prepared in advance, unless a setting has not shown its effect yet."""
@@ -36,24 +36,24 @@ def prepare_points(plan: StudyPlan) -> list[str]:
         StudyError: a point cannot be prepared. The message lists all errors that were found.
         ExperimentError: a setting has no effect at any point.
     """
-    problems = Problems()
+    problems: Problems = {}
     reviews: list[Review] = []
     notes: list[str] = []
     for plans in (plan.candidates, plan.main):
         results = []
         for count, trial in enumerate(_most_different_first(plans.trials)):
-            if count >= _MOST_POINTS and (problems.places or not unused_settings(plan.request, reviews)):
+            if count >= _MOST_POINTS and (problems or not unused_settings(plan.request, reviews)):
                 break
             try:
                 results.append(_before_play(plans, trial))
             except Exception as error:  # The user's code may raise anything.
-                problems.add(str(error) if isinstance(error, ValueError) else error_text(error), trial.values)
+                problems.setdefault(str(error) if isinstance(error, ValueError) else error_text(error), trial.values)
             else:
                 reviews.append(results[-1][REVIEW])
         if plans is plan.candidates or not plan.candidates.trials:  # Only candidates give the tuned keys.
             notes = default_notes(plans.file, results)
-    if problems.places:
-        raise StudyError(problems.message(plan.file))
+    if problems:
+        raise StudyError(problems_text(plan.main.file, problems))
     require_effect(unused_settings(plan.request, reviews))
     return notes
 

@@ -23,7 +23,8 @@ def selection_warnings(study: StudyFile, variants: Mapping[str, Any]) -> Iterato
             known = [*study.vary[key], *variants.get(key, ())]
             if place == "tune.reuse":
                 known = list(map(value_name, known))
-            for value in _unknown_values(wanted, known):
+            values = wanted if isinstance(wanted, list) and wanted not in known else [wanted]
+            for value in (value for value in values if value not in known):
                 yield f"{place} has {key}={value}, which selects nothing; expected one of the values of vary.{key}"
 
 
@@ -34,11 +35,3 @@ def _selections(study: StudyFile) -> Iterator[tuple[str, Selection]]:
         yield f"measure.{name}.where", where
     if study.tune is not None:
         yield "tune.reuse", {key: list(sources) for key, sources in study.tune.reuse.items()}
-
-
-def _unknown_values(wanted: Any, known: list[Any]) -> list[Any]:
-    if wanted in known:
-        return []
-    if isinstance(wanted, list):
-        return [value for value in wanted if value not in known]
-    return [wanted]

@@ -2,7 +2,7 @@
 
 import difflib
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import pyarrow as pa
 
@@ -33,6 +33,8 @@ _TEXTS = (
 _NOT_METRICS = ("trial", "point", "replicate", "seed", "outcome", "error", "runner", "reached", *_TEXTS)
 """The columns of a study's table that cannot be an objective, because they identify a trial or are not numeric."""
 
+_OBJECTIVE = "the objective"
+
 
 def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> list[str]:
     """Returns the columns of a study's table of trials that are known before any trial is played.
@@ -42,7 +44,9 @@ def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> lis
     of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
     of_trial += [SPECTRAL_GAP, DERIVED_SETTINGS]
     of_run = [*measure_columns(study.measure), *player_metrics]
-    return list(dict.fromkeys([*of_trial, *of_run, *_within(study, player_metrics)]))
+    of_curves = (*MEASURED_CURVES, *player_metrics, "bytes", "time", *BEST_OF)
+    within = [budget.column(name) for budget in budgets_of(study.budget) for name in of_curves]
+    return list(dict.fromkeys([*of_trial, *of_run, *within]))
 
 
 def with_known_means(study: StudyFile, player_metrics: Collection[str] = (), more: Collection[str] = ()) -> StudyFile:
@@ -55,111 +59,86 @@ def with_known_means(study: StudyFile, player_metrics: Collection[str] = (), mor
     return with_mean_columns(study, columns)
 
 
-def _within(study: StudyFile, player_metrics: Collection[str]) -> list[str]:
-    """Returns the columns that the budgets of a study add."""
-    metrics = (*MEASURED_CURVES, *player_metrics, "bytes", "time", *BEST_OF)
-    return [budget.column(name) for budget in budgets_of(study.budget) for name in metrics]
-
-
 def measure_columns(measures: Mapping[str, Any]) -> list[str]:
     """Returns the names of the columns that come from a run's results and from the built-in measures in `measures`."""
     return [*summary_columns({}), *declared_columns(measures), *CONTEXT_COLUMNS]
 
 
-def require_objective(study: StudyFile, player_metrics: Collection[str] = (), rows: ReadOnlyRows = ()) -> bool:
-    """Checks that the objective of a study names a numeric column.
+class Request(NamedTuple):
+    """A column of the table or of the curves that a part of a study, `who`, needs at the points that match `where`."""
 
-    Returns True if the check passed, and False if the columns are not yet known well enough to decide.
+    who: str
+    column: str
+    where: Mapping[str, Any] = {}
+    of_curves: bool = False
 
-    The columns of the user's study metrics are known only after each of these metrics has returned a value other than
-    None.
+
+def requested_columns(study: StudyFile) -> Iterator[Request]:
+    """Yields the columns that the objective ranks by, that the figures plot, and that the claim tests."""
+    if study.objective is not None:
+        yield Request(_OBJECTIVE, budgeted(Objective.parse(study.objective), budgets_of(study.budget)).column)
+    for name, figure in study.figures.items():
+        for column in filter(None, (figure.x, *figure.y)):
+            yield Request(f"figure {name!r}", column, figure.where, figure.kind == "curves")
+    for expected in study.claim.expected if study.claim else ():
+        yield Request("the claim", expected.of, expected.where)
+
+
+def require_study_columns(study: StudyFile, player_metrics: Collection[str] = (), rows: ReadOnlyRows = ()) -> None:
+    """Raises `StudyError` for the first of the `column_problems`."""
+    for problem in column_problems(study, player_metrics, rows):
+        raise StudyError(problem)
+
+
+def column_problems(study: StudyFile, player_metrics: Collection[str] = (), rows: ReadOnlyRows = ()) -> Iterator[str]:
+    """Yields a sentence for each column that a study names but will not have, with the nearest one.
+
+    The columns of single players and of the user's study metrics may differ between trials. Only the objective must be
+    among those of the `rows`, as soon as each of these metrics has returned a value.
 
     Arguments:
         study: the study.
         player_metrics: the names of the user's player metrics.
-        rows: the trials that have been played without an error.
-
-    Raises:
-        StudyError: there is no such numeric column. The message suggests the nearest one.
+        rows: trials that have been played without an error.
     """
-    own_columns = [name for row in rows for name in row]
-    study = with_known_means(study, player_metrics, own_columns)
-    if study.objective is None:
-        return True
-    objective = Objective.parse(study.objective)
-    column = objective.column
-    if budgets := budgets_of(study.budget):
-        within = budgeted(objective, budgets).column
-        if within not in _within(study, player_metrics) and WITHIN not in column:
-            raise StudyError(
-                f"the objective asks for column {column!r}, which is not measured during a run and so has no value "
-                f"within a budget; expected one of: {', '.join([*MEASURED_CURVES, *player_metrics])}"
-            )
-        require_columns(_within(study, player_metrics), [within], "table.parquet", "the objective")
-        return True
-    if column in (*_NOT_METRICS, *study.vary):
-        raise StudyError(f"the objective asks for column {column!r}, which is not a numeric result of a trial")
-    known = dict.fromkeys([*table_columns(study, player_metrics), *own_columns])
-    if column in known:
-        return True
-    own = [column_name(name) for name in user_metrics(study.measure)]
-    if not all(any(row.get(name, 0) is not None for row in rows) for name in own):
-        return False
-    if lacking := _lacking_measure(column, "the objective"):
-        raise StudyError(lacking)
-    if not rows and column.startswith(_player_prefixes(study, player_metrics)):
-        return False
-    numeric = [name for name in known if name not in (*_NOT_METRICS, *study.vary)]
-    require_columns(numeric, [column], "table.parquet", "the objective")
-    return True
+    played = dict.fromkeys(name for row in rows for name in row)
+    study = with_known_means(study, player_metrics, played)
+    columns = list(dict.fromkeys([*table_columns(study, player_metrics), *played]))
+    curves = [*CURVE_COLUMNS, "seconds", *player_metrics]
+    own = list(map(column_name, user_metrics(study.measure)))
 
-
-def require_figures(study: StudyFile, player_metrics: Collection[str] = ()) -> None:
-    """Checks the columns of all figures and of the claim, as far as they are known before any trial is played.
-
-    Raises:
-        StudyError: a figure has no `x`, or a column will not exist. The message suggests the nearest one.
-    """
-    for problem in figure_problems(study, player_metrics):
-        raise StudyError(problem)
-
-
-def figure_problems(study: StudyFile, player_metrics: Collection[str] = ()) -> Iterator[str]:
-    """Yields each reason for which `require_figures` refuses a study."""
-    study = with_known_means(study, player_metrics)
-    columns, prefixes = table_columns(study, player_metrics), _player_prefixes(study, player_metrics)
-    taken = [name for name in DECLARED if name not in REGRESSION_COLUMNS]
-    taken += [*table_columns(study), *map(column_name, user_metrics(study.measure))]
+    taken = [*(name for name in DECLARED if name not in REGRESSION_COLUMNS), *table_columns(study), *own]
     for name in player_metrics:
         if other := clashing_column(name, taken):
             yield f"the player metric {name!r} clashes with the column {other!r}; rename it, for example to my_{name}"
         taken.append(name)
 
-    def unknown(names: Sequence[str], who: str) -> Iterator[str]:
-        if user_metrics(study.measure):  # these may return any column
-            return
-        for name in dict.fromkeys(names):
-            if name not in columns and not name.startswith(prefixes):
-                yield _lacking_measure(name, who) or _unknown_column(columns, name, "table.parquet", who)
-
-    for name, section in study.figures.items():
-        asked = selecting_columns(section)
-        if section.kind == "curves":
-            curves = [*CURVE_COLUMNS, "seconds", *player_metrics]
-            for axis in (section.x or "time", *section.y):
-                if axis not in curves:
-                    yield _unknown_column(curves, axis, "curves.parquet", f"figure {name!r}")
-        elif section.x:
-            asked += [section.x, *section.y]
-        else:
+    requests = list(requested_columns(study))
+    for name, figure in study.figures.items():
+        requests += [Request(f"figure {name!r}", column) for column in selecting_columns(figure)]
+        if figure.kind != "curves" and not figure.x:
             yield f"figure {name!r} has no x, expected a column of table.parquet such as {columns[3]!r}"
-            asked += section.y
-        yield from unknown(asked, f"figure {name!r}")
-    for expected in () if study.claim is None else study.claim.expected:
-        for key, value in {**expected.where, **(expected.other or {})}.items():
+    for expected in study.claim.expected if study.claim else ():
+        for key, value in (expected.where | (expected.other or {})).items():
+            requests.append(Request("the claim", key))
             if isinstance(values := study.vary.get(key), list) and value not in values:
                 yield f"the claim expects something of {key}={value}, which the study does not play"
-        yield from unknown([expected.of, *expected.where, *(expected.other or {})], "the claim")
+
+    has_all_columns = rows and all(any(row.get(name, 0) is not None for row in rows) for name in own)
+    for who, column, _, of_curves in requests:
+        may_follow = own or column.startswith(_player_prefixes(study, player_metrics))
+        if of_curves:
+            if column not in curves:
+                yield _unknown_column(curves, column, "curves.parquet", who)
+        elif who == _OBJECTIVE and column in (*_NOT_METRICS, *study.vary):
+            yield f"the objective asks for column {column!r}, which is not a numeric result of a trial"
+        elif who == _OBJECTIVE and study.budget and column not in columns and WITHIN not in str(study.objective):
+            yield (
+                f"the objective {study.objective} is not measured during a run, and so has no value within a budget; "
+                f"expected one of: {', '.join([*MEASURED_CURVES, *player_metrics])}"
+            )
+        elif column not in columns and (not may_follow or (who == _OBJECTIVE and has_all_columns)):
+            yield _lacking_measure(column, who) or _unknown_column(columns, column, "table.parquet", who)
 
 
 def selecting_columns(section: FigureSection) -> list[str]:

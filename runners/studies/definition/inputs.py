@@ -1,12 +1,12 @@
 """Finds the input files of a study, and checks that they are unchanged when the study is resumed."""
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from ...experiments.files.built_in import built_in_list
 from ...experiments.files.input_record import search_beside, verified_search
-from ...experiments.files.inputs import SEARCH, Input, Search, locate, normalised, objects_in, places_text
+from ...experiments.files.inputs import SEARCH, Search, locate, objects_in, places_text
 from ...experiments.files.written_file import pinned_inputs
 from ...storage.paths import RunPath, run_path
 
@@ -59,8 +59,3 @@ def study_search(source: Any, study: Any, out: RunPath | str | None) -> tuple[Se
             pinned |= pinned_inputs(file)
     search = Search(list(dict.fromkeys(folders)), pinned, objects=objects)
     return (search, None) if out is None else verified_search(run_path(out), search)
-
-
-def missing_input(where: RunPath, search: Search, inputs: Iterable[Input]) -> str | None:
-    """Returns an error message if one of the inputs was recorded by a study, but can no longer be found."""
-    return verified_search(where, search, {normalised(one.name) for one in inputs if one.is_missing})[1]

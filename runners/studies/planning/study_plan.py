@@ -1,12 +1,16 @@
 """Plans both stages of a study: the trials of `tune` on validation rows, and the trials on test rows."""
 
+from collections import ChainMap
 from dataclasses import dataclass, replace
-from itertools import chain
+from typing import Any
 
-from ...experiments.files.inputs import SEARCH, Input
+from ...experiments.experiment import Experiment, inputs_of
+from ...experiments.files.input_record import verified_search
+from ...experiments.files.inputs import SEARCH, Input, Search, normalised
+from ...experiments.files.loading import experiment_of
 from ...storage.paths import run_path
-from ..columns.column_checks import require_figures
-from ..definition.inputs import missing_input, study_search
+from ...storage.stored import holds_study
+from ..definition.inputs import study_search
 from ..definition.request import StudyRequest
 from ..definition.study_file import StudyError, StudyFile
 from ..directory import finished_trials
@@ -24,6 +28,7 @@ class StudyPlan:
         request: what the caller has asked for.
         main: the trials on test rows, without the settings that tuning will choose.
         candidates: the trials on validation rows.
+        sources: the state of the user's code and files, which both stages share.
         stored_rows: the rows of the main trials that the directory already holds.
         changed_input: an error message if an input file has changed or gone missing since the study began.
     """
@@ -31,28 +36,29 @@ class StudyPlan:
     request: StudyRequest
     main: Plans
     candidates: Plans
+    sources: Sources
     stored_rows: Rows
     changed_input: str | None
 
     @property
-    def file(self) -> StudyFile:
-        """The definition, with its experiment written out."""
-        return self.main.file
-
-    @property
-    def sources(self) -> Sources:
-        """The state of the user's code and files, which both stages share."""
-        return self.main.sources
+    def experiments(self) -> list[Experiment]:
+        """The experiments of both stages."""
+        return self.main.experiments + self.candidates.experiments
 
     @property
     def inputs(self) -> set[Input]:
         """The inputs of all trials."""
-        return set(chain(*self.main.inputs.values(), *self.candidates.inputs.values()))
+        return {one for experiment in self.experiments for one in inputs_of(experiment).entries}
 
     @property
-    def pending(self) -> int:
-        """The number of main trials that the directory lacks."""
-        return len(self.main.trials) - len(self.stored_rows)
+    def player_metrics(self) -> dict[str, Any]:
+        """The user's player metrics in the main trials, by name."""
+        return dict(ChainMap(*(experiment.play.metrics for experiment in self.main.experiments)))
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether the directory holds all main trials."""
+        return len(self.stored_rows) >= len(self.main.trials)
 
 
 def plan_study(request: StudyRequest) -> StudyPlan:
@@ -61,25 +67,28 @@ def plan_study(request: StudyRequest) -> StudyPlan:
     Raises:
         StudyError: the definition is invalid, the directory holds an unrelated study, or a recorded input is missing.
     """
-    out = request.out
-    file = with_earlier_seeds(request.file.whole(), out)
-    if out is not None:
-        require_same_rules(run_path(out), file.base())
-    revised = revised_keys(out, file)
-    search, changed_input = study_search(request.source, request.file, out)
-    if revised and not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
-        search = replace(search, pinned=study_search(request.source, request.file, None)[0].pinned)
+    file = request.file.whole()
+    search, changed_input = study_search(request.source, request.file, request.out)
+    if request.out is None or not holds_study(where := run_path(request.out)):
+        return _planned(request, file, search, [], changed_input)
 
+    file = with_earlier_seeds(file, where)
+    require_same_rules(where, [experiment_of(file.base())])  # The trials of an outdated study may have no plan.
+    if revised_keys(where, file):
+        if not request.resumed:  # The files of the new definition count, even if the recorded ones still exist.
+            search = replace(search, pinned=study_search(request.source, request.file, None)[0].pinned)
+        plan = _planned(request, file, search, [], changed_input)
+        needed = {normalised(one.name) for one in plan.inputs if one.is_missing}
+        if missing := verified_search(where, search, needed)[1]:
+            raise StudyError(missing)
+    else:
+        plan = _planned(request, file, search, [one["row"] for one in finished_trials(where, file)], changed_input)
+    require_same_rules(where, plan.main.experiments)
+    return plan
+
+
+def _planned(request: StudyRequest, file: StudyFile, search: Search, rows: Rows, changed: str | None) -> StudyPlan:
     base = file.base() | {SEARCH: vars(search)}
     sources = Sources()
     candidates = Plans.of_candidates(file, base, sources)
-    main = Plans.of(file, base, sources)
-    if out is not None:
-        require_same_rules(run_path(out), base, main.trials)
-
-    require_figures(file, main.player_metrics)
-    stored_rows = [] if revised or out is None else [one["row"] for one in finished_trials(run_path(out), file)]
-    plan = StudyPlan(request, main, candidates, stored_rows, changed_input)
-    if revised and out is not None and (missing := missing_input(run_path(out), search, plan.inputs)):
-        raise StudyError(missing)
-    return plan
+    return StudyPlan(request, Plans.of(file, base, sources), candidates, sources, rows, changed)

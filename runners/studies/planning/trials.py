@@ -1,16 +1,19 @@
 """The settings and the seed of each trial of a study."""
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
-from typing import Any, NamedTuple
+from functools import partial
+from typing import Any, NamedTuple, final
 
 import numpy as np
 
-from ....agents.streams import keyed_stream
+from ....games.families.registry import FAMILIES
+from ....games.fleet.graphs import ARRAY_GRAPHS
+from ....topology import SCHEMES, generator_names, named
 from ...experiments.capabilities import simulates_time
-from ...experiments.engine_settings import automatic_clock, engine_uses
+from ...experiments.conditions import require_play
+from ...experiments.engine_settings import BUILT_IN, automatic_clock, engine_uses, is_built_in
 from ...experiments.experiment import Experiment, ExperimentError
 from ...experiments.files.loading import experiment_of
 from ...experiments.files.overrides import given_by, override_text
@@ -20,18 +23,12 @@ from ..columns.trial_results import FAILED, Result
 from ..definition.overwrites import applying_order
 from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..ranking.budgets import Budget, budgets_of
-from ..rows import Rows
-from .refusals import refusals
+from .points import varied_values
 
-_SAMPLE, _REPLICATE = 0x5A, 0x5E
-"""The spawn keys of a study's two random streams.
-
-`_SAMPLE` is for drawing the settings, and `_REPLICATE` is for deriving the seeds of the trials.
-"""
+_REPLICATE = 0x5E
+"""The spawn key of the random stream from which the seeds of the trials derive."""
 
 _IN_SECONDS = "network.in_seconds"
-
-Draw = Callable[[np.random.Generator], Any]
 
 
 @dataclass(frozen=True)
@@ -126,42 +123,70 @@ def plan_trials(
     if points is None:
         _require_seed_streams(study)
         points = [Point(values, tuned(values)) for values in varied_values(study)]
+    plans = [PointPlan(study, base, point) for point in points]
+    _share_clock(plans)
+    for plan in plans:
+        require_trial(plan.experiment, played=played)
+        if played:
+            _share_machine(plan, base)
+    _share_time_unit(study, plans)
+
     trials: list[Trial] = []
     budgets = tuple(budgets_of(study.budget))
-    in_seconds: dict[int, bool] = {}
-    for p, (point, experiment, settings) in enumerate(_on_common_clock(study, base, points)):
-        for error in refusals(experiment, played=played):
-            raise error
-        if played:
-            experiment, settings = _on_shared_machine(study, base, experiment, settings)
-        on_point(experiment)
-        if simulates_time(experiment):
-            in_seconds[p] = experiment.network.in_seconds
-        elif _has_timed_budget(study):
-            remedy = "play.clock=simulated" if engine_uses(experiment, "play.clock") else "play.runner=virtual"
-            raise StudyError(
-                f"the budget has seconds, but the engine {experiment.play.runner} does not simulate them; set "
-                f"{remedy}, and play.mode=synchronous for rounds"
-            )
+    for p, plan in enumerate(plans):
+        on_point(plan.experiment)
         for r, seed in enumerate(_seeds_at(study, p)):
-            trials.append(Trial(len(trials), p, r, seed, point.values, (*settings, f"seed={seed}"), budgets, curves))
-    return _with_common_time_unit(study, trials, in_seconds)
+            settings = (*plan.settings, f"seed={seed}")
+            trials.append(Trial(len(trials), p, r, seed, points[p].values, settings, budgets, curves))
+    return trials
 
 
-def varied_values(study: StudyFile) -> Rows:
-    """Returns the values of the varied keys at each point. It raises `StudyError` if they do not fit the mode."""
-    return _grid(study) if study.mode == "grid" else _sample(study)
+@final
+class PointPlan:
+    """The `settings` that a study gives at one point, as `key=value` in their order, and the resulting `experiment`."""
+
+    def __init__(self, study: StudyFile, base: Mapping[str, Any], point: Point) -> None:
+        variants = base.get("variants") or {}
+        varied = [(key, point.values[key]) for key in applying_order(study, variants)]
+        pairs = [*study.settings.items(), *varied, *point.settings.items()]
+        self.settings = [_setting(key, value, variants) for key, value in pairs]
+        self._load = partial(experiment_of, dict(base), f"study {study.name}")
+        self.experiment = self._load(self.settings)
+
+    def add(self, setting: str) -> None:
+        """Applies a further setting."""
+        self.settings.append(setting)
+        self.experiment = self._load(self.settings)
 
 
-def point_settings(study: StudyFile, base: Mapping[str, Any], point: Point) -> list[str]:
-    """Returns the settings that a study gives at one point, as `key=value`, in the order in which they apply."""
-    variants = base.get("variants") or {}
-    varied = [(key, point.values[key]) for key in applying_order(study, variants)]
-    pairs = [*study.settings.items(), *varied, *point.settings.items()]
-    return [trial_setting(key, value, variants) for key, value in pairs]
+def require_trial(experiment: Experiment, *, played: bool = True) -> None:
+    """Raises `ValueError` if an experiment cannot be a trial. Errors in building its game are left to the trials."""
+    if not is_built_in(experiment):
+        raise StudyError(
+            f"play.runner is {experiment.play.runner!r}, expected one of {', '.join(BUILT_IN)}: studies play on the "
+            "built-in engines; add `play.runner: rounds` to `set`"
+        )
+    if played and experiment.data.where != "driver":
+        raise StudyError("data.where is 'players', but each trial reads all its data in one process; leave it out")
+    if engine_uses(experiment, "cluster") and experiment.cluster.address not in (None, "local"):
+        raise StudyError(
+            f"cluster.address is {experiment.cluster.address!r}, but all trials of a study share one cluster; set it "
+            "to null, and name the cluster with --address"
+        )
+    for name, section in experiment.observe:
+        if section.enabled:
+            raise StudyError(f"observe.{name} tracks single runs, not the trials of a study; leave it out")
+    require_play(experiment)
+    for kind, given, known in (  # A study on a cluster prepares no point, so a misspelt name would fail every trial.
+        ("generator", experiment.topology.generator, [*generator_names(), *ARRAY_GRAPHS]),
+        ("alpha scheme", experiment.alpha.scheme, list(SCHEMES)),
+        ("family", experiment.model.family, list(FAMILIES)),
+    ):
+        if given is not None:
+            named(kind, given, dict.fromkeys(known))
 
 
-def trial_setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
+def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
     """Formats a key and its value as a string `key=value` that overrides a setting of an experiment.
 
     The value is written as YAML. If the key names one of the `variants`, the value is written as plain text instead.
@@ -187,63 +212,45 @@ def _seeds_at(study: StudyFile, point: int) -> list[int]:
     return [int(sequence.generate_state(1)[0]) for sequence in sequences]
 
 
-def _has_timed_budget(study: StudyFile) -> bool:
-    return any(budget.seconds < math.inf for budget in budgets_of(study.budget))
-
-
-def _with_common_time_unit(study: StudyFile, trials: list[Trial], in_seconds: Mapping[int, bool]) -> list[Trial]:
-    """Makes all trials count time in seconds if one of them does, unless the study varies the unit itself.
-
-    Arguments:
-        in_seconds: whether the times of a point have a unit, for the points whose engine can simulate seconds.
-    """
-    without_unit = {point for point, has_unit in in_seconds.items() if not has_unit}
-    if any(in_seconds.values()) and _IN_SECONDS not in study.vary:
-        return [
-            trial.with_settings(f"{_IN_SECONDS}=true") if trial.point in without_unit else trial for trial in trials
-        ]
-    if without_unit and _has_timed_budget(study):
-        raise StudyError(f"the budget has seconds, but the network's times have no unit; set {_IN_SECONDS}=true")
-    return trials
-
-
-def _on_common_clock(
-    study: StudyFile, base: Mapping[str, Any], points: Sequence[Point]
-) -> Iterator[tuple[Point, Experiment, list[str]]]:
-    """Yields each point with its `_experiment_at`. If `play.clock: auto` is simulated at one point, it is at all.
+def _share_clock(plans: Sequence[PointPlan]) -> None:
+    """If `play.clock: auto` is simulated at one point, makes it so at all.
 
     Otherwise a study of the latencies 0 and 1 would compare real time with simulated time.
     """
-
-    @cache
-    def any_is_simulated() -> bool:
-        return any(automatic_clock(_experiment_at(study, base, point)[0]) == "simulated" for point in points)
-
-    for point in points:
-        experiment, settings = _experiment_at(study, base, point)
-        if automatic_clock(experiment) == "real" and any_is_simulated():
-            settings.append("play.clock=simulated")
-            experiment = _checked_experiment(study, base, settings)
-        yield point, experiment, settings
+    if any(automatic_clock(plan.experiment) == "simulated" for plan in plans):
+        for plan in plans:
+            if automatic_clock(plan.experiment) == "real":
+                plan.add("play.clock=simulated")
 
 
-def _experiment_at(study: StudyFile, base: Mapping[str, Any], point: Point) -> tuple[Experiment, list[str]]:
-    """Returns the checked experiment of a point, and the settings of its trials apart from the seed."""
-    settings = point_settings(study, base, point)
-    return _checked_experiment(study, base, settings), settings
+def _share_time_unit(study: StudyFile, plans: Sequence[PointPlan]) -> None:
+    """Makes all points count time in seconds if one of them does, unless the study varies the unit itself."""
+    needs_seconds = any(budget.seconds < math.inf for budget in budgets_of(study.budget))
+    simulated = []
+    for plan in plans:
+        if simulates_time(plan.experiment):
+            simulated.append(plan)
+        elif needs_seconds:
+            remedy = "play.clock=simulated" if engine_uses(plan.experiment, "play.clock") else "play.runner=virtual"
+            raise StudyError(
+                f"the budget has seconds, but the engine {plan.experiment.play.runner} does not simulate them; set "
+                f"{remedy}, and play.mode=synchronous for rounds"
+            )
+    without_unit = [plan for plan in simulated if not plan.experiment.network.in_seconds]
+    if without_unit != simulated and _IN_SECONDS not in study.vary:
+        for plan in without_unit:
+            plan.add(f"{_IN_SECONDS}=true")
+    elif without_unit and needs_seconds:
+        raise StudyError(f"the budget has seconds, but the network's times have no unit; set {_IN_SECONDS}=true")
 
 
-def _on_shared_machine(
-    study: StudyFile, base: Mapping[str, Any], experiment: Experiment, settings: list[str]
-) -> tuple[Experiment, list[str]]:
+def _share_machine(plan: PointPlan, base: Mapping[str, Any]) -> None:
     """Adds the settings that keep a trial from taking all cores, as a single run may."""
-    if engine_uses(experiment, "cluster") and experiment.cluster.address == "local":
-        settings = [*settings, _instead_of_own_ray(experiment, given_by(settings, base))]
-        experiment = _checked_experiment(study, base, settings)
-    has_local_workers = engine_uses(experiment, "play.workers") and not engine_uses(experiment, "cluster")
-    if has_local_workers and experiment.play.workers is None:
-        settings = [*settings, "play.workers=1"]
-    return experiment, settings
+    if engine_uses(plan.experiment, "cluster") and plan.experiment.cluster.address == "local":
+        plan.add(_instead_of_own_ray(plan.experiment, given_by(plan.settings, base)))
+    has_local_workers = engine_uses(plan.experiment, "play.workers") and not engine_uses(plan.experiment, "cluster")
+    if has_local_workers and plan.experiment.play.workers is None:
+        plan.settings.append("play.workers=1")  # It changes no result, so the experiment is not loaded again.
 
 
 def _instead_of_own_ray(experiment: Experiment, given: Mapping[str, Any]) -> str:
@@ -259,92 +266,3 @@ def _instead_of_own_ray(experiment: Experiment, given: Mapping[str, Any]) -> str
         if experiment.play.mode == "synchronous" and "mode" not in play and experiment.changes.kind == "none":
             return "play.runner=rounds"
     return "cluster.address=null"
-
-
-def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
-    """Returns the study's experiment with `settings` applied, after checking its keys and values."""
-    return experiment_of(dict(base), f"study {study.name}", settings)
-
-
-def _grid(study: StudyFile) -> Rows:
-    if study.trials is not None:
-        raise StudyError(
-            f"trials is {study.trials}, but a grid has one point for each combination of its values; set mode: sample"
-        )
-    for key, values in study.vary.items():
-        if not isinstance(values, list) or not values:
-            raise StudyError(
-                f"vary.{key} is {values!r:.60}, expected a list of values in a grid; distributions such as "
-                "{uniform: [0.1, 0.9]} need mode: sample"
-            )
-    return study.grid()
-
-
-def _sample(study: StudyFile) -> Rows:
-    """Draws the random settings (points) of a study in the mode `sample`.
-
-    The points are drawn one after another, so that raising `trials` adds points without changing the earlier ones.
-    """
-    if study.trials is None:
-        raise StudyError("mode is sample, but `trials`, the number of points to draw, is missing")
-    if not study.vary:
-        raise StudyError("mode is sample, but `vary` is empty; name the keys to draw")
-
-    laws = {key: _law(key, law) for key, law in study.vary.items()}
-    rng = keyed_stream(study.seed, _SAMPLE)
-    return [{key: draw(rng) for key, draw in laws.items()} for _ in range(study.trials)]
-
-
-def _law(key: str, law: Any) -> Draw:
-    """Returns a function that samples a value of a varied key.
-
-    `law` is a list of equally likely values, or a distribution such as `{uniform: [0.1, 0.9]}`.
-    """
-    if isinstance(law, list) and law:
-        law = {"choice": law}
-    if len(law) != 1 or next(iter(law)) not in _LAWS:
-        raise StudyError(
-            f"vary.{key} is {law!r:.60}, expected a list of values or one distribution of {', '.join(sorted(_LAWS))}, "
-            f"such as {{uniform: [0.1, 0.9]}}"
-        )
-    ((name, arguments),) = law.items()
-    try:
-        draw = _LAWS[name](*arguments) if isinstance(arguments, list) else _LAWS[name](**arguments)
-        draw(np.random.default_rng(0))
-    except (TypeError, ValueError, ArithmeticError) as error:
-        raise StudyError(f"vary.{key}: {name} refuses {arguments!r:.60}: {error}") from None
-    return draw
-
-
-def _between(draw: Callable[..., Any]) -> Callable[..., Draw]:
-    """Wraps the sampling function `draw` as a distribution with a lower limit, an upper limit and an optional step.
-
-    The result is a function that takes these parameters, checks the limits, and returns a sampler.
-    """
-
-    def law(low: float, high: float, *step: float) -> Draw:
-        if not low < high:
-            raise ValueError(f"the lower limit {low} is not below the upper limit {high}")
-        return lambda rng: draw(rng, low, high, *step)
-
-    return law
-
-
-def _log_uniform(rng: np.random.Generator, low: float, high: float) -> float:
-    return float(math.exp(rng.uniform(math.log(low), math.log(high))))
-
-
-def _normal(mean: float = 0.0, sd: float = 1.0) -> Draw:
-    return lambda rng: float(rng.normal(mean, sd))
-
-
-_LAWS: dict[str, Callable[..., Draw]] = {
-    "choice": lambda *values: lambda rng: values[rng.integers(len(values))],
-    "lograndint": _between(lambda rng, low, high: int(_log_uniform(rng, low, high))),
-    "loguniform": _between(_log_uniform),
-    "normal": _normal,
-    "quniform": _between(lambda rng, low, high, step: round(rng.uniform(low, high) / step) * step),
-    "randint": _between(lambda rng, low, high: int(rng.integers(low, high))),
-    "uniform": _between(lambda rng, low, high: float(rng.uniform(low, high))),
-}
-"""The distributions by their names in study files. Integer distributions exclude the upper limit."""

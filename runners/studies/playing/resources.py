@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from ....topology._support.ignored import warn_ignored
-from ....topology._support.values.mappings import only
 from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.errors import ShortageError
 from ...engines.cluster.nodes import Node, Request
@@ -14,6 +13,7 @@ from ...engines.cluster.provisioning import provide, require_whole_devices
 from ...engines.cluster.session import nodes
 from ...engines.cluster.sharing import within_share
 from ...experiments.building import deployment_of
+from ...experiments.engine_settings import engine_uses
 from ...experiments.experiment import Experiment
 from ...experiments.sections.model.devices import devices_of, idle_gpu_notes
 from ...experiments.sections.topology.graph import topology_graph
@@ -64,10 +64,6 @@ class Allocation:
         """Returns a trial with the settings that make its actors request their share."""
         return trial.with_settings(*self.needs_at(trial.point).settings)
 
-    def cluster_nodes(self) -> Sequence[Node]:
-        """Returns the nodes on which the trials are played. It needs an open Ray session."""
-        return self.provided or nodes()
-
 
 def allocate(plans: Plans, trials: Sequence[Trial], *, jobs: int | None, serial: bool) -> Allocation:
     """Waits until the cluster can provide the resources of the trials, and warns of GPUs that would stay idle.
@@ -75,16 +71,29 @@ def allocate(plans: Plans, trials: Sequence[Trial], *, jobs: int | None, serial:
     The task of a trial without actors requests one GPU if a model has the device `cuda`. `serial` trials are played in
     this process, and have no tasks.
     """
-    points = {trial.point for trial in trials}
-    with_actors = only(plans.with_actors, points)
+    with_actors = experiments_with_actors(plans, trials)
     allocation = _allocate_actors(with_actors, jobs, plans.file.planned)
+    on_gpu = {}
+    devices: set[str] = set()
+    for point in {trial.point for trial in trials}.difference(with_actors):
+        named = devices_of(plans.experiments[point])
+        if "cuda" in named and not serial:
+            on_gpu[point] = Needs(gpus=1.0)
+        else:
+            devices |= named
+    if on_gpu:
+        allocation = Allocation({**allocation.needs, **on_gpu}, _provide_gpus(min(jobs or 1, len(trials))))
 
-    on_gpu = {point for point in points if "cuda" in plans.devices.get(point, ())}
-    if on_gpu and not serial:
-        provided = _provide_gpus(min(jobs or 1, len(trials)))
-        allocation = Allocation({**allocation.needs, **dict.fromkeys(on_gpu, Needs(gpus=1.0))}, provided)
-    _warn_of_idle_gpus(plans, points, allocation, serial=serial)
+    gpus = 0.0 if serial else sum(node.gpus for node in allocation.provided or nodes())
+    for note in study_gpu_notes(devices, with_actors.values(), gpus, serial=serial):
+        warn_ignored(note)
     return allocation
+
+
+def experiments_with_actors(plans: Plans, trials: Sequence[Trial]) -> dict[int, Experiment]:
+    """Returns the experiments of those trials whose players run in Ray actors, by point."""
+    experiments = {trial.point: plans.experiments[trial.point] for trial in trials}
+    return {point: experiment for point, experiment in experiments.items() if engine_uses(experiment, "cluster")}
 
 
 def _allocate_actors(with_actors: Mapping[int, Experiment], jobs: int | None, planned: int) -> Allocation:
@@ -152,15 +161,6 @@ def _provide_gpus(count: int) -> Sequence[Node]:
         raise ShortageError(
             "the models have the device cuda, but no node has a GPU; add one, or set model.options.device=cpu"
         ) from None
-
-
-def _warn_of_idle_gpus(plans: Plans, points: set[int], allocation: Allocation, *, serial: bool) -> None:
-    gpus = 0.0 if serial else sum(node.gpus for node in allocation.cluster_nodes())
-    without_gpu = [point for point in points if not allocation.needs_at(point).gpus]
-    devices = {device for point in without_gpu for device in plans.devices.get(point, ())}
-    with_actors = [experiment for point, experiment in plans.with_actors.items() if point in points]
-    for note in study_gpu_notes(devices, with_actors, gpus, serial=serial):
-        warn_ignored(note)
 
 
 def study_gpu_notes(devices: set[str], with_actors: Iterable[Experiment], gpus: float, *, serial: bool) -> list[str]:

@@ -26,7 +26,7 @@ from ..log import warn
 from ..planning.plans import Plans
 from ..planning.trials import Trial
 from .backlog import Backlog
-from .resources import Needs, allocate
+from .resources import Needs, allocate, experiments_with_actors
 from .single_trial import FAULTY_NODE, LOST, play_trial
 
 type _Launch = Callable[[Trial, Needs, str | None], Any]
@@ -62,7 +62,7 @@ def play_all(
         return
     definitions = script_definitions(repr([plans.base, {one for trial in trials for one in trial.settings}]))
     _require_portable({f"the study metric {name!r}": entry for name, entry in measures.items()} | definitions)
-    workers = None if _have_actors(plans, trials) else local_jobs
+    workers = None if experiments_with_actors(plans, trials) else local_jobs
     with ray_session(Deployment(address, workers=workers)):
         backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=False))
         launch = _launcher(plans, measures, definitions)
@@ -90,16 +90,12 @@ def _require_portable(objects: Mapping[str, Any]) -> None:
             raise StudyError(f"{name} cannot be sent to other processes ({error}); use jobs=1") from error
 
 
-def _have_actors(plans: Plans, trials: Sequence[Trial]) -> bool:
-    return any(trial.point in plans.with_actors for trial in trials)
-
-
 def _play_here(
     plans: Plans, trials: Sequence[Trial], measures: Mapping[str, Any], *, jobs: int | None, address: str | None
 ) -> Generator[Result]:
     """Plays trials one after another in this process. Ray is needed only for their actors."""
     with contextlib.ExitStack() as stack:
-        if _have_actors(plans, trials):
+        if experiments_with_actors(plans, trials):
             stack.enter_context(ray_session(Deployment(address, workers=None)))
         backlog = Backlog(trials, partial(allocate, plans, jobs=jobs, serial=True))
         while backlog.waiting:

@@ -6,13 +6,13 @@ from collections.abc import Iterator, Sequence
 from ....games.checks.privacy_caveats import FAITHFUL, REPEATABLE_NOISE
 from ..columns.alone import leading_scores
 from ..columns.clock_columns import IN_SIMULATED_TIME
-from ..columns.column_checks import measure_columns
+from ..columns.column_checks import measure_columns, requested_columns
 from ..columns.curves import TRAINING_TIME
 from ..columns.trial_results import FAILED, Result
 from ..definition.study_file import StudyFile
 from .budgets import budget_notes, budgets_of
 from .defaults import default_notes
-from .objective import Objective, trials_text
+from .objective import trials_text
 from .unlike import row_notes, window_notes
 
 COMPARISON = "compare"
@@ -106,11 +106,5 @@ def _compared_clock_columns(study: StudyFile) -> list[str]:
     asked = {"time_to_target"}.intersection(measure_columns(study.measure))
     if study.name == COMPARISON:
         asked.add("simulated_time")
-    for figure in study.figures.values():
-        if figure.kind != "curves":
-            asked.update([figure.x, *figure.y])
-    if study.objective is not None:
-        asked.add(Objective.parse(study.objective).column)
-    if study.claim is not None:
-        asked.update(expected.of for expected in study.claim.expected)
+    asked.update(request.column for request in requested_columns(study) if not request.of_curves)
     return [column for column in IN_SIMULATED_TIME if column in asked]

@@ -1,15 +1,13 @@
 """Decides whether a directory holds another revision of a study, and moves that revision to `earlier/NUMBER`."""
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Iterator
 
 from ....topology._support.values.mappings import by_key
+from ...experiments.experiment import Experiment
 from ...experiments.files.input_record import forget_checksums
-from ...experiments.files.loading import experiment_of
 from ...runs.outdated import refusal, stored_rules
-from ...storage.paths import RunPath, listing, run_path
-from ...storage.stored import holds_study
+from ...storage.paths import RunPath, listing
 from ..definition.loading import dump_study, load_study, parse_study
 from ..definition.study_file import MOST_TRIALS, StudyError, StudyFile
 from ..directory import (
@@ -27,7 +25,7 @@ from ..directory import (
     write_file,
 )
 from ..log import warn
-from ..planning.trials import Trial, varied_values
+from ..planning.points import varied_values
 
 _EARLIER = "earlier"
 
@@ -41,13 +39,11 @@ class OtherRulesError(StudyError):
     """This version cannot continue a stored study. Unlike with other errors, its definition is valid."""
 
 
-def require_same_rules(where: RunPath, base: Mapping[str, Any], trials: Sequence[Trial] = ()) -> None:
-    """Raises `OtherRulesError` if the study in a directory would have played an experiment or a trial differently."""
-    if not holds_study(where) or (rules := stored_rules(played_definition(where))) is None:
+def require_same_rules(where: RunPath, experiments: Iterable[Experiment]) -> None:
+    """Raises `OtherRulesError` if the study in a directory would have played one of the experiments differently."""
+    if (rules := stored_rules(played_definition(where))) is None:
         return
-    of_points = {trial.point: trial.settings for trial in trials}
-    for settings in of_points.values() or [()]:
-        experiment = experiment_of(dict(base), settings=settings)
+    for experiment in experiments:
         if reason := rules.other_rows(experiment.model_dump(), derives=True):
             raise OtherRulesError(refusal(where, reason))
     stored = load_study(played_definition(where))
@@ -55,15 +51,15 @@ def require_same_rules(where: RunPath, base: Mapping[str, Any], trials: Sequence
         raise OtherRulesError(refusal(where, "some trials show values that were not played"))
 
 
-def with_earlier_seeds(study: StudyFile, out: RunPath | str | None) -> StudyFile:
-    """Returns a study in which each point keeps the seeds that the same varied values have in the study in `out`.
+def with_earlier_seeds(study: StudyFile, where: RunPath) -> StudyFile:
+    """Returns a study in which each point keeps the seeds that the same varied values have in a directory.
 
     Any other point gets the seed stream of its position if that is free. No two points share a stream.
     """
-    if out is None or not holds_study(run_path(out)) or study.planned > MOST_TRIALS:
+    stored = load_study(played_definition(where))
+    if study.planned > MOST_TRIALS or study.shares_seeds or stored.shares_seeds:
         return study
-    stored = load_study(played_definition(run_path(out)))
-    if study.shares_seeds or stored.shares_seeds or study.seed_streams not in (None, stored.seed_streams):
+    if study.seed_streams not in (None, stored.seed_streams):
         return study
     earlier = by_key((repr(values), stored.seed_stream(point)) for point, values in enumerate(varied_values(stored)))
     kept = {}
@@ -83,14 +79,14 @@ def with_earlier_seeds(study: StudyFile, out: RunPath | str | None) -> StudyFile
     return study.model_copy(update={"seed_streams": chosen})
 
 
-def revised_keys(out: RunPath | str | None, study: StudyFile) -> list[str]:
-    """Returns the keys in which a study defines other trials than the study in `out`, if there is one.
+def revised_keys(where: RunPath, study: StudyFile) -> list[str]:
+    """Returns the keys in which a study defines other trials than the study in a directory, if there is one.
 
     Raises:
         StudyError: the stored study has another name or seed, or its experiment has another name. Such a difference is
-            no correction, so `out` is probably wrong.
+            no correction, so the directory is probably wrong.
     """
-    if out is None or not (keys := differing_keys(where := run_path(out), study)):
+    if not (keys := differing_keys(where, study)):
         return []
     if {"name", "seed"} & set(keys) or load_study(where / "study.yaml").base()["name"] != study.base()["name"]:
         refuse_other(where, keys)

@@ -1,10 +1,10 @@
 """Notices changes in the user's code and files, which an experiment refers to only by name."""
 
 import hashlib
-import logging
 import os
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
+from functools import cache
 from typing import Any, final
 
 from ....topology._support.user_code.identity import CodeIdentity, accept_side_effects, identify
@@ -17,6 +17,7 @@ from ...experiments.sections.data.encoders import encoder_references, pretrained
 from ...storage.paths import RunPath
 from ..columns.trial_results import Result
 from ..directory import METRIC_CODE
+from ..log import warn
 
 SOURCES = "sources"
 """The optional key under which a trial's result holds the `Sources.digests` of its experiment."""
@@ -32,8 +33,8 @@ class Sources:
     def __init__(self) -> None:
         self.code: dict[str, tuple[Any, CodeIdentity]] = {}
         self.metrics: dict[str, str] = {}
-        self._files: dict[str, str] = {}
-        self._unchanged: dict[tuple[str, str, str], bool] = {}
+        self._file_digest = cache(_file_digest)
+        self._is_recorded = cache(_is_recorded)
 
     def digests(self, experiment: Experiment) -> dict[str, str]:
         """Returns a hash of each `module:Name`, each network, and each file that `inputs.json` does not cover.
@@ -45,52 +46,56 @@ class Sources:
             digests[name] = self._digest(name, code)
         for one in inputs_of(experiment).entries:
             if one.role == "unchecked" and os.path.isfile(path := os.path.expanduser(one.path)):
-                with suppress(OSError), open(path, "rb") as file:
-                    if path not in self._files:
-                        self._files[path] = hashlib.file_digest(file, "sha256").hexdigest()[:16]
-                    digests[f"the file of {one.key}"] = self._files[path]
+                with suppress(OSError):
+                    digests[f"the file of {one.key}"] = self._file_digest(path)
         return digests
 
     def add_metrics(self, metrics: Mapping[str, Any]) -> None:
         """Computes the digests of the user's loaded metrics, by name."""
         self.metrics = {name: self._digest(name, metric) for name, metric in metrics.items()}
 
-    def edited(self, result: Result, digests: Mapping[str, str]) -> set[str]:
-        """Returns the names among the metrics and an experiment's `digests` that have changed since a trial.
+    def changes(
+        self, directory: RunPath, result: Result, digests: Mapping[str, str], inputs: Iterable[Input]
+    ) -> set[str]:
+        """Names the metrics, `digests` and `inputs` that have changed since a study directory stored a trial.
 
-        An empty digest is unknown, and is not compared. Code of which a trial has no record counts as changed.
+        An empty digest is unknown, and is not compared. Code of which the trial has no record counts as changed, and a
+        missing input does not.
         """
         recorded = dict.fromkeys(self.code, "unrecorded") | result.get(SOURCES, {}) | result.get(METRIC_CODE, {})
         current = {**digests, **self.metrics}
-        return {name for name, digest in current.items() if digest and recorded.get(name, "") not in ("", digest)}
+        changed = {name for name, digest in current.items() if digest and recorded.get(name, "") not in ("", digest)}
+        for one in inputs:
+            if one.folder is not None and not self._is_recorded(directory, normalised(one.name), one.folder):
+                changed.add(normalised(one.name))
+        return changed
 
     def accept_side_effects(self) -> None:
         """Lets the next study in this process ignore what the trials have changed in the state of the user's code."""
         for code, identity in self.code.values():
             accept_side_effects(code, identity)
 
-    def changed_inputs(self, directory: RunPath, inputs: Iterable[Input]) -> set[str]:
-        """Returns the names of the inputs that exist, but differ from those that a study directory has recorded."""
-        changed = set()
-        for name, folder in ((normalised(one.name), one.folder) for one in inputs if one.folder is not None):
-            if (key := (str(directory), name, folder)) not in self._unchanged:
-                found, problem = verified_search(directory, Search(pinned={name: folder}), [name])
-                self._unchanged[key] = problem is None and found.pinned.get(name, folder) == folder
-            if not self._unchanged[key]:
-                changed.add(name)
-        return changed
-
     def _digest(self, name: str, code: Any) -> str:
         if name not in self.code:
             identity = identify(code)
             self.code[name] = (code, identity)
             if identity.doubt is not None:
-                logging.getLogger(__name__).warning(
-                    "%s cannot be checked for edits (%s), so it counts as changed whenever the study is run again",
-                    name,
-                    identity.doubt,
+                warn(
+                    f"{name} cannot be checked for edits ({identity.doubt}), so it counts as changed whenever the "
+                    "study is run again"
                 )
         return self.code[name][1].digest
+
+
+def _file_digest(path: str) -> str:
+    with open(path, "rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()[:16]
+
+
+def _is_recorded(directory: RunPath, name: str, folder: str) -> bool:
+    """Returns whether an input in a folder has the checksum that a study directory has recorded, if there is one."""
+    found, problem = verified_search(directory, Search(pinned={name: folder}), [name])
+    return problem is None and found.pinned.get(name, folder) == folder
 
 
 def _network_commits(experiment: Experiment) -> dict[str, str]:

@@ -4,7 +4,7 @@ import pytest
 
 from nashgossip.runners import read_study, study
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, with_known_means
+from nashgossip.runners.studies.columns.column_checks import require_study_columns, with_known_means
 from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.figures import draw_figure
 
@@ -22,15 +22,15 @@ STUDY = {"experiment": "ring", "set": {"play.moves": 2}, "vary": {WEIGHT: [0.2, 
 )
 def test_each_kind_of_figure_takes_a_metric(figure, expected):
     file = parse_study(STUDY | {"figures": {"f": figure}})
-    require_figures(file)
+    require_study_columns(file)
     assert with_known_means(file).figures["f"].y == expected
 
 
 def test_a_mean_that_needs_a_measure_names_it():
     with pytest.raises(StudyError, match="'mean_regret', which the measure 'players' fills"):
-        require_objective(parse_study(STUDY | {"objective": "min:regret"}))
-    assert require_objective(parse_study(STUDY | {"objective": "min:regret", "measure": "players"}))
-    assert require_objective(parse_study(STUDY | {"objective": "max:accuracy", "budget": {"bytes": "1 MB"}}))
+        require_study_columns(parse_study(STUDY | {"objective": "min:regret"}))
+    require_study_columns(parse_study(STUDY | {"objective": "min:regret", "measure": "players"}))
+    require_study_columns(parse_study(STUDY | {"objective": "max:accuracy", "budget": {"bytes": "1 MB"}}))
 
 
 @pytest.mark.slow

@@ -13,7 +13,7 @@ from nashgossip.runners import ExperimentError, build_game, load_study, study_na
 from nashgossip.runners.cli.options import varying
 from nashgossip.runners.experiments.files.loading import experiment_of, load_experiment
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, table_columns
+from nashgossip.runners.studies.columns.column_checks import require_study_columns, table_columns
 from nashgossip.runners.studies.columns.curves import CURVE_COLUMNS
 from nashgossip.runners.studies.columns.measures.catalogue import TRIAL_MEASURES
 from nashgossip.runners.studies.columns.measures.collapse import compare_rows
@@ -204,8 +204,7 @@ def test_built_in_studies_can_be_planned(name: str) -> None:
     assert len(trials) >= (6 if study.claim else 9)
     assert study.name == name
     assert study.figures
-    require_figures(study)
-    assert require_objective(study)
+    require_study_columns(study)
 
 
 def test_a_trial_measures_what_the_theory_names() -> None:
@@ -350,12 +349,12 @@ def test_the_columns_of_dishonest_players_are_known_too() -> None:
 def test_a_column_of_a_figure_that_there_will_not_be_is_refused(figure: dict[str, Any], message: str) -> None:
     whole = {"x": "alpha.self_weight", "y": ["measured_rate"], **figure}
     with pytest.raises(StudyError, match=message):
-        require_figures(parse_study({**SMALL, "figures": {"f": whole}}))
+        require_study_columns(parse_study({**SMALL, "figures": {"f": whole}}))
 
 
 def test_columns_of_single_players_may_be_asked_for_where_they_are_measured() -> None:
     figure = {"x": "alpha.self_weight", "y": ["accuracy_0"]}
-    require_figures(parse_study({**SMALL, "figures": {"f": figure}, "measure": {"players": {"single": True}}}))
+    require_study_columns(parse_study({**SMALL, "figures": {"f": figure}, "measure": {"players": {"single": True}}}))
 
 
 def test_every_measure_says_what_it_is() -> None:

@@ -67,11 +67,10 @@ def test_a_finished_study_is_played_again_unless_only_its_directory_is_given(def
 def test_trials_without_a_record_of_their_metrics_are_played_again(tmp_path):
     study(TINY, measure={"f": lambda _: 1}, out=tmp_path, jobs=1)
     *kept, last = sorted((tmp_path / "trials").iterdir())
-    for file in (last, tmp_path / "metric_code.json"):
-        file.unlink()
+    last.unlink()
     for file in kept:
         file.write_text(json.dumps({key: json.loads(file.read_text())[key] for key in ("row", "curve")}))
     assert study(TINY, measure={"f": lambda _: 2}, out=tmp_path, jobs=1).table["f"].to_pylist() == [2, 2, 2]
-    (tmp_path / "metric_code.json").write_text("[")
-    with pytest.raises(ValueError, match=r"metric_code.json is damaged .*; remove it and resume"):
-        read_study(tmp_path)
+    assert read_study(tmp_path).notes == ()
+    last.write_text(json.dumps(json.loads(last.read_text()) | {"metric_code": {"f": "other"}}))
+    assert read_study(tmp_path).notes[0].startswith("the metric 'f' was edited between trials")

@@ -46,6 +46,8 @@ BREAKS = {
         "pipelines with ambiguous positions",
         "unscaled values in an exchange of parameters",
         "a study with a point that cannot be prepared",
+        "tuning on a player's own test rows",
+        "naive Bayes for the game in a study of exchanges",
     ],
     "Nothing private stays in the cache.": ["data objects in the cache", "cached features of a user's data"],
     "The meaning of a dictionary depended on the lengths of its values.": ["dictionaries of variables without a role"],

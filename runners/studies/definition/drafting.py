@@ -123,10 +123,6 @@ def _divided(settings: Sequence[Override]) -> tuple[dict[str, Any], list[Overrid
     choices = [setting for setting in others if isinstance(variants, dict) and setting_key(setting) in variants]
     for choice in choices:
         apply_setting(keys, choice)
-    if "model" in map(setting_key, others):  # Only in `set` does `model={}` give each exchange its own default model.
-        for setting in others:
-            if "model" in _nested(setting_key(setting), None):
-                apply_setting(keys, setting)
     return keys, [setting for setting in others if setting not in choices]
 
 

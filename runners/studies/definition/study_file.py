@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal, get_args
 from pydantic import AfterValidator, BeforeValidator, Field, field_validator, model_validator
 
 from ....topology._support.notes import has_kind
+from ....topology._support.values.mappings import without
 from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
 from ...experiments.experiment import Experiment, ExperimentError, inputs_of, needs_simulation
@@ -18,7 +19,7 @@ from ...experiments.files.loading import (
     open_content,
 )
 from ...experiments.files.overrides import Override
-from ...experiments.left_out import DEFAULT, DEFAULT_KIND
+from ...experiments.left_out import DEFAULT_KIND
 from ...experiments.sections.section import Section
 from ...storage.cache_references import with_cache_references
 from ...storage.file_names import require_file_name
@@ -335,30 +336,11 @@ class StudyFile(Section):
         if self._leaves_simulator_open(variants):  # All trials share it, also those without a network.
             content = self._written_out("play.runner=virtual")
         content["variants"] = variants
-        kind = content["model"].get(DEFAULT_KIND, content["model"].get("kind"))
-        if kind == DEFAULTS["table"].name and self._needs_parameters(content["variants"]):
-            # All trials share one model, so the default of tables is replaced by that for parameter averaging.
-            content["model"] = self._written_out("play.runner=rounds", "play.exchange=parameters")["model"]
+        has_default_of_tables = content["model"].get(DEFAULT_KIND) == DEFAULTS["table"].name
+        if has_default_of_tables and any(exchanges_models(one.nested) for one in self._settings(variants)):
+            # That default has no parameters to exchange, so each trial gets the default of its own exchange.
+            content["model"] = without(content["model"], DEFAULT_KIND)
         return content
-
-    def model_note(self) -> str | None:
-        """Returns a warning if the trials have another default model than a run of the experiment."""
-        kind = self.base()["model"].get("kind")
-        is_replaced = not {"model", "model.kind"}.isdisjoint([*self.settings, *self.vary])
-        if kind in (None, DEFAULT) or is_replaced or kind == self._loaded().model.kind:
-            return None
-        return (
-            f"the default model of all trials is {kind}, because the default of a single game has no "
-            "parameters to exchange; the setting 'model={}' gives each method its own default, which can make the game "
-            "far more accurate, above all for a numeric target"
-        )
-
-    def _needs_parameters(self, variants: Mapping[str, Any]) -> bool:
-        """Returns whether some trials may exchange models, and the study leaves the choice to the default."""
-        settings = self._settings(variants)
-        of_models = [one.nested.get("model") for one in settings if one.place in ("set", "vary")]
-        names_family = any(isinstance(model, dict) and model.get("family") for model in of_models)
-        return not names_family and any(exchanges_models(one.nested) for one in settings)
 
     def _leaves_simulator_open(self, variants: Mapping[str, Any]) -> bool:
         """Returns whether some trials need a simulation, and neither the study nor its experiment names an engine."""

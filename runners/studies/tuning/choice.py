@@ -6,7 +6,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from ....topology._support.ignored import warn_caller
 from ...experiments.experiment import Experiment
 from ...experiments.files.loading import experiment_of
 from ..columns.trial_results import FAILED, UNSCORED, Result, tabulate
@@ -47,7 +46,12 @@ def plan_tuning(
     points = [Point(point.values, {**point.settings, **tune.settings}) for point in points]
     trials = plan_trials(study.model_copy(update={"seeds": tune.seeds}), base, on_point, points=points)
     for test, trial in zip(tested, trials[:: len(tune.seeds)], strict=True):
-        _check_validation_rows(*(experiment_of(dict(base), settings=one.settings) for one in (test, trial)))
+        if _scores_same_rows(*(experiment_of(dict(base), settings=one.settings) for one in (test, trial))):
+            raise StudyError(
+                "tune.set leaves the test rows among the scored rows, expected validation rows; make it choose another "
+                "part or file in data.test and in each data.players.NAME.test, or, with data.test_share, another "
+                "data.file"
+            )
     return [replace(trial, values=shown[trial.point]) for trial in trials]
 
 
@@ -76,7 +80,7 @@ def choose(study: StudyFile, results: Sequence[Result], earlier: Tuning | None =
         earlier: a tuning whose choices are kept, because trials have been played with them.
 
     Raises:
-        StudyError: the study has no objective, and the trials measured neither accuracy nor R².
+        StudyError: the study has no objective, and the trials measured no score.
     """
     assert study.tune is not None
     file, budgets = tuning_file(study), budgets_of(study.budget)
@@ -171,18 +175,6 @@ def _tuned_values(study: StudyFile, tune: TuneSection, key: str) -> list[Any]:
 
 def _candidates(tune: TuneSection, group: Mapping[str, Any]) -> Rows:
     return tune.candidates[value_name(group[tune.keys[0]])]
-
-
-def _check_validation_rows(test: Experiment, validation: Experiment) -> None:
-    """Refuses tuning on test rows. If `data.test` changes, it only warns."""
-    if not _scores_same_rows(test, validation):
-        return
-    if _are_same(_test_options(test, {}), _test_options(validation, {})):
-        raise StudyError(
-            "tune.set leaves the test rows among the scored rows, expected validation rows; make it choose another "
-            "part or file in data.test, or, with data.test_share, another data.file"
-        )
-    warn_caller("some players are tuned on their own test rows; change data.players.NAME.test in tune.set", UserWarning)
 
 
 def _scores_same_rows(test: Experiment, validation: Experiment) -> bool:

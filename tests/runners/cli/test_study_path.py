@@ -52,6 +52,7 @@ def points(*vary, settings=(), **options):
         ("data.split.kind", "iid,dirichlet", []),
         ("data.split.kind", "dirichlet,iid", []),
         ("data.label", "ill,u", []),
+        ("play.exchange", "data,d-psgd", []),
         ("play.exchange", "data,d-psgd", ["model={}"]),
         ("privacy.epsilon", "1,.inf", []),
         ("play.mode", "synchronous,asynchronous", ["runner=virtual", "network.compute={kind: lognormal, sigma: 1}"]),

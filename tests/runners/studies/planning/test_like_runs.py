@@ -57,13 +57,17 @@ def test_only_fedavg_becomes_synchronous():
     assert [one.play.mode for one in experiments(content)] == ["asynchronous", "synchronous"]
 
 
-def test_a_replaced_default_model_is_reported():
-    content = {"experiment": {"topology": RING, "data": TABLE}}
-    assert "naive-bayes" in parse_study(content | {"vary": {"play.exchange": ["data", "fedavg"]}}).model_note()
-    assert parse_study(content | {"vary": {"play.exchange": ["data", "relay"]}}).model_note() is None
-    advised = content | {"set": {"model": {}}, "vary": {"play.exchange": ["data", "fedavg"]}}
-    assert [one.model.kind for one in experiments(advised)] == ["trees", "naive-bayes"]
-    assert parse_study(advised).model_note() is None
+@pytest.mark.parametrize(
+    ("settings", "kinds"),
+    [
+        ({}, ["trees", "naive-bayes"]),
+        ({"model": {}}, ["trees", "naive-bayes"]),
+        ({"model.kind": "naive-bayes"}, ["naive-bayes"] * 2),
+    ],
+)
+def test_each_exchange_gets_the_model_of_its_run(settings, kinds):
+    content = {"experiment": {"topology": RING, "data": TABLE}, "vary": {"play.exchange": ["data", "fedavg"]}}
+    assert [one.model.kind for one in experiments(content | {"set": settings})] == kinds
 
 
 def test_graphs_are_varied_by_name():

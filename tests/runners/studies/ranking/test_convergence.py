@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 
 import nashgossip as ng
 from nashgossip import study_data
-from nashgossip.runners import Study, draw_figure, read_study, study
+from nashgossip.runners import Study, draw_figure, read_study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.columns.trial_results import tabulate
@@ -125,7 +125,6 @@ def test_a_study_ranks_by_the_score_that_its_runs_lead_with(share, objective, tm
     found = study_data(data, vary={"alpha.self_weight": [0.3, 0.6]}, target_pooled=9.0, out=tmp_path, **options)
     assert found.summary()["objective"] == objective
     assert read_study(tmp_path).target_pooled == 9.0
-    assert ("constant answer" in str(study(tmp_path, objective="max:accuracy_mean"))) == (share < 0.5)
 
     done = CliRunner().invoke(app, ["study", str(tmp_path), "--target-pooled", "8"])
     assert "a distance of 8 from the pooled data" in " ".join(done.stdout.split())

@@ -34,7 +34,7 @@ def auc_of(run, x, y):
     """Returns the players' mean AUC, as the Mann-Whitney statistic of their predicted probabilities."""
     areas = []
     for player in (0, 1):
-        scores = predict(run, {"x": x}, player=player).probabilities[:, 1]
+        scores = predict(run, {"x": x}, player=player).iloc[:, 1].to_numpy()
         areas.append(mannwhitneyu(scores[y == 1], scores[y == 0]).statistic / (y.sum() * (1 - y).sum()))
     return np.mean(areas)
 

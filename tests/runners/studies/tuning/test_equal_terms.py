@@ -323,7 +323,7 @@ def test_each_player_with_its_own_test_rows_needs_validation_rows(tmp_path):
     with pytest.raises(StudyError, match="leaves the test rows among the scored rows"):
         tuned("north")
     assert len(tuned("north", "south")) == 1
-    with pytest.warns(UserWarning, match="tuned on their own test rows"):
+    with pytest.raises(StudyError, match="in each data.players.NAME.test"):
         tuned("north", **{"data.test": {"file": files["validation"]}})
 
 
@@ -334,13 +334,13 @@ def test_another_share_of_the_same_rows_is_no_validation_set(tmp_path):
 
 
 @pytest.mark.parametrize("exchange", ["fedavg", {"kind": "fedavg", "options": {"steps": 2}}])
-def test_a_varied_exchange_replaces_the_default_trees(exchange, tmp_path):
+def test_a_varied_exchange_leaves_the_default_model_open(exchange, tmp_path):
     (tmp_path / "rows.csv").write_text("a,b\n1,x\n2,y\n")
     data = {"source": "table", "file": str(tmp_path / "rows.csv")}
     content = {"experiment": {"name": "rows", "topology": {"generator": "ring", "arguments": {"n": 3}}, "data": data}}
     assert parse_study(content).base()["model"]["default_kind"] == "trees"
     varied = parse_study(content | {"vary": {"play.exchange": ["data", exchange]}})
-    assert varied.base()["model"]["kind"] == "naive-bayes"
+    assert varied.base()["model"].keys().isdisjoint(["kind", "default_kind"])
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import io
 import json
 import re
 from collections.abc import Sequence
@@ -14,6 +15,7 @@ import jinja2
 import yaml
 from markupsafe import Markup, escape
 from matplotlib import rc_context
+from matplotlib.backends.backend_svg import FigureCanvasSVG
 
 from ...topology._support.characters import NOT_PRINTED, escaped
 from ..answers.pictures import Picture
@@ -131,8 +133,10 @@ def svg_markup(figure: Picture, label: str, salt: str) -> Markup:
         label: a description of the figure for screen readers.
         salt: the salt of the element IDs, which must differ between the figures of a page.
     """
+    buffer = io.StringIO()
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": salt}):
-        text = figure.encoded("svg").decode()
+        FigureCanvasSVG(figure).print_svg(buffer)  # `savefig` would draw the figure twice.
+    text = buffer.getvalue()
     text = text[text.index("<svg") :]
     used = set(re.findall(r"#([\w.-]+)", text))
     text = re.sub(r' id="([^"]*)"', lambda match: match[0] if match[1] in used else "", text)

@@ -53,12 +53,7 @@ from .answer.chart import score_charts
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
 from .layout import Drawing, drawing_of
 from .numbers import number_text
-from .plots.convergence import draw_pooled_distance
-from .plots.curves import draw_consensus, draw_measurements, draw_training_losses
-from .plots.gains import draw_gains
-from .plots.matrices import draw_influence, draw_resemblance, draw_sources
-from .plots.mixtures import draw_mixtures
-from .plots.weights import draw_learned_graph, draw_weights
+from .page_figures import gain_figure, page_figures
 
 _PERSONAL = (
     "Test metrics and gains on this page describe personal models, which send nothing. Samples and all "
@@ -111,7 +106,6 @@ def page_of(
         shown = f"All {len(at)} records are shown."
     answer = answer_of_run(view)
     players = players_table(view)
-    gains = draw_gains(view)
     samples = view.folder / "samples.png"
     if models is None:
         models = {**view._model_names(), "messages": message_content(view.experiment)}
@@ -146,12 +140,12 @@ def page_of(
         nash_checks=_nash_table(view),
         failed_players=_failed_players(view),
         gain_note=GAIN_NOTE,
-        gain_picture=gains and png_url(gains.encoded(dpi=120)),
+        gain_picture=gain_figure(view),
         quality=view.table_quality,
         rules=_rules_table(view),
         resemblance=view.resemblance,
         resembling=_resemblance_table(view),
-        pictures=_pictures(view, axis) if live is None or view.ended else [],
+        pictures=page_figures(view, axis) if live is None or view.ended else [],
         words=words_file.read_text("utf-8") if words_file.is_file() and not written["rows"] else "",
         written=written,
     )
@@ -238,12 +232,6 @@ def _weights(view: Run) -> list[str]:
 
 _MOST_MOMENTS = 5
 """The largest number of points in time for which a report shows the generated texts side by side."""
-
-_DENSE = 5_000
-"""The largest number of players for which a report computes the influence figure."""
-
-_WIDE = 6.0
-"""The width in inches above which a plot takes the full width of the page."""
 
 _COLUMNS = {
     column.name: column.heading
@@ -376,43 +364,6 @@ def _written_texts(view: Run) -> dict[str, Any]:
         "times": [f"after {view.clock.count(time)}" if time else "before the first move" for time in times],
         "rows": rows,
     }
-
-
-def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool, bool]]:
-    """Returns the images of a run's report, each as a tuple of four values.
-
-    The values are the caption, the data URL, whether the image takes the full width of the page, and whether it shows
-    how far the data of the sites has mixed.
-    """
-    resemblance = draw_resemblance(view)
-    weights = draw_weights(view)
-    is_game = seeks_equilibrium(view.experiment.play.exchange)
-    has_influence = weights is None and is_game and len(view.graph or ()) <= _DENSE
-    influence = draw_influence(view) if has_influence else None
-    mixing = {
-        "Whose data each player generates at the end. The shares are estimated from mean features, without labels, "
-        "and are rough if the model's own error is large.": draw_sources(view, axis),
-        "The distance to the pooled data. Its target is the same for all graphs, weights and rules.": (
-            draw_pooled_distance(view, axis)
-        ),
-    }
-    figures = {
-        **mixing,
-        "Similarity of generated and real rows, by column (diagonal) and by pair of columns.": resemblance,
-        "Metrics at each measurement during the run.": draw_measurements(view, axis),
-        "The training loss of each generator. It may jump when new rows arrive.": draw_training_losses(view),
-        "How far the players' parameters are from their mean.": draw_consensus(view, axis),
-        "Predicted and measured class shares of the generated rows.": draw_mixtures(view),
-        "The aggregation weights that the weighting rule chose.": weights,
-        "The graph of the final weights, and the weights of one player over time.": weights
-        and draw_learned_graph(view),
-        f"Influence: {influence and influence.shows}.": influence,
-    }
-    return [
-        (caption, png_url(figure.encoded(dpi=120)), figure.get_figwidth() > _WIDE, caption in mixing)
-        for caption, figure in figures.items()
-        if figure is not None
-    ]
 
 
 _MOST_CELLS = 300_000

@@ -17,14 +17,7 @@ from .definition.mean_columns import figure_of_means
 from .definition.study_file import FigureSection, StudyError
 from .directory import as_study
 from .plots.chart import Chart, shown_trials
-from .plots.curves import plot_curves
-from .plots.dots import plot_dots, plot_scatter
-from .plots.lines import plot_lines
-from .plots.maps import plot_map
 from .results import Study
-
-_KINDS = {"lines": plot_lines, "scatter": plot_scatter, "dots": plot_dots, "curves": plot_curves, "map": plot_map}
-"""Each function draws on a `Chart`, and returns what its markers represent, or None if no trial has values."""
 
 
 def draw_study(found: Stored, names: Sequence[str] | None = None) -> list[RunPath]:
@@ -51,7 +44,7 @@ def draw_study(found: Stored, names: Sequence[str] | None = None) -> list[RunPat
 def draw_figure(
     found: Stored, name: str | None = None, *, ax: Panels | None = None, note: bool = True, **keys: Any
 ) -> Picture | None:
-    """Draws a figure of a study with matplotlib.
+    """Draws a figure of a study with seaborn, on matplotlib axes.
 
     The label of the axes, `ax.get_label()`, is set to a caption that includes the figure's notes. Axes may show
     per cent or multiples of bytes. Only their ticks are converted, so values that you add are fractions or bytes.
@@ -103,9 +96,19 @@ def draw_scatter(found: Stored, section: FigureSection, *, ax: Panels | None = N
 
 @plain_texts
 def _draw(found: Study, section: FigureSection, *, ax: Panels | None, note: bool = True) -> Picture | None:
+    from .plots import curves, dots, lines, maps  # They import seaborn, which the figures of runs do not need.
+
+    # Each function draws on a `Chart`, and returns what its markers represent, or None if no trial has values.
+    kinds = {
+        "lines": lines.plot_lines,
+        "scatter": dots.plot_scatter,
+        "dots": dots.plot_dots,
+        "curves": curves.plot_curves,
+        "map": maps.plot_map,
+    }
     scales = {"x_scale": section.x_scale or _scale(section.x), "y_scale": section.y_scale or _scale(section.y[0])}
     chart = Chart(found, section.model_copy(update=scales), ax)
-    shows = _KINDS[section.kind](chart)
+    shows = kinds[section.kind](chart) if chart.trials else None
     if shows is None:
         return None
     chart.finish(shows, note=note)

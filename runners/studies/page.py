@@ -93,7 +93,8 @@ def render_study(found: Study) -> str:
     if file.exclude:
         mode = "selected combinations"
     figures, notes = _figures(found)
-    notes += found.notes
+    if not found._has_answer:  # Otherwise they follow the answer.
+        notes += found.notes
     texts = TableTexts(found)
     notes += filter(None, [mixed_clocks_note(clocks_of(texts.trials))])
     if len(rows) < found.planned:
@@ -116,6 +117,7 @@ def render_study(found: Study) -> str:
         answer=found._ranking.sentences if found._has_answer else [],
         best=PageTable("The best settings", best[0], best[1:]) if best else None,
         caveats=found._answer_notes,
+        warnings=found.notes,
         claim=file.claim,
         verdict=found.verdict,
         findings=PageTable(
@@ -169,7 +171,7 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
     drawn, notes = [], []
     for name in study.figures:
         try:
-            figure = draw_figure(study, name)
+            figure = draw_figure(study, name, note=False)  # The caption has the notes.
         except StudyError as error:
             notes.append(f"figure {name!r} is left out: {error}")
             continue
@@ -199,9 +201,9 @@ def _visible_count(study: Study, texts: TableTexts, columns: Sequence[str]) -> i
     return count + splits_pair
 
 
-def _points_notes(study: Study, texts: TableTexts) -> str:
+def _points_notes(study: Study, texts: TableTexts) -> list[str]:
     filled = [name for name in study.table.column_names if study.table.column(name).null_count < len(study.table)]
-    return " ".join(map(as_sentence, [*texts.notes(filled), *derived_notes(texts.trials)]))
+    return list(map(as_sentence, [*texts.notes(filled), *derived_notes(texts.trials)]))
 
 
 def _table(caption: str, rows: Rows, names: Sequence[str], texts: TableTexts) -> PageTable:

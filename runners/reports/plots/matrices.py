@@ -1,6 +1,7 @@
 """Heat maps of the influence between players, of the sources of their rows, and of the resemblance of columns."""
 
 import numpy as np
+import pandas as pd
 from numpy.typing import NDArray
 
 from ....games import Game
@@ -14,6 +15,9 @@ from ...runs.axes import timeline_of
 from ...runs.run import Run, as_run
 from ...storage.stored import Stored
 from .parts import MOST_NAMED, draw_matrix
+
+SHARES_AT_EQUILIBRIUM = "the share of each player's data (column) in each player's model (row) at equilibrium"
+"""The meaning of the influence matrix, for a caption."""
 
 _MOST_ROWS = 200
 """The most rows of the influence matrix that are used. In a larger heat map, cells are too small to see."""
@@ -45,7 +49,7 @@ def draw_influence(run: Game | Outcome | Stored) -> Picture | None:
     figure, (panel,) = bare_picture((5.4, 4.6))
     draw_matrix(panel, shares, names, names, "influence (share of the model)")
     panel.set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
-    figure.shows = "the share of each player's data (column) in each player's model (row) at equilibrium"
+    figure.shows = SHARES_AT_EQUILIBRIUM
     return figure
 
 
@@ -81,26 +85,38 @@ def draw_resemblance(run: Run) -> Picture | None:
     return figure
 
 
-@plain_texts
-def draw_sources(run: Run, axis: Axis | None = None) -> Picture | None:
-    """Draws the last shares as a matrix, and if they are predicted, that matrix and the difference over time."""
+def source_shares(run: Run) -> dict[str, pd.DataFrame]:
+    """Returns the last shares by player and source under their titles: the estimated ones, and any predicted ones."""
     if run._sources is None:
-        return None
+        return {}
     frame = run._sources.to_pandas()
     last = frame[frame["time"] == frame["time"].max()]
-    players, sources = list(last["player"].unique()), list(last["source"].unique())
-    matrices = {"estimated from generated rows": "share"}
-    is_predicted = last["predicted"].notna().any()
-    if is_predicted:
-        matrices["predicted for these moves"] = "predicted"
+    players, sources = last["player"].unique(), last["source"].unique()
+    columns = {"estimated from generated rows": "share"}
+    if last["predicted"].notna().any():
+        columns["predicted for these moves"] = "predicted"
+    return {
+        title: pd.DataFrame(last[column].to_numpy().reshape(len(players), -1), players, sources)
+        for title, column in columns.items()
+    }
+
+
+@plain_texts
+def draw_sources(run: Run, axis: Axis | None = None, *, with_matrices: bool = True) -> Picture | None:
+    """Draws the `source_shares` as heat maps, and if they are predicted, their difference over time."""
+    shares = source_shares(run)
+    is_predicted = len(shares) > 1
+    matrices = shares if with_matrices else {}
+    if run._sources is None or not (matrices or is_predicted):
+        return None
     figure, panels = new_picture(4.4, 3.8, len(matrices) + is_predicted)
-    largest = last[list(matrices.values())].max(axis=None)
-    for panel, (title, column) in zip(panels, matrices.items(), strict=False):
-        shares = last[column].to_numpy().reshape(len(players), -1)
-        draw_matrix(panel, shares, players, sources, "share of the rows", vmax=largest)
+    largest = max(matrix.max(axis=None) for matrix in shares.values())
+    for panel, (title, matrix) in zip(panels, matrices.items(), strict=False):
+        draw_matrix(panel, matrix, list(matrix.index), list(matrix), "share of the rows", vmax=largest)
         panel.set(title=title, xlabel="source of the data", ylabel="player")
         panel.grid(visible=False)
     if is_predicted:
+        frame = run._sources.to_pandas()
         differences = (frame["share"] - frame["predicted"]).abs()
         errors = differences.groupby([frame["time"], frame["player"]]).sum(min_count=1).unstack() / 2
         timeline = timeline_of(run, axis)

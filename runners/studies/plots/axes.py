@@ -1,9 +1,7 @@
-"""The scales, ticks, positions and legend of a panel."""
+"""The scales, ticks and legend of a panel."""
 
-import math
 import textwrap
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -11,34 +9,14 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 from matplotlib.ticker import FuncFormatter, MaxNLocator, ScalarFormatter
 
-from ....topology._support.units import Dimension, is_quantity, quantity
-from ....topology._support.values.mappings import by_position
 from ...answers.pictures import BESIDE, Picture, round_ticks
 from ..columns.titles import Titles
 from ..columns.units import counts_bytes, unit_of
 from ..definition.study_file import FigureSection
-from ..rows import Rows
-from .labels import Labels, has_unit, value_text
-
-LONGEST = 60
-"""The largest number of characters of a value at a tick or in a note."""
-
-POSITION = " x"
-"""The key under which `place_trials` adds the horizontal position of a trial to its row."""
-
-_UPRIGHT = 48
-"""The number of characters that fit side by side below an axis without being rotated."""
+from .labels import Labels
 
 _LEGEND_TITLE = 24
 """The number of characters after which the title of a legend is wrapped."""
-
-_UNITS: dict[Dimension, tuple[str, float]] = {
-    "time": ("s", 1.0),
-    "bandwidth": ("Mbit/s", 8e-6),
-    "size": ("MB", 1e-6),
-    "rate": ("1/s", 1.0),
-}
-"""For each physical dimension, the unit of an axis, and the factor that converts seconds and bytes to it."""
 
 
 def set_scales(panel: Axes, section: FigureSection) -> None:
@@ -50,40 +28,9 @@ def set_scales(panel: Axes, section: FigureSection) -> None:
         else:
             formatter = ScalarFormatter(useOffset=False)
             formatter.set_powerlimits((-4, 5))  # Very small or large values get a common power of ten.
-            axis.set_major_locator(MaxNLocator(6, steps=[1, 2, 2.5, 5, 10]))
+            is_time = section.kind == "curves" and axis is panel.xaxis  # Rounds have no halves.
+            axis.set_major_locator(MaxNLocator(6, steps=[1, 2, 2.5, 5, 10], integer=is_time))
             axis.set_major_formatter(formatter)
-
-
-def place_trials(panel: Axes, trials: Rows, section: FigureSection, labels: Labels, *, is_varied: bool) -> bool:
-    """Gives each trial its `POSITION`, labels the x-axis, and returns whether the values of `x` are categories.
-
-    The position is None for a missing metric, and for a value that a figure of `lines` draws as a horizontal line.
-    """
-    values = list(dict.fromkeys(row[section.x] for row in trials if is_varied or row[section.x] is not None))
-    is_lines = section.kind == "lines"
-    positions, unit = _numbers([value for value in values if value is not None], reads_texts=is_lines)
-    is_categorical = len(positions) < len(values) and not (is_lines and len(positions) > 1)
-    panel.set_xlabel(labels.axis(section.x, unit))
-    if is_categorical:
-        positions = dict(by_position(values))
-        texts = [value_text(value)[:LONGEST] for value in values]
-        slanted: dict[str, Any] = {"rotation": 30, "ha": "right", "rotation_mode": "anchor"}
-        is_crowded = max(map(len, texts)) * len(texts) > _UPRIGHT
-        panel.set_xticks(range(len(texts)), texts, **(slanted if is_crowded else {}))
-        panel.set(xlim=(-0.5, len(texts) - 0.5), xlabel=labels.setting(section.x, trials))
-        panel.grid(axis="x", visible=False)
-    for row in trials:
-        row[POSITION] = positions.get(row[section.x])
-    return is_categorical
-
-
-def offset_of(number: int, count: int) -> float:
-    """Returns the horizontal offset of one of `count` series, so that they do not overlap within a category.
-
-    >>> [offset_of(number, 2) for number in range(2)], offset_of(0, 1)
-    ([-0.075, 0.075], 0.0)
-    """
-    return (number - (count - 1) / 2) * min(0.15, 0.7 / count)
 
 
 def show_units(panel: Axes, section: FigureSection, x: str | None) -> None:
@@ -109,10 +56,8 @@ def add_legend(panel: Axes, entries: Sequence[tuple[Any, str]], title: str) -> N
 
     On the caller's own axes, the legend has the caller's style, and `ax.legend()` finds its entries again.
     """
-    if not entries:
-        return
     handles, texts = zip(*entries, strict=True)
-    title = textwrap.fill(title[: 2 * LONGEST], _LEGEND_TITLE)
+    title = textwrap.fill(title[: 5 * _LEGEND_TITLE], _LEGEND_TITLE)
     if isinstance(panel.figure, Picture):
         panel.legend(handles, texts, title=title, title_fontsize=8, alignment="left", **BESIDE)
         return
@@ -121,24 +66,6 @@ def add_legend(panel: Axes, entries: Sequence[tuple[Any, str]], title: str) -> N
         if isinstance(handle, Line2D) and handle.axes is None:
             panel.add_line(handle)
     panel.legend(handles, texts, title=title)
-
-
-def _numbers(values: Sequence[Any], *, reads_texts: bool) -> tuple[dict[Any, float], str]:
-    """Returns the number for each value that has one, and their unit if all are quantities of one dimension.
-
-    >>> _numbers(["1 s", "10 ms"], reads_texts=False), _numbers(["10", "all", "inf"], reads_texts=True)
-    (({'1 s': 1.0, '10 ms': 0.01}, 's'), ({'10': 10.0}, ''))
-    """
-    if all(map(is_quantity, values)) and any(map(has_unit, values)):
-        for dimension, (unit, factor) in _UNITS.items():
-            with suppress(ValueError):
-                return {value: factor * quantity(value, dimension, "x") for value in values}, unit
-    numbers = {}
-    for value in values:
-        with suppress(ValueError):
-            if (reads_texts or not isinstance(value, str)) and math.isfinite(float(value)):
-                numbers[value] = float(value)
-    return numbers, ""
 
 
 def _tick(size: float, value: float, _: int | None) -> str:

@@ -1,5 +1,6 @@
 """What all kinds of figure share: the trials that they show, their series, the legend and the notes."""
 
+from collections.abc import Iterable, Mapping
 from statistics import fmean
 from typing import Any, final
 
@@ -7,11 +8,12 @@ import numpy as np
 from matplotlib.lines import Line2D
 
 from ....topology.graph import first_names
-from ...answers.pictures import Panels, new_picture
+from ...answers.pictures import LINE_STYLES, Panels, new_picture, series_style
 from ...reports.numbers import size_text
 from ..columns.alone import alone_column
 from ..columns.column_checks import require_columns, require_numbers, selecting_columns
 from ..columns.curves import LARGEST, mean_or_none
+from ..columns.declarations import is_prediction, predicted_column
 from ..columns.notes import column_notes
 from ..columns.run_columns import RUN_NAME
 from ..columns.titles import Titles
@@ -20,23 +22,29 @@ from ..definition.varied_keys import full_keys
 from ..ranking.budgets import WITHIN
 from ..results import Study, successful_trials
 from ..rows import Rows, rows_by, selects
-from .axes import LONGEST, add_legend, set_scales
+from .axes import add_legend, set_scales
 from .labels import Labels, value_text
-from .means import mean_of
 
 MOST_SERIES = 24
 """The largest number of values of `by` that a figure shows."""
 
 _MOST_RUNS = 3
 
-_MOST_LISTED = 6
+_MOST_LISTED = 4
 """The largest number of points whose traffic a note lists. For more, it gives the range."""
 
-_SIZES = {"scatter": (6.8, 5.0), "map": (3.6, 3.2)}
+LONGEST = 60
+"""The largest number of characters of a value at a tick or in a note."""
 
-_GREY = "0.35"
-_ALONE_LINE: dict[str, Any] = {"linestyle": (0, (6, 3)), "linewidth": 1.0}
-_ALONE_MARKER: dict[str, Any] = {"linestyle": "none", "marker": "_", "markersize": 14, "markeredgewidth": 1.6}
+GREY = "0.35"
+
+_SIZES = {"scatter": (6.4, 4.6), "map": (3.8, 3.8)}
+
+_CHARACTER, _ROW = 0.068, 0.17
+"""The width of a character and the height of a line in the legend and the notes, in inches."""
+
+_ROOM_FOR_LEGEND = 16
+"""The number of characters of a legend entry for which a figure is wide enough without growing."""
 
 
 @final
@@ -45,11 +53,13 @@ class Chart:
 
     Attributes:
         trials: the `shown_trials`.
-        series: the legend entry and the trials of each value of `by`, in the order of first occurrence.
+        series: the name and the trials of each value of `by`, in the order of first occurrence.
+        columns: the columns of `y` that get a line in each series.
+        heading, names: the label that these columns share, and their legend entries.
+        styles: the Matplotlib style of each line, by series and then by column.
+        is_varied: whether `x` is a varied key.
         entries: the handles and the texts of the legend.
         notes: the notes below the figure. Empty and repeated ones are left out.
-        alone: for each line, its colour, its positions, and the `alone_mean` there. Without positions, one mean
-            applies to the whole axis.
     """
 
     def __init__(self, study: Study, section: FigureSection, ax: Panels | None) -> None:
@@ -61,59 +71,57 @@ class Chart:
         if section.by and self.trials:
             groups = rows_by(self.trials, section.by)
             self.series = [(value_text(value), rows) for (value,), rows in groups.items()][:MOST_SERIES]
+        self.columns = section.y[:1] if section.kind == "curves" else section.y
+        self.heading, self.names = self.labels.shared(self.columns)
+        self.styles = [self._style(series, y) for series in range(len(self.series)) for y in self.columns]
+        self.is_varied = section.kind != "curves" and section.x in study.varied
         self.entries: list[tuple[Any, str]] = []
         self.notes: list[str] = []
-        self.alone: list[tuple[Any, Any, Any]] = []
 
         count = len(self.series) if section.kind == "map" else 1
-        self.figure, panels = new_picture(*_SIZES.get(section.kind, (6.4, 4.4)), count, ax=ax)
+        self.figure, panels = new_picture(*_SIZES.get(section.kind, (6.0, 4.0)), count, ax=ax)
         self.panel = panels[0]
         for panel in panels:
             set_scales(panel, section)
         if section.title:  # The pad is for the y-axis's power of ten.
             self.panel.set_title(section.title, pad=14, wrap=_can_wrap(section.title))
 
-    def alone_mean(self, trials: Rows, y: str) -> float:
-        """Returns the mean score of training alone that belongs to the column `y`, or NaN if none is to be drawn."""
+    def alone(self, trial: Mapping[str, Any], y: str) -> float | None:
+        """Returns a trial's score of training alone that belongs to the column `y`, unless it is a column itself."""
         column = alone_column(y)
-        if column is None or column in self.section.y:
-            return np.nan
-        return mean_of([row.get(column) for row in trials], log=self.section._log_y)
+        return None if column is None or column in self.section.y else trial.get(column)
 
-    def draw_alone(self, *, joined: bool) -> None:
-        """Draws training alone as lines if the points are `joined`, and else as markers.
-
-        If it has one value in the whole figure, as with paired seeds and one model, it is a single horizontal line.
-        """
-        heights = np.concatenate([y for _, _, y in self.alone])
-        if np.isnan(heights).all():
-            return
-        lines = self.alone
-        if np.allclose(heights, heights[0]):
-            lines = [(_GREY, (), heights)]
-            joined = True
-        style = _ALONE_LINE if joined else _ALONE_MARKER
-        for own_colour, x, y in lines:
-            colour = own_colour if len(lines) > 1 else _GREY
-            if len(x):
-                self.panel.plot(x, y, color=colour, **(style if len(x) > 1 else _ALONE_MARKER))
-            elif not np.isnan(y[0]):
-                self.panel.axhline(y[0], color=colour, **style)
-        # A sending function changes the first messages too, so their distance may differ from that of training alone.
-        label = "first messages" if "pooled_mean" in self.section.y else "training alone"
-        self.entries.append((Line2D([], [], color=_GREY, **style), label))
+    def name_lines(self, lines: Iterable[int], **look: Any) -> None:
+        """Adds the series of these lines to the legend, and their columns if there are several."""
+        count = len(self.columns)
+        if self.section.by:
+            for series in sorted({line // count for line in lines}):
+                handle = Line2D([], [], **self.styles[series * count] | look)
+                self.entries.append((handle, with_run_names(*self.series[series])))
+            look["color"] = GREY
+        if count > 1:
+            for column in sorted({line % count for line in lines}):
+                self.entries.append((Line2D([], [], **self.styles[column] | look), self.names[column]))
 
     def finish(self, shows: str, *, note: bool) -> None:
         """Adds the legend and the notes, and sets a caption as the label of the panels.
 
-        `shows` describes what the markers represent. Without `note`, the notes are only in the caption.
+        `shows` describes what the markers represent. Without `note`, the notes are only in the caption. The figure
+        grows with the legend and the notes, so that they take no room from the data.
         """
         section = self.section
         by = self.labels.setting(section.by, self.trials)
-        add_legend(self.panel, self.entries, by)
+        width, height = self.figure.get_size_inches()
+        if self.entries:
+            add_legend(self.panel, self.entries, by)
+            longest = max(len(text) for _, text in self.entries)
+            width += _CHARACTER * (np.clip(longest, _ROOM_FOR_LEGEND, LONGEST) - _ROOM_FOR_LEGEND)
+            height = max(height, _ROW * len(self.entries) + 1)
         notes = [*dict.fromkeys(filter(None, self.notes)), *self._common_notes()]
         if notes and note:
-            self.figure.supxlabel("\n".join(notes), fontsize=8, color=_GREY, wrap=all(map(_can_wrap, notes)))
+            self.figure.supxlabel("\n".join(notes), fontsize=8, color=GREY, wrap=all(map(_can_wrap, notes)))
+            height += _ROW * len(notes)
+        self.figure.set_size_inches(width, height)
         self.figure.set_label("; ".join(notes))
 
         x, y = self.panel.get_xlabel(), self.panel.get_ylabel()
@@ -127,9 +135,28 @@ class Chart:
         for panel in self.figure.panels:
             panel.set_label(f"{first}{title[1:]}: {'; '.join([shows, *notes])}.")
 
+    def _style(self, series: int, y: str) -> dict[str, Any]:
+        """Returns the style of the column `y` in a series.
+
+        With `by`, the colour identifies the series, and the line style the column. Otherwise the colour identifies the
+        column, and a prediction is dashed in the colour of the measured column. Markers differ between the columns if
+        there are several, and else between the series.
+        """
+        column = self.columns.index(y)
+        style = series_style(column if self.columns[1:] else series) | {"markersize": 5.5, "linestyle": "-"}
+        if self.section.by:
+            style.update(color=series_style(series)["color"], linestyle=LINE_STYLES[column % len(LINE_STYLES)])
+        elif column and is_prediction(y):
+            style["linestyle"] = "--"
+            if (measured := predicted_column(y)) in self.columns:
+                style["color"] = series_style(self.columns.index(measured))["color"]
+        return style
+
     def _common_notes(self) -> list[str]:
         section = self.section
         notes = []
+        if section.where:
+            notes.append("only " + ", ".join(f"{key}={value_text(value)}" for key, value in section.where.items()))
         if section.by and (count := len(rows_by(self.trials, section.by))) > MOST_SERIES:
             notes.append(f"only the first {MOST_SERIES} of {count} series are shown")
         if section.kind in ("lines", "dots") and (traffic := _traffic(self.trials, section)):
@@ -188,20 +215,14 @@ def _traffic(rows: Rows, section: FigureSection) -> str:
     shows_score = any(alone_column(y) and WITHIN not in y for y in section.y)
     if not shows_score or section.x == "bytes" or any(row.get("bytes") is None for row in rows):
         return ""
-    keys = list(dict.fromkeys(filter(None, [section.x, section.by])))
-    points = []
-    for trials in rows_by(rows, *keys).values():
-        size = fmean(row["bytes"] for row in trials)
-        points.append(trials[0] | {"bytes": float(f"{size:.3g}")})
-    sizes = sorted({point["bytes"] for point in points})
-    if len(sizes) == 1:
-        return size_text(sizes[0])
-    for names in (keys[:1], keys[1:], keys):  # The fewest keys that determine the traffic.
-        groups = rows_by(points, "bytes", *names)
-        if len(groups) == len(rows_by(points, *names)) <= _MOST_LISTED:
-            listed = (f"{size_text(size)} ({', '.join(map(value_text, rest))[:LONGEST]})" for size, *rest in groups)
-            return ", ".join(listed)
-    return f"{size_text(sizes[0])} to {size_text(sizes[-1])}"
+    points = rows_by(rows, *dict.fromkeys(filter(None, [section.x, section.by])))
+    sizes = {point: float(f"{fmean(row['bytes'] for row in trials):.3g}") for point, trials in points.items()}
+    lowest, highest = size_text(min(sizes.values())), size_text(max(sizes.values()))
+    if lowest == highest:
+        return lowest
+    if len(sizes) > _MOST_LISTED:
+        return f"{lowest} to {highest}"
+    return ", ".join(f"{size_text(sizes[point])} ({', '.join(map(value_text, point))[:LONGEST]})" for point in sizes)
 
 
 def _can_wrap(text: str) -> bool:

@@ -1,9 +1,10 @@
 """Figures of kind `curves`: the mean of a metric over time."""
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple, get_args
+from typing import Any, get_args
 
 import numpy as np
+import pandas as pd
 import pyarrow as pa
 from matplotlib.collections import LineCollection
 from matplotlib.lines import Line2D
@@ -16,9 +17,11 @@ from ..columns.clock_columns import clocks_of, require_axis
 from ..columns.column_checks import require_columns, require_numbers
 from ..columns.curves import PREDICTED_CURVES, SCORE_CURVES, TRAINING_TIME, Curve, trial_curves
 from ..definition.study_file import StudyError
-from .axes import LONGEST, show_units
-from .chart import MOST_SERIES, Chart, with_run_names
-from .means import SINGLE_TRIALS, Mean, Sample, describe_means, draw_intervals, mean_of, means_of
+from ..rows import Rows
+from .axes import show_units
+from .chart import LONGEST, MOST_SERIES, Chart, with_run_names
+from .marks import SINGLE_TRIALS, draw_alone, draw_intervals, draw_lines
+from .means import describe_means, mean_of, means_of
 
 _GRID = 240
 """The number of grid points at which curves are interpolated before they are averaged."""
@@ -39,48 +42,55 @@ def plot_curves(chart: Chart) -> str | None:
     y, log = section.y[0], section._log_y
     clocks = clocks_of(chart.trials)
     x = require_axis(section.x or None, clocks)
+    is_clock = x in get_args(Axis) and x not in section.labels
+    panel.set(xlabel=next(iter(clocks)).label(x) if is_clock else chart.labels.axis(x), ylabel=chart.labels.axis(y))
     bands = PREDICTED_CURVES if PREDICTED_CURVES[0] in section.y[1:] else ()
-    lines = _lines(chart, table, x, bands)
-    if not lines:
-        return None
-    same_grid = all(np.array_equal(line.grid, lines[0].grid) for line in lines)
-    means, note = means_of([line.sample for line in lines], y, log=log, comparable=same_grid)
-    has_bands = any(line.predicted for line in lines)
-    if has_bands:
-        note = "shaded: the prediction ± 2 standard deviations of a single run"
-    elif any(line.sample.shows_seeds for line in lines):
-        note = "; ".join(filter(None, [note, "faint lines and markers: single seeds"]))
-    chart.notes.insert(0, note)
-    for line, mean in zip(lines, means, strict=True):
-        _draw_line(chart, line, mean, has_bands=has_bands)
+    measured, predicted = _curves(chart, table, x, bands)
 
-    if has_bands:
+    trials = _trials_with_curves(chart, measured)
+    if not trials:
+        return None
+    curves = {line: [measured[row["trial"]] for row in rows] for line, rows in trials.items()}
+    grids = {line: common_grid(own, log=section._log_x) for line, own in curves.items()}
+    values = pd.concat(_values(chart, line, rows, curves[line], grids[line]) for line, rows in trials.items())
+    same_grid = len(set(map(tuple, grids.values()))) == 1
+    means, note = means_of(values, y, log=log, comparable=same_grid)
+    with_band = [line for line, rows in trials.items() if all(row["trial"] in predicted for row in rows)]
+    if with_band:
+        note = "shaded: the prediction ± 2 standard deviations of a single run"
+    else:
+        draw_intervals(chart, means, band=True)
+        for line in means["line"][means.shows_seeds].unique():
+            _draw_seeds(chart, curves[line], chart.styles[line]["color"])
+        if means.shows_seeds.any():
+            note = "; ".join(filter(None, [note, "faint lines and markers: single seeds"]))
+    chart.notes.insert(0, note)
+
+    for line, grid in grids.items():
+        style = chart.styles[line]
+        style["markevery"] = curve_style(line, len(grid))["markevery"]
+        if len(grid) == 1:
+            style.update(linestyle="none", markersize=8, zorder=3)
+        elif not all(np.array_equal(curve.x, grid) for curve in curves[line]):
+            turn = line + line // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
+            style.update(marker="none", linestyle="-" if with_band else LINE_STYLES[turn % len(LINE_STYLES)])
+            chart.notes.append(_INTERPOLATED)
+        draw_lines(chart, means[means["line"] == line])
+        if line in with_band:
+            _draw_prediction(chart, line, [predicted[row["trial"]] for row in trials[line]], grid)
+    if with_band:
         chart.entries.append((Line2D([], [], **_PREDICTED), "predicted"))
     elif bands:
         chart.notes.append("these trials have no predicted band")
     if x == "moves" and mixed_clocks_note(clocks):
         chart.notes.append("the runs share no clock: moves measure work, and do not show which run is faster")
-    chart.draw_alone(joined=True)
-    is_clock = x in get_args(Axis) and x not in section.labels
-    panel.set(xlabel=next(iter(clocks)).label(x) if is_clock else chart.labels.axis(x), ylabel=chart.labels.axis(y))
+    draw_alone(chart, means, joined=True)
     show_units(panel, section, x)
-    return describe_means(max(len(line.measured) for line in lines), log=log)
+    return describe_means(max(map(len, trials.values())), log=log)
 
 
-class _Line(NamedTuple):
-    """The curves of the series with this `number`. It has no `predicted` curves unless all of its trials have one."""
-
-    number: int
-    label: str
-    measured: Sequence[Curve]
-    predicted: Sequence[Curve]
-    grid: NDArray[np.float64]
-    sample: Sample
-    alone: float
-
-
-def _lines(chart: Chart, table: pa.Table, x: str, bands: Sequence[str]) -> list[_Line]:
-    """Puts the curves of each series on a common grid. A note names the series that have none."""
+def _curves(chart: Chart, table: pa.Table, x: str, bands: Sequence[str]) -> tuple[dict[int, Curve], dict[int, Curve]]:
+    """Returns the measured and the predicted curves, by trial."""
     y, log_x, log_y = chart.section.y[0], chart.section._log_x, chart.section._log_y
     if x == "seconds" and {row["trial"] for row in chart.trials} - trial_curves(table, "time", [x]).keys():
         raise StudyError(
@@ -92,55 +102,41 @@ def _lines(chart: Chart, table: pa.Table, x: str, bands: Sequence[str]) -> list[
     predicted = trial_curves(table, x, bands, log_x=log_x, log_y=log_y) if bands else {}
     if x == "simulated_time" and TRAINING_TIME in table.column_names:
         table = _with_training(chart, table)
-    measured = trial_curves(table, x, [y], log_x=log_x, log_y=log_y)
+    return trial_curves(table, x, [y], log_x=log_x, log_y=log_y), predicted
 
-    lines = []
+
+def _trials_with_curves(chart: Chart, measured: dict[int, Curve]) -> dict[int, Rows]:
+    """Returns the trials that are averaged into each line. A note names the series that have none."""
+    lines = {}
     hidden = []
-    for number, (name, rows) in enumerate(chart.series):
-        trials = [row for row in rows if row["trial"] in measured]
-        # A single point would shrink the range that all trials of its series cover to nothing.
-        trials = [row for row in trials if len(measured[row["trial"]].x) > 1] or trials
-        if not trials:
+    for line, (name, rows) in enumerate(chart.series):
+        if trials := [row for row in rows if row["trial"] in measured]:
+            # A single point would shrink the range that all trials of its series cover to nothing.
+            lines[line] = [row for row in trials if len(measured[row["trial"]].x) > 1] or trials
+        else:
             hidden.append(name[:LONGEST])
-            continue
-        label = with_run_names(name, rows)
-        curves = [measured[row["trial"]] for row in trials]
-        has_band = all(row["trial"] in predicted for row in trials)
-        band = [predicted[row["trial"]] for row in trials] if has_band else []
-        grid = common_grid(curves, log=log_x)
-        seeds = [row["seed"] for row in trials]
-        sample = Sample(seeds, on_grid(curves, grid, log=log_y), f"the line {label[:LONGEST]}")
-        lines.append(_Line(number, label, curves, band, grid, sample, chart.alone_mean(trials, y)))
     if hidden:
         chart.notes.append(f"no value fits these axes: {first_names(hidden, _MOST_HIDDEN)}")
     return lines
 
 
-def _draw_line(chart: Chart, line: _Line, mean: Mean, *, has_bands: bool) -> None:
-    """Draws a mean with its predicted band, or with its spread if no line has a band."""
-    panel, grid = chart.panel, line.grid
-    style = curve_style(line.number, len(grid))
-    if len(grid) == 1:
-        style |= {"linestyle": "none", "markersize": 7, "zorder": 3}
-    elif not all(np.array_equal(curve.x, grid) for curve in line.measured):
-        turn = line.number + line.number // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
-        dashes = "-" if has_bands else LINE_STYLES[turn % len(LINE_STYLES)]  # Predictions are dashed.
-        style |= {"marker": "none", "linestyle": dashes}
-        chart.notes.append(_INTERPOLATED)
-    (drawn,) = panel.plot(grid, mean.value, linewidth=1.3, **style)
-    if chart.section.by:
-        chart.entries.append((drawn, line.label))
-    if line.predicted:
-        expected, low, high = mean_band(line.predicted, grid, log=chart.section._log_y)
-        panel.plot(grid, expected, **_PREDICTED)
-        limits = panel.dataLim.frozen()
-        draw_intervals(panel, grid, expected, low, high, style["color"], band=True)
-        panel.dataLim.set(limits)  # A band that nearly reaches 0 would stretch a logarithmic axis.
-    elif not has_bands and line.sample.shows_seeds:
-        _draw_seeds(chart, line.measured, style["color"])
-    elif not has_bands:
-        draw_intervals(panel, grid, mean.value, mean.low, mean.high, style["color"], band=True)
-    chart.alone.append((style["color"], (), [line.alone]))
+def _values(chart: Chart, line: int, trials: Rows, curves: Sequence[Curve], grid: NDArray[np.float64]) -> pd.DataFrame:
+    """Returns the curves of a line's trials on its grid, as a frame for `means_of`."""
+    log = chart.section._log_y
+    heights = on_grid(curves, grid, log=log).ravel()
+    alone = np.array([chart.alone(row, chart.columns[0]) for row in trials], float)
+    by_trial = pd.DataFrame({"seed": [row["seed"] for row in trials], "alone": alone})
+    values = by_trial.merge(pd.DataFrame({"x": grid}).reset_index(names="step"), how="cross")
+    name = f"the line {with_run_names(*chart.series[line])[:LONGEST]}"
+    return values.assign(y=np.exp(heights) if log else heights, line=line, sample=line, name=name)
+
+
+def _draw_prediction(chart: Chart, line: int, curves: Sequence[Curve], grid: NDArray[np.float64]) -> None:
+    expected, low, high = mean_band(curves, grid, log=chart.section._log_y)
+    chart.panel.plot(grid, expected, **_PREDICTED)
+    limits = chart.panel.dataLim.frozen()
+    draw_intervals(chart, pd.DataFrame({"line": line, "x": grid, "y": expected, "low": low, "high": high}), band=True)
+    chart.panel.dataLim.set(limits)  # A band that nearly reaches 0 would stretch a logarithmic axis.
 
 
 def common_grid(curves: Sequence[Curve], *, log: bool) -> NDArray[np.float64]:

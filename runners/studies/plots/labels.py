@@ -55,10 +55,10 @@ class Labels:
         headings = [self._heading(column) for column in columns]
         if len(headings) == 1:
             return headings[0], [str(headings[0])]
-        if [column for column in columns if column in self.custom] == [columns[0]]:
-            name, unit, _ = self._default(columns[0])
-            if list(map(self._default, columns)) == [Heading(name, unit), Heading(name, unit, is_prediction=True)]:
-                return headings[0], ["measured", "predicted"]  # The label names the quantity, and not one series.
+        first, last = self._default(columns[0]), self._default(columns[-1])
+        is_pair = [self._default(column).is_prediction for column in columns] == [False, True]
+        if is_pair and first.name.startswith(last.name) and first.unit == last.unit and columns[1] not in self.custom:
+            return headings[0], ["measured", "predicted"]
         names, units, _ = zip(*headings, strict=True)
         if len(set(units)) > 1:
             return Heading("value", "units in the legend"), list(map(str, headings))

@@ -3,6 +3,7 @@
 from typing import Any
 
 import numpy as np
+import pandas as pd
 from matplotlib.axes import Axes
 from scipy.interpolate import RegularGridInterpolator
 
@@ -22,8 +23,6 @@ def plot_map(chart: Chart) -> str | None:
     The colour of a dot is the mean of a measured column. A contour line shows where the predicted column has the value
     `level`.
     """
-    import pandas as pd  # It is slow to import, and the report of a run imports this module.
-
     section, panels = chart.section, list(chart.figure.panels)
     height, measured, predicted = section.y
     require_numbers(chart.study.table, [section.x])
@@ -33,7 +32,7 @@ def plot_map(chart: Chart) -> str | None:
         values = [[row[name] for name in (section.x, *section.y)] for row in rows]
         trials = pd.DataFrame(values, columns=["x", "y", "measured", "predicted"], dtype=float)
         trials = trials.dropna(subset=["x", "y", "measured"])
-        means = trials.groupby(["x", "y"], as_index=False).agg(lambda seeds: seeds.mean(skipna=False))
+        means = trials.groupby(["x", "y"], as_index=False).mean(skipna=False)
         shades = panel.scatter(means.x, means.y, c=means.measured, vmin=0, vmax=2 * section.level, **_DOTS)
         shown += list(means.measured)
         count += len(trials)
@@ -46,7 +45,7 @@ def plot_map(chart: Chart) -> str | None:
     if not shown:
         return None
     extend = ("neither", "min", "max", "both")[(min(shown) < 0) + 2 * (max(shown) > 2 * section.level)]
-    chart.panel.figure.colorbar(shades, ax=panels, label=chart.labels.axis(measured), shrink=0.8, extend=extend)
+    chart.panel.figure.colorbar(shades, ax=panels, label=chart.labels.axis(measured), extend=extend)
     if section.by:
         chart.figure.suptitle(section.title)
     if lacking := sum(row[measured] is None for row in chart.trials):

@@ -1,49 +1,17 @@
 """The means that a figure compares, and their confidence intervals."""
 
 import math
-from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
-from matplotlib.axes import Axes
-from numpy.typing import NDArray
+import pandas as pd
 
 from ..columns.declarations import range_of
 from ..ranking.mean_tests import critical_value, is_rounding
-
-SINGLE_TRIALS: dict[str, Any] = {"s": 14, "alpha": 0.5, "linewidth": 0, "zorder": 3}
-"""The style of the markers of single trials beside their mean."""
+from ..ranking.objective import Objective
 
 _FEWEST_SEEDS = 4
 """The smallest number of seeds that get an interval. Student's is ± 13 standard errors for two, and ± 4.3 for three."""
-
-
-class Sample(NamedTuple):
-    """The trials that are averaged into one mean.
-
-    Arguments:
-        seeds: the seed of each trial.
-        values: their values, `[trials]` or `[trials, times]`. They are logarithms on a logarithmic axis.
-        name: the words with which a note refers to the sample if it is the reference.
-    """
-
-    seeds: Sequence[int]
-    values: NDArray[np.float64]
-    name: str
-
-    @property
-    def shows_seeds(self) -> bool:
-        """Whether a figure shows the single trials in place of an interval."""
-        return len(self.seeds) > 1 and len(set(self.seeds)) < _FEWEST_SEEDS
-
-
-class Mean(NamedTuple):
-    """The mean of a sample, the ends of its interval, and whether the other intervals refer to it."""
-
-    value: Any
-    low: Any
-    high: Any
-    is_reference: bool
 
 
 def mean_of(values: Any, *, log: bool) -> float:
@@ -55,8 +23,8 @@ def mean_of(values: Any, *, log: bool) -> float:
 
 
 def means_of(
-    samples: Sequence[Sample], column: str, *, log: bool, comparable: bool = True, reference: int | None = None
-) -> tuple[list[Mean], str]:
+    values: pd.DataFrame, column: str, *, log: bool, comparable: bool = True, objective: Objective | None = None
+) -> tuple[pd.DataFrame, str]:
     """Returns the means with their 95 % intervals (Student's t), and a note on the intervals if there are any.
 
     If all samples have the same seeds, each interval is computed from the seed-by-seed differences between the sample
@@ -71,37 +39,69 @@ def means_of(
     more standard errors than a plain interval of two seeds does, each sample gets the interval of its own mean.
 
     Arguments:
-        samples: the samples that a figure compares.
-        column: their metric.
-        log: whether they hold logarithms. The results are on the original scale.
-        comparable: whether their values refer to the same times, so that they can be subtracted.
-        reference: the index of the reference. The default is the sample that varies least between seeds, because the
-            noise of the reference enters every interval.
+        values: a frame like that of `values_of`. Its column `sample` numbers the points or the curves that are
+            compared, `step` the positions along a curve, and `name` has the words by which the note refers to a sample.
+        column: the metric in `y`.
+        log: whether the means are geometric.
+        comparable: whether the steps of all samples are the same times, so that they can be subtracted.
+        objective: if it ranks by `column`, the best sample is the reference. Otherwise that is the sample that varies
+            least between seeds, because the noise of the reference enters every interval.
+
+    Returns:
+        The note, after a frame with a row for each sample and step. `y` and `alone` are means, and `low` and `high` the
+        ends of the interval. `shows_seeds` marks the means whose few trials are drawn in place of an interval, and
+        `is_reference` marks the reference.
     """
-    seeds = {tuple(sorted(set(sample.seeds))) for sample in samples}
-    pairs = math.comb(len(samples), 2)
-    shared = seeds.pop() if len(seeds) == 1 else ()
-    can_pair = comparable and pairs > 0 and len(shared) >= _FEWEST_SEEDS
-    if can_pair and critical_value(len(shared) - 1, pairs) <= critical_value(1):
-        means = np.array([[one.values[np.equal(one.seeds, seed)].mean(axis=0) for seed in shared] for one in samples])
-        if reference is None:
-            reference = int(np.argmin([one.var(axis=0).sum() for one in means]))
-        base = means[reference]
-        halves = [_half_width(one - base, np.abs([*one, *base]).max(axis=0), pairs) for one in means]
-        note = f"95 % intervals of within-seed differences from {samples[reference].name}"
+    index, heights = ["sample", "step"], ["y", "alone"]
+    scaled = values.copy()
+    if log:
+        scaled[heights] = np.log(values[heights].where(values[heights] > 0))
+    points = scaled.groupby(index)
+    means = points.first()
+    means[heights] = points[heights].mean(skipna=False)
+    has_few = points["seed"].nunique() < _FEWEST_SEEDS
+    means["shows_seeds"] = has_few & (points.size() > 1)
+
+    by_seed = scaled.pivot_table("y", index, "seed")
+    size = by_seed.abs().max(axis=1)
+    freedom, pairs = by_seed.shape[1] - 1, math.comb(values["sample"].nunique(), 2)
+    reference = None
+    can_pair = comparable and pairs and not has_few.any() and by_seed.notna().all(axis=None)
+    if can_pair and critical_value(freedom, pairs) <= critical_value(1):
+        costs = by_seed.var(axis=1)
+        if objective and objective.column == column:
+            costs = -means.y if objective.maximise else means.y
+        reference = costs.groupby("sample").sum().idxmin()
+        differences = by_seed.sub(by_seed.loc[reference], level="step")
+        error = differences.sem(axis=1)
+        size = size.clip(lower=size.loc[reference].reindex(size.index, level="step"))
+        half = error.mask(is_rounding(error, differences.mean(axis=1), size), 0) * critical_value(freedom, pairs)
+        note = f"95 % intervals of within-seed differences from {means['name'].loc[reference, 0]}"
         if pairs > 1:
             note += f", with Bonferroni's correction for all {pairs} pairs"
-        if sum(not np.any(half) for half in halves) > 1:
+        if (half.groupby("sample").max() == 0).sum() > 1:
             note += "; no interval where all seeds give the same difference"
     else:
-        reference = None
-        halves = [_own_half_width(sample) for sample in samples]
+        error = points["y"].sem()
+        critical = points.size().map({count: critical_value(count - 1) for count in points.size().unique()})
+        half = (error * critical).mask(has_few | is_rounding(error, means.y, size), 0)
         note = "95 % confidence intervals of each mean over seeds"
         if pairs > 1:
             note += ", not corrected for multiple comparisons"
-    if not any(map(np.any, halves)):
+    if not half.any():
         reference, note = None, ""
-    return [Mean(*_interval(one, halves[k], column, log), k == reference) for k, one in enumerate(samples)], note
+
+    means = means.assign(low=means.y - half, high=means.y + half).reset_index()
+    means["is_reference"] = means["sample"] == reference
+    if log:
+        heights += ["low", "high"]
+        means[heights] = np.exp(means[heights])
+    # Cutting keeps the coverage, because the true mean lies within the limits of its metric. A user's column may have
+    # the name of a built-in one and other limits.
+    limits = range_of(column)
+    if values.y.between(*limits).all():
+        means[["low", "high"]] = means[["low", "high"]].clip(*limits)
+    return means, note
 
 
 def describe_means(most_trials: int, *, log: bool) -> str:
@@ -109,40 +109,3 @@ def describe_means(most_trials: int, *, log: bool) -> str:
     if most_trials == 1:
         return "one trial per setting"
     return "geometric means over seeds" if log else "means over seeds"
-
-
-def draw_intervals(panel: Axes, x: Any, mean: Any, low: Any, high: Any, colour: Any, *, band: bool) -> None:
-    """Draws the intervals that have a width, as a band or as error bars. The arrays have the shape `[points]`."""
-    wide = high > low
-    if wide.any() and band and np.ptp(x) > 0:
-        panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
-    elif wide.any():
-        lengths = [(mean - low)[wide], (high - mean)[wide]]
-        panel.errorbar(x[wide], mean[wide], yerr=np.abs(lengths), fmt="none", color=colour, capsize=3)
-
-
-def _interval(sample: Sample, half: Any, column: str, log: bool) -> tuple[Any, Any, Any]:
-    """Returns the mean and the ends of its interval, which is cut to the values that `column` can take.
-
-    This keeps the coverage, because the true mean lies in that range. A user's column may have the name of a built-in
-    one, so the interval is not cut if the sample itself leaves the range.
-    """
-    mean = sample.values.mean(axis=0)
-    values, mean, low, high = (np.exp(v) if log else v for v in (sample.values, mean, mean - half, mean + half))
-    lowest, highest = range_of(column)
-    if lowest <= values.min() and values.max() <= highest:
-        return mean, np.clip(low, lowest, mean), np.clip(high, mean, np.maximum(highest, mean))
-    return mean, low, high
-
-
-def _own_half_width(sample: Sample) -> Any:
-    if len(set(sample.seeds)) < _FEWEST_SEEDS:
-        return 0.0
-    return _half_width(sample.values, np.abs(sample.values).max(axis=0))
-
-
-def _half_width(values: NDArray[np.float64], scale: Any, comparisons: int = 1) -> Any:
-    """Returns the half-width of Student's interval, or 0 if the values differ only by rounding; see `is_rounding`."""
-    n = len(values)
-    error = values.std(axis=0, ddof=1) / np.sqrt(n)
-    return np.where(is_rounding(error, values.mean(axis=0), scale), 0.0, error * critical_value(n - 1, comparisons))

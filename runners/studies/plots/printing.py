@@ -4,13 +4,11 @@ import textwrap
 from itertools import chain
 
 import numpy as np
-from matplotlib.axes import Axes
 from matplotlib.axis import Axis
 from matplotlib.collections import PathCollection
 from matplotlib.legend import Legend
 from matplotlib.lines import Line2D
 from matplotlib.text import Text
-from matplotlib.transforms import offset_copy
 
 from ...answers.pictures import Picture
 
@@ -20,8 +18,8 @@ COLUMN, PAGE = 3.35, 6.9
 _LETTERS = 7.0
 """The target font size of the largest text, in points."""
 
-_Y_AXIS = 0.6
-"""The width that is reserved for the ticks and the label of the y-axis, in inches."""
+_LOWEST = 2.0
+"""The smallest height of a figure with one panel, without its legend, in inches."""
 
 _LEGEND_ENTRY = 48
 """The number of characters after which a legend entry is wrapped."""
@@ -46,18 +44,14 @@ def fit_for_print(figure: Picture) -> None:
         if (legend := figure.axes[0].get_legend() or next(iter(figure.legends), None)) is not None:
             legend.remove()
         ticks = max((label.get_window_extent().height for label in figure.axes[0].get_xticklabels()), default=0.0)
-        figure.set_figheight(figure.get_figheight() + ticks / figure.dpi)  # Slanted names can be very tall.
-    figure.draw_without_rendering()
-    for panel in figure.axes:
-        _wrap(panel.yaxis.label, panel.bbox.height)
-    figure.draw_without_rendering()
-    for panel in figure.axes:  # The margin is needed because the y-axis label may get another line below.
-        _wrap(panel.xaxis.label, 0.9 * panel.bbox.width)
+        figure.set_figheight(max(figure.get_figheight(), _LOWEST) + ticks / figure.dpi)  # Slanted names are tall.
     if legend is not None:
         _add_below(figure, legend)
-    figure.draw_without_rendering()
-    for panel in figure.axes:
-        _wrap(panel.yaxis.label, panel.bbox.height)
+    for _ in range(2):  # A label with another line shortens the other axis.
+        figure.draw_without_rendering()
+        for panel in figure.axes:
+            _wrap(panel.yaxis.label, panel.bbox.height)
+            _wrap(panel.xaxis.label, 0.9 * panel.bbox.width)
 
 
 def _scale_text(figure: Picture) -> None:
@@ -79,33 +73,26 @@ def _scale_lines(figure: Picture, factor: float) -> None:
 
 def _add_below(figure: Picture, legend: Legend) -> None:
     """Draws a legend's entries below the x-axis, in as many columns as fit, and makes the figure taller for them."""
-    panel: Axes = figure.axes[0]
-    handles = [handle for handle in legend.legend_handles if handle is not None]
     texts = [textwrap.fill(text.get_text(), _LEGEND_ENTRY) for text in legend.get_texts()]
-    title, size = " ".join(legend.get_title().get_text().split()), legend.get_texts()[0].get_fontsize()
-    figure.draw_without_rendering()
-    x_axis = panel.xaxis.get_tightbbox()
-    gap = 0.0 if x_axis is None else (panel.get_window_extent().y0 - x_axis.y0) / figure.dpi
-    width, height = figure.get_size_inches()
+    size = legend.get_texts()[0].get_fontsize()
     for columns in range(min(len(texts), 6), 0, -1):
-        legend = panel.legend(
-            handles,
+        figure.legends.clear()
+        below = figure.legend(
+            legend.legend_handles,
             texts,
-            title=textwrap.fill(title, _LEGEND_ENTRY),
-            loc="upper center",
-            bbox_to_anchor=(0.5, 0.0),
-            bbox_transform=offset_copy(panel.transAxes, figure, y=-gap),
+            title=textwrap.fill(legend.get_title().get_text(), _LEGEND_ENTRY),
+            loc="outside lower center",
             ncols=columns,
             columnspacing=1.2,
             fontsize=size,
             title_fontsize=size,
             frameon=False,
         )
-        for text in legend.findobj(Text):
+        for text in below.findobj(Text):
             text.set_parse_math(False)
-        if legend.get_window_extent().width / figure.dpi <= width - _Y_AXIS:
+        if below.get_window_extent().width <= figure.bbox.width:
             break
-    figure.set_size_inches(width, height + legend.get_window_extent().height / figure.dpi)
+    figure.set_figheight(figure.get_figheight() + below.get_window_extent().height / figure.dpi)
 
 
 def _wrap(label: Text, room: float) -> None:

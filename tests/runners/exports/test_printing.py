@@ -38,7 +38,7 @@ def test_long_labels_stay_inside_the_figure_and_leave_the_width_to_the_data(sect
     figure, panel = printed(section)
     assert figure.get_size_inches()[0] == COLUMN
     assert panel.get_position().width > 2 / 3
-    legend = panel.get_legend().get_window_extent()
+    legend = figure.legends[0].get_window_extent()
     assert legend.y1 <= panel.xaxis.label.get_window_extent().y0
     for box in (legend, panel.xaxis.label.get_window_extent(), panel.yaxis.label.get_window_extent()):
         assert figure.bbox.contains(box.x0, box.y0)

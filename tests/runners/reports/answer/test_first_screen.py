@@ -77,7 +77,7 @@ def test_first_screen_of_texts_has_generated_texts_and_their_sources(browser, tm
     page, seen = open_page(browser, report.as_uri(), viewport=SCREEN)
     assert page.inner_text(".answer").startswith("Distance to the pooled data")
     assert page.locator("#excerpts tbody tr").count() == 3
-    sources = page.locator("#mixing img").first.bounding_box()
+    sources = page.locator("#mixing .shaded").first.bounding_box()
     assert sources["y"] + sources["height"] <= SCREEN["height"]
     assert seen.complaints == []
 

@@ -88,7 +88,7 @@ def test_axes_and_legends_have_names_that_the_study_can_replace():
 @pytest.mark.parametrize("kind", KINDS)
 def test_one_seed_has_no_interval_and_no_mean(kind):
     panel, caption = drawn(kind, seeds=1)
-    assert len(panel.collections) == (2 if kind == "dots" else 0)
+    assert len(panel.collections) == (1 if kind == "dots" else 0)
     assert not any(words in caption for words in ("95 %", "means"))
     assert ("means" if kind == "dots" else "95 % confidence intervals") in drawn(kind, seeds=4)[1]
 

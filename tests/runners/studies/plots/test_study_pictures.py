@@ -1,6 +1,8 @@
 """Figures of studies: what they show of a table that is known, and columns that there are not."""
 
 import io
+import subprocess
+import sys
 from dataclasses import replace
 from itertools import product
 from pathlib import Path
@@ -234,3 +236,38 @@ def test_a_map_has_its_contour_where_the_prediction_crosses_the_level(scale, mid
     assert dots.get_array().tolist() == [0.2, 0.4, 0.2, 0.4]
     assert contour.get_paths()[0].vertices[:, 0] == pytest.approx(middle, rel=1e-3)
     assert draw_figure(found, kind="map", x="x", y=["h", "y", "p"], where={"h": 3}) is None
+
+
+def test_a_caption_names_the_selected_trials():
+    assert draw_figure(made(), x="x", y="y", where={"kind": "a"}).get_label().count("only kind=a") == 1
+    assert "only" not in draw_figure(made(), x="x", y="y").get_label()
+
+
+def test_a_measurement_and_its_prediction_have_short_legend_entries():
+    rows = [{"x": x, "equilibrium_error_rms": 0.2, "mmd_predicted": 0.1, "mmd_first": 0.3} for x in (1, 2)]
+    (panel,) = draw_figure(of_rows({"x": [1, 2]}, rows), x="x", y=["equilibrium_error_rms", "mmd_predicted"]).axes
+    assert panel.get_ylabel() == "distance to the equilibrium (MMD)"
+    assert [text.get_text() for text in panel.get_legend().get_texts()] == ["measured", "predicted"]
+
+
+@pytest.mark.slow_after(1)
+@pytest.mark.parametrize("kind", ["lines", "dots", "scatter"])
+def test_long_and_unusual_names_stay_whole_and_leave_room_for_the_data(kind):
+    names = ["_hidden", r"$\unknown$ <b>", "a ring with two shortcuts between the largest hospitals"]
+    rows = [{"x": x, "name": name, "y": x + k} for x in (1, 2) for k, name in enumerate(names)]
+    figure = draw_figure(of_rows({"x": [1, 2], "name": names}, rows), kind=kind, x="x", y="y", by="name")
+    figure.draw_without_rendering()
+    (panel,) = figure.axes
+    assert [text.get_text() for text in panel.get_legend().get_texts()][:3] == names
+    assert panel.get_legend().get_window_extent().x1 <= figure.bbox.x1
+    assert panel.bbox.width / figure.dpi > 3.5
+
+
+@pytest.mark.slow
+def test_the_plots_and_the_report_of_a_run_do_not_import_seaborn(tmp_path):
+    program = (
+        "import sys; import nashgossip as ng; from nashgossip.runners import run_experiment, write_report;"
+        "run = run_experiment('ring', ['play.moves=2'], out=sys.argv[1], progress=False);"
+        "ng.draw_convergence(run); write_report(run); assert 'seaborn' not in sys.modules"
+    )
+    assert subprocess.run([sys.executable, "-c", program, tmp_path / "run"], check=False).returncode == 0

@@ -135,7 +135,8 @@ def svg_markup(figure: Picture, label: str, salt: str) -> Markup:
     """
     buffer = io.StringIO()
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": salt}):
-        FigureCanvasSVG(figure).print_svg(buffer)  # `savefig` would draw the figure twice.
+        # `savefig` would draw the figure twice.
+        FigureCanvasSVG(figure).print_svg(buffer)  # type: ignore[no-untyped-call]
     text = buffer.getvalue()
     text = text[text.index("<svg") :]
     used = set(re.findall(r"#([\w.-]+)", text))

@@ -40,6 +40,7 @@ def plot_scatter(chart: Chart) -> str | None:
     (diagonal,) = panel.plot(ends, ends, color="black", linewidth=0.8, zorder=2)
     band = panel.fill_between(grid, grid * (1 - _CLOSE), grid * (1 + _CLOSE), color="0.75", alpha=0.5, linewidth=0)
     panel.set(xbound=ends, ybound=ends, aspect="equal", autoscale_on=False)  # keeps inverted axes
+    chart.figure.set_layout_engine("compressed")  # Otherwise the fixed aspect pushes the legend off the figure.
     if is_prediction(section.x) and not any(y in section.labels or is_prediction(y) for y in section.y):
         panel.set_ylabel(f"measured {panel.get_ylabel()}")
     chart.entries += [(diagonal, "as predicted"), (band, "±5 %")]

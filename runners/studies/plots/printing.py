@@ -78,7 +78,7 @@ def _add_below(figure: Picture, legend: Legend) -> None:
     for columns in range(min(len(texts), 6), 0, -1):
         figure.legends.clear()
         below = figure.legend(
-            legend.legend_handles,
+            list(filter(None, legend.legend_handles)),
             texts,
             title=textwrap.fill(legend.get_title().get_text(), _LEGEND_ENTRY),
             loc="outside lower center",

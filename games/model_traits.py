@@ -320,6 +320,7 @@ class ModelFactory:
         self.make = make
         self.source = source or getattr(make, "func", make)
         self._device = device
+        self.like: ModelFactory | None = None  # A factory that differs only in its seed, and so has the same traits.
         if traits is not None:
             self.__dict__["traits"] = traits
 
@@ -348,6 +349,8 @@ class ModelFactory:
 
         If the factory was given no traits, the first access builds a CPU model to read them.
         """
+        if self.like is not None and self.like.traits.table is None:  # An untrained table depends on its seed.
+            return self.like.traits
         with building_on_cpu():
             return ModelTraits.of(self())
 

@@ -198,7 +198,7 @@ class Batchable(Protocol):
 
         `requests` holds the arguments for each model. A returned entry is the tuple `(result,)`, or None if the model
         could not be batched and must be called separately. In that case, the model and its random stream are left
-        unchanged.
+        unchanged. The result may be the exception that a model has raised.
         """
         ...
 
@@ -332,6 +332,8 @@ class Request(NamedTuple):
 
         It raises `ModelError` if `generate` did not return the requested number of rows over the model's variables.
         """
+        if isinstance(answer, Exception):
+            raise ModelError.of(self.player, self.move, self.method, answer) from answer
         if self.method == "learn":
             return None
         n, space = self.what if self.method == "generate" else len(self.what), self.model.space

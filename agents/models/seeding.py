@@ -64,7 +64,7 @@ def seeded_globals(seed: int) -> Iterator[None]:
             np.random.seed(seed % 2**32)  # noqa: NPY002
             if (torch := sys.modules.get("torch")) is not None:
                 torch.default_generator.manual_seed(seed)
-                if _has_accelerator():
+                if has_accelerator():
                     torch.manual_seed(seed)
             yield
     finally:
@@ -156,7 +156,7 @@ def _save_states(at_end: ExitStack) -> None:
     if (torch := sys.modules.get("torch")) is None:
         return
     at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
-    if _has_accelerator():
+    if has_accelerator():
         devices = torch.get_device_module(torch.accelerator.current_accelerator())
         # Reading a state would initialise CUDA, whereas seeding is postponed until something else does.
         if getattr(devices, "is_initialized", devices.is_available)():
@@ -165,7 +165,7 @@ def _save_states(at_end: ExitStack) -> None:
 
 
 @cache
-def _has_accelerator() -> bool:
+def has_accelerator() -> bool:
     """Returns whether torch can use a GPU. Seeding for one takes milliseconds, also in a CUDA build without any."""
     return bool(sys.modules["torch"].accelerator.is_available())
 

@@ -103,6 +103,7 @@ def model_factories(
         for key in entry:
             require_name(f"key of model.players.{player},", key, ENTRY_KEYS)
     factories = []
+    firsts: dict[Hashable, ModelFactory] = {}
     find: Any = cache(find_kind)  # Reading the signatures of a kind takes longer than all the rest.
     exchange = Exchange.of(experiment.play.exchange)
     common = exchange is not None and not exchange.is_plain and not exchange.forwards
@@ -121,6 +122,9 @@ def model_factories(
             factory = black_box(kind, options, dataset, seed, private=budget, key=where, find=find)
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
+        first = firsts.setdefault((name, dataset.batch.space, dataset.label), factory)
+        if first is not factory and not private:
+            factory.like = first
         factories.append(factory)
     return factories
 

@@ -13,8 +13,9 @@ from torch import Tensor
 from ....topology._support.machine_limits import usable_cpus
 from ..protocol import Source
 from ..sampling import minibatches
+from .stack import Stack, tensors_of
 from .steps import LossError, SourceRows, use_threads
-from .tensors import Rows, Stack, TorchStream, joined, length, to_batch, torch_stream
+from .tensors import Rows, TorchStream, joined, length, to_batch, torch_stream
 
 _LEAST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""
@@ -82,7 +83,8 @@ def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[
         model._row_encoding.fit(sources)
     streams = [torch_stream(rng, first.device) for _, rng in requests]
     picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
-    stack = Stack([model.network for model in models], [trainer.optimizer for trainer in trainers], streams)
+    tensors = [tensors_of(model.network) for model in models]
+    stack = Stack(first.network, tensors, streams, [trainer.optimizer for trainer in trainers])
     total = torch.zeros((), device=first.device)
     for k in range(steps):
         groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
@@ -142,7 +144,8 @@ def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> list[tup
     first, n = models[0], requests[0][0]
     if n == 0 or any(asked != n for asked, _ in requests):
         return [None] * len(models)
-    stack = Stack([model.network for model in models], [], [torch_stream(rng, first.device) for _, rng in requests])
+    streams = [torch_stream(rng, first.device) for _, rng in requests]
+    stack = Stack(first.network, [tensors_of(model.network) for model in models], streams)
     with torch.no_grad():
         drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
     answers: list[tuple[Any] | None] = []

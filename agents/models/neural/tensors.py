@@ -1,16 +1,16 @@
-"""Building blocks of networks: rows as tensors, layers, seeded random numbers, and stacks of networks."""
+"""Building blocks of networks: rows as tensors, layers, and seeded random numbers."""
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, repeat
 from typing import Any, cast, final
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
-from torch.func import functional_call, stack_module_state, vmap
+from torch.func import functional_call
 
 from ....games import Batch, Space, Variable
 from ....games.messages.stratified import Stratified
@@ -166,9 +166,12 @@ def stratify_by[Stream: TorchStream](stream: Stream, groups: Tensor) -> Stream:
     if not isinstance(stream, StackedStreams) or not any(isinstance(g, _StratifiedStream) for g in stream.generators):
         return stream
     generators, grouped = stream.generators, list[torch.Generator]()
-    _ForEachPlayer.apply(
-        stream.player, groups, lambda player, own: grouped.append(stratify_by(generators[player], own))
-    )
+
+    def add(player: int, own: Tensor) -> Tensor:
+        grouped.append(stratify_by(generators[player], own))
+        return own
+
+    for_each_player(stream.player, add, groups)
     return cast("Stream", StackedStreams(grouped, stream.player))
 
 
@@ -221,163 +224,39 @@ def _fill_normal(out: Tensor, generator: torch.Generator) -> Tensor:
 def _draw(shape: Sequence[int], stream: TorchStream, fill: Callable[..., Tensor]) -> Tensor:
     if isinstance(stream, torch.Generator):
         return fill(torch.empty(tuple(shape), device=stream.device), generator=stream)
-    drawn: Tensor = _Drawn.apply(stream.player, stream, tuple(shape), fill)
-    return drawn
+    return for_each_player(stream.player, lambda k: _draw(shape, stream.generators[k], fill))
 
 
-class _Drawn(torch.autograd.Function):
-    """Samples random numbers under `vmap`, which does not support a separate generator per batch element."""
+def for_each_player(player: Tensor, function: Callable[..., Tensor], *values: Tensor) -> Tensor:
+    """Calls `function(k, *values)` for each player inside `vmap`, which has no separate random generators itself.
 
-    @staticmethod
-    def forward(player: Tensor, streams: StackedStreams, shape: tuple[int, ...], fill: Callable[..., Tensor]) -> Tensor:
-        return fill(torch.empty(shape, device=player.device), generator=streams.generators[int(player)])
-
-    @staticmethod
-    def setup_context(ctx: Any, inputs: Any, output: Tensor) -> None:
-        ctx.mark_non_differentiable(output)
-
-    @staticmethod
-    def backward(ctx: Any, *gradients: Any) -> Any:
-        return None, None, None, None
-
-    @staticmethod
-    def vmap(_: Any, dims: Any, player: Tensor, streams: StackedStreams, shape: Any, fill: Any) -> tuple[Tensor, int]:
-        drawn = torch.empty((len(streams.generators), *shape), device=player.device)
-        for rows, generator in zip(drawn, streams.generators, strict=True):
-            fill(rows, generator=generator)
-        return drawn, 0
+    The function gets the player's index and its part of the values as ordinary tensors. The result has no gradient.
+    """
+    result: Tensor = _ForEachPlayer.apply(player, function, *values)
+    return result
 
 
 class _ForEachPlayer(torch.autograd.Function):
-    """A torch operation that calls a Python function once for each player inside `vmap`.
-
-    The function receives the player's index, and the player's slice of the values as an ordinary tensor.
-    """
+    """The torch operation of `for_each_player`."""
 
     @staticmethod
-    def forward(player: Tensor, values: Tensor, call: Callable[[int, Tensor], None]) -> Tensor:
-        call(int(player), values)
-        return player.clone()
+    def forward(player: Tensor, function: Callable[..., Tensor], *values: Tensor) -> Tensor:
+        return function(int(player), *values)
 
     @staticmethod
     def setup_context(ctx: Any, inputs: Any, output: Tensor) -> None:
         ctx.mark_non_differentiable(output)
 
     @staticmethod
-    def vmap(_: Any, dims: Any, players: Tensor, values: Tensor, call: Any) -> tuple[Tensor, int]:
-        for k in range(len(players)):
-            call(k, values if dims[1] is None else values.select(dims[1], k))
-        return players.clone(), 0
-
-
-# --- many networks as one ---------------------------------------------------------------------------------------------
-
-
-type Work[Result] = Callable[[Sequence[Rows], StackedStreams], Result]
-"""A function that a `Stack` evaluates for each network, given its rows and its random stream."""
-
-
-@final
-class Stack:
-    """Networks of the same shape that are trained together with Adam, each with its own learning rate.
-
-    Arguments:
-        networks: the networks, which are not changed until `write` is called.
-        optimizers: the `torch.optim.Adam` optimiser of each network. Training continues from the state of these
-            optimisers. The sequence is empty if the networks are not trained.
-        streams: the random generator of each network.
-    """
-
-    def __init__(
-        self,
-        networks: Sequence[nn.Module],
-        optimizers: Sequence[torch.optim.Adam],
-        streams: Sequence[torch.Generator],
-    ) -> None:
-        self._networks, self._optimizers, self._streams = networks, optimizers, streams
-        weights, buffers = stack_module_state(list(networks))
-        self._weights = {**weights, **buffers}
-        self._learned = [p for p in weights.values() if p.requires_grad]
-        slots = [[_adam_state(each, p) for p in each.param_groups[0]["params"]] for each in optimizers]
-        self._adam = [
-            {key: torch.stack([slot[key] for slot in of_one]) for key in of_one[0]}
-            for of_one in zip(*slots, strict=True)
+    def vmap(_: Any, dims: Any, players: Tensor, function: Any, *values: Tensor) -> tuple[Tensor, int]:
+        parts = [
+            repeat(one.detach()) if axis is None else one.detach().unbind(axis)
+            for one, axis in zip(values, dims[2:], strict=True)
         ]
-
-    def compute[Result](self, work: Work[Result], rows: Sequence[Rows], chosen: Sequence[int] | None = None) -> Result:
-        """Evaluates `work` for each network, and returns the stacked results.
-
-        Arguments:
-            work: the function to evaluate. For each network, the function runs with that network's weights substituted
-                into the first network. It may therefore call any method of the first network.
-            rows: the input rows of each source, as tensors `[players, n, …]`.
-            chosen: the indices of the networks to evaluate; None for all.
-        """
-        weights, streams = self._weights, self._streams
-        if chosen is not None and len(chosen) < len(streams):
-            at = torch.as_tensor(chosen, device=streams[0].device)
-            weights = {name: values[at] for name, values in weights.items()}
-            streams = [streams[k] for k in chosen]
-
-        def compute_one(weights: dict[str, Tensor], rows: Sequence[Rows], player: Tensor) -> Result:
-            return call_with_weights(self._networks[0], weights, lambda: work(rows, StackedStreams(streams, player)))
-
-        results: Result = vmap(compute_one)(weights, rows, torch.arange(len(streams), device=streams[0].device))
-        return results
-
-    @torch.no_grad()
-    def step(self, rates: Sequence[float], chosen: Sequence[int]) -> None:
-        """Takes an Adam step for the chosen networks with the accumulated gradients, and then clears the gradients.
-
-        This method reimplements `torch.optim.Adam`, which cannot give each network its own learning rate and step
-        count.
-
-        Arguments:
-            rates: the learning rate of each chosen network.
-            chosen: the indices of these networks.
-
-        Source: Kingma & Ba, *Adam: A Method for Stochastic Optimization*, 2015, algorithm 1.
-        """
-        (first, second), eps = (self._optimizers[0].param_groups[0][name] for name in ("betas", "eps"))
-        everyone = len(chosen) == len(self._streams)
-        at: Any = slice(None) if everyone else torch.as_tensor(chosen)
-        scales: list[tuple[Tensor, Tensor, Tensor]] = []  # usually one, as step counts rarely differ
-        for p, slot in zip(self._learned, self._adam, strict=True):
-            if p.grad is None:
-                continue
-            slot["step"][at] += 1
-            steps = slot["step"][at]
-            if not scales or not torch.equal(steps, scales[-1][0]):
-                sizes = torch.tensor(rates, dtype=torch.float64) / (1 - first ** steps.double())
-                scales.append((steps, sizes.to(p), (1 - second ** steps.double()).sqrt().to(p)))
-            shape, grad = (-1, *[1] * (p.dim() - 1)), p.grad[at]
-            size, root = (scale.reshape(shape) for scale in scales[-1][1:])
-            mean = slot["exp_avg"][at].lerp_(grad, 1 - first)
-            square = slot["exp_avg_sq"][at].mul_(second).addcmul_(grad, grad, value=1 - second)
-            own = p[at].addcdiv_(mean * size, square.sqrt().div_(root).add_(eps), value=-1)
-            if not everyone:  # these are copies
-                slot["exp_avg"][at], slot["exp_avg_sq"][at], p[at] = mean, square, own
-            p.grad = None
-
-    def is_finite(self) -> bool:
-        """Returns whether all trainable weights are finite."""
-        return all(bool(p.isfinite().all()) for p in self._learned)
-
-    @torch.no_grad()
-    def write(self) -> None:
-        """Copies the trained weights and Adam's state back to each network and its optimiser."""
-        for k, (network, optimizer) in enumerate(zip(self._networks, self._optimizers, strict=True)):
-            for name, own in [*network.named_parameters(), *network.named_buffers()]:
-                own.copy_(self._weights[name][k])
-            for own, slot in zip(optimizer.param_groups[0]["params"], self._adam, strict=True):
-                if slot["step"][k]:
-                    optimizer.state[own] = {key: values[k].clone() for key, values in slot.items()}
+        return torch.stack(list(map(function, range(len(players)), *parts, strict=False))), 0
 
 
-def _adam_state(optimizer: torch.optim.Adam, parameter: Tensor) -> dict[str, Tensor]:
-    """Returns Adam's step count and moments of a parameter, which are zeros before its first step."""
-    zeros = torch.zeros_like(parameter)
-    return optimizer.state.get(parameter) or {"step": torch.zeros(()), "exp_avg": zeros, "exp_avg_sq": zeros}
+# --- substituted weights ----------------------------------------------------------------------------------------------
 
 
 def call_with_weights[Result](

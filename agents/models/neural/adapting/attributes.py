@@ -2,7 +2,7 @@
 
 import copy
 from collections import deque
-from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FunctionType
@@ -24,6 +24,9 @@ Path = tuple[str, ...]
 _OF_EVERY_MODULE = frozenset(vars(nn.Module()))
 
 _SCALARS = (bool, int, float, str, type(None), np.bool_, np.integer, np.floating)
+
+_NEVER_CHANGED = (*_SCALARS, nn.Module)
+"""The objects that can only be replaced. The values of a module have slots of their own."""
 
 _CONTAINERS = (dict, list, tuple, deque, set)
 
@@ -70,12 +73,21 @@ class Snapshot:
 
         Their values are always saved. A model that loads them must have created and adopted such objects too.
         """
-        created = self._outermost(self._is_created)
-        for path, slot in self._slots().items():
+        slots = self._slots()
+        created = self._outermost(self._is_created, slots)
+        for path, slot in slots.items():
             if _is_within(path, created):
                 self._records[path] = slot.value, _copied(slot.value)
                 self._adopted.add(path)
         return bool(created)
+
+    def outline(self, weights: Iterable[Tensor]) -> Hashable:
+        """Returns a key for the types and the recorded contents of all values. Of the `weights`, only shapes count."""
+        shapes = {id(one): (one.shape, one.dtype, one.requires_grad) for one in weights}
+        return tuple(
+            (path, type(value), shapes.get(id(value)) or (repr(_key(content)) if _is_value(value) else None))
+            for path, (value, content) in self._records.items()
+        )
 
     def changes(self) -> set[Path]:
         """Returns the paths of the values and objects that are new or have changed since the snapshot."""
@@ -158,15 +170,19 @@ class Snapshot:
         slots = {name: _Slot(attributes, name, attributes[name]) for name in ("network", *attributes)}
         return dict(_walk(slots, (), self._ignored, set(), {id(self._model)}))
 
-    def _outermost(self, is_wanted: Callable[[Path, Any], bool]) -> dict[Path, _Slot]:
+    def _outermost(
+        self, is_wanted: Callable[[Path, Any], bool], slots: Mapping[Path, _Slot] | None = None
+    ) -> dict[Path, _Slot]:
         found: dict[Path, _Slot] = {}
-        for path, slot in self._slots().items():
+        for path, slot in (slots or self._slots()).items():
             if not _is_within(path, found) and is_wanted(path, slot.value):
                 found[path] = slot
         return found
 
     def _has_changed(self, path: Path, value: Any) -> bool:
         original, content = self._records.get(path, _NEW)
+        if value is original and isinstance(value, _NEVER_CHANGED):
+            return False
         if _is_value(value):
             return path not in self._records or bool(_key(_content(value)) != _key(content))
         if isinstance(value, _CONTAINERS):  # Its members have slots of their own.
@@ -239,10 +255,9 @@ def _slots_of(owner: Any) -> dict[str, _Slot]:
     slots = {}
     skipped = _OF_EVERY_MODULE if isinstance(owner, nn.Module) else ()
     for place, holder in enumerate(_holders(owner)):
-        for position, (key, value) in enumerate(holder.items() if isinstance(holder, dict) else enumerate(holder)):
-            name = str(key if isinstance(key, str | int) else position)
-            if name not in skipped:
-                slots[name] = _Slot(holder, key, value, place)
+        for position, key in enumerate(holder if isinstance(holder, dict) else range(len(holder))):
+            if key not in skipped:
+                slots[str(key if isinstance(key, (str, int)) else position)] = _Slot(holder, key, holder[key], place)
     return slots
 
 
@@ -277,7 +292,9 @@ class _Captured(dict[str, Any]):
 
 def _is_within(path: Path, outer: Container[Path]) -> bool:
     """Returns whether a path is one of `outer`, or continues one."""
-    return any(path[: length + 1] in outer for length in range(len(path)))
+    while path and path not in outer:
+        path = path[:-1]
+    return bool(path)
 
 
 def _is_followed(value: Any) -> bool:
@@ -297,6 +314,8 @@ def _is_transparent(owner: Any) -> bool:
 
 def _is_value(value: Any) -> bool:
     """Returns whether an object is compared as a whole."""
+    if isinstance(value, _NEVER_CHANGED):
+        return not isinstance(value, nn.Module)
     if isinstance(value, Tensor):
         has_values = not nn.parameter.is_lazy(value) and not _is_temporary(value)
         return has_values and value.layout == torch.strided and not value.is_quantized
@@ -304,7 +323,7 @@ def _is_value(value: Any) -> bool:
         return value.dtype.kind in "biuf"
     if isinstance(value, _CONTAINERS):
         return all(isinstance(member, _SCALARS) for member in (value.values() if isinstance(value, dict) else value))
-    return isinstance(value, _SCALARS) or _has_state(value)
+    return _has_state(value)
 
 
 def _is_temporary(value: Any) -> bool:

@@ -1,7 +1,8 @@
 """The adapter that lets a plain torch module play."""
 
+import copy
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import Any, final
@@ -18,21 +19,27 @@ from .....topology._support.values.mappings import only
 from ...describing.description import Description
 from ...protocol import Array, Source, State, contributing, not_learned, note_activity, require_at_least
 from ...sampling import allocated_indices, mixture_shares, row_weights, stratified_picks
-from ...seeding import draw_seed, seeded_globals
+from ...seeding import draw_seed, has_accelerator, seeded_globals
 from ...wrapping.flat_rows import completed, hot_deck, picked_rows
 from ..adapting.attributes import Snapshot, decoded, encoded, move_tensors
 from ..adapting.copying import copy_network
 from ..devices import choose_device
 from ..modes import ModeSwitch
+from ..stack import tensors_of
 from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract
 from .loss_history import LossHistory
 from .rows import RowArray, TokenArray
 from .schedule import Schedule
+from .stacked import Sampling, Training, run_stacked
 
 _CHUNK = 500
 """The largest number of rows that one call of `sample` is asked for."""
+
+_MOST_STACKED_WEIGHTS = 50_000
+_MOST_STACKED_VALUES = 2**15
+"""The sizes of a module and of its minibatch up to which a stack is faster than separate calls."""
 
 _WITHOUT_SCORES = "a module is scored through a predictor, which needs a label that its methods take as a parameter y"
 
@@ -68,8 +75,7 @@ class ModuleModel:
 
     The module is in training mode during steps, and samples in evaluation mode without gradients. The global random
     generators are seeded from `rng`, and new tensors are created on `device`. `state` holds the module's tensors and
-    extra state, and all else that training changes, such as optimisers and counters. The constructor tries a second
-    module on noise, and discards it.
+    extra state, and all else that training changes, such as optimisers and counters.
 
     Arguments:
         space: the variables.
@@ -88,6 +94,7 @@ class ModuleModel:
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one.
         threads: the number of threads per CPU operation.
+        tries: whether the constructor tries a second module on noise, and discards it.
 
     Attributes:
         network: the module.
@@ -129,6 +136,7 @@ class ModuleModel:
         seed: int = 0,
         device: str = "auto",
         threads: int = 1,
+        tries: bool = True,
     ) -> None:
         require_at_least(1, threads=threads)
         module_class = module if isinstance(module, type) else type(module)
@@ -154,9 +162,11 @@ class ModuleModel:
 
         self._module, self._options, self._seed = module, dict(options or {}), seed
         self._trains_itself = contract.training_method(module_class) == "train_step"
+        self._can_stack: dict[str, bool] = {}  # By method, once it has been tried.
         self._start()
-        self._try_module()
-        self._start()
+        if tries:
+            self._try_module()
+            self._start()
 
     @property
     def _wrapped(self) -> Any:
@@ -170,34 +180,23 @@ class ModuleModel:
             MemoryLimitError: memory ran out.
             ValueError: the module has created parameters or other objects that could not be trained or stored.
         """
-        sources = contributing(sources)
-        if not sources:
-            return
-        if self._anew:
-            self._seed = draw_seed(rng)
-            self._start()
-        is_first = self._anew or not self._history.steps
-        steps = self._schedule.steps(sum(len(source.batch) for source in sources), is_first=is_first)
-        prepare = self._for_short_move if steps < self._schedule.long_move else self._for_long_move
-        x, y, picks = map(self._as_tensor, prepare(sources, steps, rng))
-        minibatches = picks.view(steps, -1)
-
-        def step(k: int) -> Tensor | float | None:
-            note_activity()  # The user did not choose the length of a move, so only a step may count as a stall.
-            rows = minibatches[k]
-            return self._step(x.index_select(0, rows), y.index_select(0, rows), k, steps)
-
-        with self._running(int(rng.integers(2**63))), self._training():
-            losses = take_steps(step, steps, self._history.steps, self._parameters, has_chunks=False)
-        contract.require_same_parameters(self.network, self._parameters, by_identity=not self._trains_itself)
-        if not self._history.steps:  # What cannot be stored must not surface only at the end of a run.
-            self.state()
-        self._history.add(losses, steps)
+        if (training := self._training_of(sources, rng)) is not None:
+            self._train(training)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Samples n new rows."""
-        ends = self._class_shares().cumsum()
-        return self._sampled((ends / ends[-1]).searchsorted(rng.random(n), "right"), rng)  # `rng.choice` is slower.
+        return self._sample(self._sampling_of(n, rng))
+
+    @property
+    def kind(self) -> Hashable:
+        """The key by which the calls of small modules with a `loss` are batched, or None; see `at_once`."""
+        return self._kind
+
+    def at_once(
+        self, method: str, models: Sequence[ModuleModel], requests: Sequence[tuple[Any, ...]]
+    ) -> list[tuple[Any] | None]:
+        """Calls `learn` or `generate` for 16 or more models as one stacked network; see `Batchable.at_once`."""
+        return run_stacked(method, models, requests)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows, whose missing variables are those of a near one among 1,000 generated rows."""
@@ -227,7 +226,7 @@ class ModuleModel:
         if creates:
             self._try_step()
         if creates is not None:
-            self._complete()
+            self._complete(may_create=creates)
         self._untrained.load_changes(state["changes"])
         if extra := state.get("extra"):
             entries = self.network.state_dict()
@@ -255,9 +254,40 @@ class ModuleModel:
         return self._shares.copy()
 
     def _generate_classes(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        return self._sampled(batch[str(self.label)], rng)
+        return self._sample(self._sampling_for(batch[str(self.label)], rng))
 
     # --- training -----------------------------------------------------------------------------------------------------
+
+    def _training_of(self, sources: Sequence[Source], rng: np.random.Generator) -> Training | None:
+        """Sets the scale and draws the minibatches of a move. The result is None if there are no rows."""
+        sources = contributing(sources)
+        if not sources:
+            return None
+        if self._anew:
+            self._seed = draw_seed(rng)
+            self._start()
+        is_first = self._anew or not self._history.steps
+        steps = self._schedule.steps(sum(len(source.batch) for source in sources), is_first=is_first)
+        prepare = self._for_short_move if steps < self._schedule.long_move else self._for_long_move
+        x, y, picks = prepare(sources, steps, rng)
+        minibatches = self._as_tensor(picks.reshape(steps, -1))
+        return Training(self._as_tensor(x), self._as_tensor(y), minibatches, int(rng.integers(2**63)))
+
+    def _train(self, training: Training) -> None:
+        x, y, minibatches, seed = training
+        steps = training.size
+
+        def step(k: int) -> Tensor | float | None:
+            note_activity()  # The user did not choose the length of a move, so only a step may count as a stall.
+            rows = minibatches[k]
+            return self._step(x.index_select(0, rows), y.index_select(0, rows), k, steps)
+
+        with self._running(seed), self._training():
+            losses = take_steps(step, steps, self._history.steps, self._parameters, has_chunks=False)
+        contract.require_same_parameters(self.network, self._parameters, by_identity=not self._trains_itself)
+        if not self._history.steps:  # What cannot be stored must not surface only at the end of a run.
+            self.state()
+        self._history.add(losses, steps)
 
     def _for_long_move(self, sources: Sequence[Source], steps: int, rng: np.random.Generator) -> _TrainingRows:
         """Encodes all rows. Each occurs in the minibatches as often as its weight asks for, up to rounding."""
@@ -322,18 +352,30 @@ class ModuleModel:
 
     # --- sampling -----------------------------------------------------------------------------------------------------
 
-    def _sampled(self, classes: NDArray[Any], rng: np.random.Generator) -> Batch:
+    def _sampling_of(self, n: int, rng: np.random.Generator) -> Sampling:
+        ends = self._class_shares().cumsum()
+        return self._sampling_for((ends / ends[-1]).searchsorted(rng.random(n), "right"), rng)  # `choice` is slower.
+
+    def _sampling_for(self, classes: NDArray[Any], rng: np.random.Generator) -> Sampling:
         if not len(classes):
-            return self.space.empty()
+            return Sampling(classes, (), 0)
         # A single row is repeated, because modules often fail on it, as with `squeeze()`.
         y = self._as_tensor(classes if len(classes) > 1 else classes.repeat(2))
         chunks = [y] if len(y) <= _CHUNK else y.tensor_split(math.ceil(len(y) / _CHUNK))
-        with self._running(int(rng.integers(2**63))):
-            drawn = np.concatenate([self._draw(chunk) for chunk in chunks])
+        return Sampling(classes, chunks, int(rng.integers(2**63)))
+
+    def _sample(self, sampling: Sampling) -> Batch:
+        if not sampling.size:
+            return self.space.empty()
+        with self._running(sampling.seed):
+            drawn = np.concatenate([self._draw(chunk) for chunk in sampling.chunks])
+        return self._decoded(drawn, sampling)
+
+    def _decoded(self, drawn: NDArray[Any], sampling: Sampling) -> Batch:
         if not np.isfinite(drawn).all():
             raise LossError(f"the samples are not finite after step {self._history.steps}; reduce the learning rate")
-        labels = {} if self.label is None else {self.label: classes}
-        return self._rows.decode(drawn[: len(classes)], labels)
+        labels = {} if self.label is None else {self.label: sampling.classes}
+        return self._rows.decode(drawn[: sampling.size], labels)
 
     def _draw(self, y: Tensor) -> NDArray[Any]:
         note_activity()
@@ -370,17 +412,40 @@ class ModuleModel:
 
     def _start(self) -> None:
         """Replaces the module by a new one. It is created on the CPU, so that no weight depends on the device."""
-        for name in ("network", "_mode", "_untrained"):  # Two modules may not fit in memory.
+        for name in ("network", "_mode", "_tensors", "_untrained"):  # Two modules may not fit in memory.
             vars(self).pop(name, None)
         self._optimizer: torch.optim.Adam | None = None
         self._parameters: list[nn.Parameter] = []  # It is filled after the first step.
         self._creates: bool | None = None  # Whether the first step has created objects; None before that step.
         with seeded_globals(self._seed):
             self.network = self._new_module()
-        move_tensors(self.network, self.device)
+        if has_accelerator() or self.device.type != "cpu":
+            move_tensors(self.network, self.device)
         self._mode = ModeSwitch(self.network)
-        ignored = {*vars(self), "_untrained"} - {"network", "_optimizer"}
+        self._tensors = tensors_of(self.network)
+        ignored = {*vars(self), "_untrained", "_kind"} - {"network", "_optimizer"}
         self._untrained = Snapshot(self, ignored, saves_constants=True)
+        self._kind = self._stacking_key()
+
+    def _restarted(self, seed: int) -> ModuleModel:
+        """Returns a scratch copy of this model with a new module."""
+        other = copy.copy(self)
+        other._seed = seed
+        other._start()
+        return other
+
+    def _stacking_key(self) -> Hashable:
+        """Returns a key that is equal for modules that differ only in their weights, if stacking may pay."""
+        tensors = self._tensors.values()
+        if self._trains_itself or self._anew or self.device.type != "cpu" or any(map(nn.parameter.is_lazy, tensors)):
+            return None
+        is_small = sum(map(Tensor.numel, tensors)) <= _MOST_STACKED_WEIGHTS
+        has_few_rows = self._schedule.batch * math.prod(self._rows.shape) <= _MOST_STACKED_VALUES
+        has_hooks = any(one._backward_hooks or one._post_accumulate_grad_hooks for one in tensors)
+        if not (is_small and has_few_rows) or has_hooks:
+            return None
+        settings = self._schedule.batch, self._rows.shape, self._threads, repr(self._options)
+        return hash((*settings, self._untrained.outline(tensors)))
 
     def _new_module(self) -> nn.Module:
         if isinstance(self._module, nn.Module):
@@ -399,9 +464,9 @@ class ModuleModel:
         filled = only(known, named)
         return self._module(**filled | copy_network(self._options))  # It may change a list that all players get.
 
-    def _complete(self) -> None:
+    def _complete(self, *, may_create: bool = True) -> None:
         """Takes over the layers, optimisers and other objects that the module has created in its first step."""
-        self._creates = self._untrained.adopt()
+        self._creates = may_create and self._untrained.adopt()
         self._parameters += self.network.parameters()  # In place, because the running move holds this list.
         if not self._trains_itself:
             can_fuse = all(p.is_floating_point() for p in self._parameters)  # Fused Adam takes no complex parameters.

@@ -9,7 +9,7 @@ from typing import Any
 from ..... import agents
 from .....agents.models.describing.description import COSTLY_ROWS, Description
 from .....games import Space
-from .....games.model_traits import ModelTags
+from .....games.model_traits import BUILDING_ON_CPU, ModelTags
 from .....topology._support.extras import is_instance
 from .....topology._support.signatures import parameters_of
 from .....topology._support.values.mappings import without
@@ -94,12 +94,13 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
     if asks_for_tokens(module, given):
         description = replace(description, takes_tokens=True, takes_texts=True, most_rows=COSTLY_ROWS)
     of_module = without(_module_options(module), *defaults) if is_class else {}
-    of_training = without(parameters_of(ModuleModel), "module", "options", *of_module)
+    of_training = without(parameters_of(ModuleModel), "module", "options", "tries", *of_module)
     training_names = list(of_training)
 
     def build(space: Space, *, label: str | None = None, **options: Any) -> Any:
         options = defaults | options
         training = {name: options.pop(name) for name in training_names if name in options}
+        training["tries"] = BUILDING_ON_CPU.get()  # The model whose traits are read is tried for all players.
         return ModuleModel(space, module, label=label if takes_label else None, options=options, **training)
 
     vars(build).update(

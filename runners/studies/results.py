@@ -213,7 +213,8 @@ class Study:
         main results, and the curve of each of the user's player metrics under its name.
 
         The x-axis of a default figure is the first numeric varied key, or the first varied key if none is numeric. Each
-        value of a second varied key gets its own colour. Further varied keys are fixed at their first value.
+        graph, or else each value of a second varied key, gets its own colour.
+        Further varied keys are fixed at their first value.
         """
         if self.file.figures or not self.varied or self.failed == len(self.table):
             return dict(self.file.figures)
@@ -222,7 +223,7 @@ class Study:
         keys = [key for key in self.varied if len({row[key] for row in rows}) > 1] or self.varied
         numbers = [key for key in keys if all(isinstance(row[key], int | float) for row in rows)]
         x = (numbers or keys)[0]
-        others = [key for key in keys if key != x]
+        others = sorted((key for key in keys if key != x), key=lambda key: not key.startswith("topology"))
         shape: dict[str, Any] = {"kind": "dots"}
         if self.file.mode == "grid":
             shape = {"by": next(iter(others), None), "where": {key: rows[0][key] for key in others[1:]}}
@@ -237,15 +238,16 @@ class Study:
         is_mmd = distance_units(rows) == {"MMD"}
         if self.curves is None or self.file.mode != "grid":
             return figures
-        where = {key: rows[0][key] for key in others}
+        by = next((key for key in keys if key.startswith("topology")), x)
+        where = {key: rows[0][key] for key in keys if key != by}
         if is_mmd and "error" in figures:
             del figures["error"]  # Most runs of black-box models end long before they reach their noise floor.
             curves = ["error_rms", "predicted_error_rms"] if "mmd_predicted" in filled else ["error_rms"]
-            figures["convergence"] = FigureSection(kind="curves", y=curves, y_scale="log", by=x, where=where)
+            figures["convergence"] = FigureSection(kind="curves", y=curves, y_scale="log", by=by, where=where)
             if "pooled_first" in filled:
-                figures["pooled"] = FigureSection(kind="curves", y=[POOLED], by=x, where=where)
+                figures["pooled"] = FigureSection(kind="curves", y=[POOLED], by=by, where=where)
         for name in self._own_metrics:
-            figures[name] = FigureSection(kind="curves", y=[name], by=x, where=where)
+            figures[name] = FigureSection(kind="curves", y=[name], by=by, where=where)
         return figures
 
     @property

@@ -155,7 +155,9 @@ def test_a_module_that_a_stack_would_change_trains_alone(module):
         call(together, "learn", sources, move, together=True)
         call(alone, "learn", sources, move, together=False)
     for one, other in zip(together, alone, strict=True):
-        assert all(map(torch.equal, one.network.state_dict().values(), other.network.state_dict().values()))
+        assert all(
+            map(torch.equal, one.network.state_dict().values(), other.network.state_dict().values(), strict=True)
+        )
 
 
 def test_a_stack_continues_from_a_checkpoint_to_the_bit(tmp_path):

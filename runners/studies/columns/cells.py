@@ -68,6 +68,8 @@ class ColumnTexts:
         """Formats a value of a point or a trial; see `mean_words`."""
         if name in NAMING:
             return MISSING if row[name] is None else str(row[name])
+        if name in self._varied and row[name] is None:
+            return "none"
         if name == "outcome":
             return outcome_label(row[name])
         return mean_words(row, name, digits=digits, unit=self.unit(name))

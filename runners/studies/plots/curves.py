@@ -1,6 +1,7 @@
 """Figures of kind `curves`: the mean of a metric over time."""
 
 from collections.abc import Sequence
+from functools import reduce
 from typing import Any, get_args
 
 import numpy as np
@@ -71,7 +72,7 @@ def plot_curves(chart: Chart) -> str | None:
         style["markevery"] = curve_style(line, len(grid))["markevery"]
         if len(grid) == 1:
             style.update(linestyle="none", markersize=8, zorder=3)
-        elif not all(np.array_equal(curve.x, grid) for curve in curves[line]):
+        elif not all(np.isin(grid, curve.x).all() for curve in curves[line]):
             turn = line + line // (MOST_SERIES // 2)  # A colour that is used again gets another line style.
             style.update(marker="none", linestyle="-" if with_band else LINE_STYLES[turn % len(LINE_STYLES)])
             chart.notes.append(_INTERPOLATED)
@@ -147,6 +148,10 @@ def common_grid(curves: Sequence[Curve], *, log: bool) -> NDArray[np.float64]:
     """
     if all(np.array_equal(curve.x, curves[0].x) for curve in curves):
         return curves[0].x
+    shared: NDArray[np.float64] = reduce(np.intersect1d, (curve.x for curve in curves))
+    lengths = [len(curve.x) for curve in curves]
+    if 1 < len(shared) == min(lengths) == max(lengths) - 1:  # A logarithmic axis may have hidden a 0.
+        return shared
     if all(np.ptp(curve.x) == 0 for curve in curves):
         return np.array([mean_of([curve.x[0] for curve in curves], log=log)])
     start, end = max(curve.x.min() for curve in curves), min(curve.x.max() for curve in curves)

@@ -64,4 +64,4 @@ def trials_text(varied: Sequence[str], rows: Sequence[_Row]) -> str:
 
 def setting_text(varied: Sequence[str], row: _Row) -> str:
     """Returns the values of the varied keys in the row of a point or a trial, as `key=value, …`."""
-    return ", ".join(f"{key}={readable_value(row[key])}" for key in varied)
+    return ", ".join(f"{key}={'none' if row[key] is None else readable_value(row[key])}" for key in varied)

@@ -1,12 +1,12 @@
 """Trains or samples the small modules of many players as one stacked network.
 
 Each module gets the minibatches and the random numbers that it would get alone, so only the rounding differs. Whether
-a module can be stacked is tried on two scratch copies. They must give the same values stacked as alone, change none of
-their attributes, and use neither Python's nor NumPy's global generator.
+a module can be stacked is tried on two scratch copies. They must give the same values stacked as alone, keep or
+overwrite no tensor, change no attribute, and use neither Python's nor NumPy's global generator.
 """
 
 import warnings
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -20,9 +20,10 @@ from ...protocol import note_activity
 from ...seeding import global_states, seeded_for, seeded_globals
 from ..stack import Stack
 from ..steps import use_threads
-from ..tensors import Rows, StackedStreams
+from ..tensors import Rows, StackedStreams, as_array
 from . import contract
 from .own_streams import OwnStreams
+from .watched_tensors import WatchedTensors
 
 _FEWEST = 16
 """The number of modules from which they are stacked. Smaller games stay the same to the bit on all engines."""
@@ -172,36 +173,37 @@ def _agree(model: _Model, jobs: Sequence[Any]) -> bool:
     scratch = [model._restarted(seed) for seed in range(2)]
     alone = []
     for one, job in zip(scratch, jobs, strict=True):
-        with seeded_globals(job.seed):
+        with seeded_globals(job.seed), WatchedTensors(one._tensors.values()) as watched:
             before = global_states()[:2]
-            if isinstance(job, Sampling):
-                alone.append([torch.from_numpy(np.concatenate([one._draw(chunk) for chunk in job.chunks]))])
-            else:
-                with one._training():
-                    loss = contract.mean_loss(
-                        one.network, job.x[job.minibatches[0]], one._labels(job.y[job.minibatches[0]])
-                    )
-                    alone.append([loss, *_gradients(loss, one._tensors.values())])
-            if global_states()[:2] != before or one._untrained.changes():
-                return False
+            alone.append(_values_alone(one, job))
+            uses_globals = global_states()[:2] != before
+        if uses_globals or watched.has_side_effects() or one._untrained.changes():
+            return False
 
     with warnings.catch_warnings():
         warnings.filterwarnings("error", "There is a performance drop")  # `vmap` would loop over the modules.
         if isinstance(jobs[0], Sampling):
-            together = [torch.from_numpy(_drawn(scratch, jobs))]
+            together = [_drawn(scratch, jobs)]
         else:
             stack = _stack_of(scratch, jobs)
             rows = {name: torch.stack([getattr(job, name)[job.minibatches[0]] for job in jobs]) for name in "xy"}
             with scratch[0]._training():
-                loss = stack.compute(partial(_loss, scratch[0]), [rows])
-                together = [loss, *_gradients(loss.sum(), stack.weights)]
-    expected = (torch.stack(pair).detach().double() for pair in zip(*alone, strict=True))
-    return all(_is_near(found.detach().double(), one) for found, one in zip(together, expected, strict=True))
+                together = _with_gradients(stack.compute(partial(_loss, scratch[0]), [rows]), stack.weights)
+    expected = map(np.stack, zip(*alone, strict=True))
+    pairs = zip(together, expected, strict=True)
+    return all(np.abs(found - one).max() <= 1e-4 * np.abs(one).max() + 1e-7 for found, one in pairs)
 
 
-def _gradients(loss: Tensor, tensors: Any) -> Sequence[Tensor]:
-    return torch.autograd.grad(loss, [one for one in tensors if one.requires_grad], materialize_grads=True)
+def _values_alone(model: _Model, job: Training | Sampling) -> list[NDArray[Any]]:
+    """Returns the samples of a job, or the loss and the gradients of its first step."""
+    if isinstance(job, Sampling):
+        return [np.concatenate([model._draw(chunk) for chunk in job.chunks])]
+    rows = job.minibatches[0]
+    with model._training():
+        loss = contract.mean_loss(model.network, job.x[rows], model._labels(job.y[rows]))
+        return _with_gradients(loss, model._tensors.values())
 
 
-def _is_near(found: Tensor, expected: Tensor) -> bool:
-    return bool((found - expected).abs().max() <= 1e-4 * expected.abs().max() + 1e-7)
+def _with_gradients(loss: Tensor, tensors: Iterable[Tensor]) -> list[NDArray[Any]]:
+    gradients = torch.autograd.grad(loss.sum(), [one for one in tensors if one.requires_grad], materialize_grads=True)
+    return list(map(as_array, (loss, *gradients)))

@@ -8,6 +8,7 @@ import networkx as nx
 from .....games import Exchange
 from .....games.data.partition.owners import sorted_sites
 from .....games.data.partition.splits import natural_key
+from .....games.data.preprocessing.classes import is_number
 from .....games.exchange.dpsgd import DPSGD
 from .....games.exchange.methods import METHODS
 from .....topology import attach_alpha, generate_graph, read_graph
@@ -64,7 +65,8 @@ def with_site_names(experiment: Experiment, graph: Any) -> Any:
     # Settings may refer to the nodes of a user's graph, whose numbers must then not be taken by sites.
     may_clash = experiment.topology._is_own and any(map(str.isdecimal, sites))
     if is_numbered and not names and len(sites) == len(graph) and not may_clash:
-        return nx.relabel_nodes(graph, dict(enumerate(sorted_sites(sites))))
+        kind = int if all(map(is_number, sites)) else str  # as in a graph file
+        return nx.relabel_nodes(graph, dict(enumerate(map(kind, sorted_sites(sites)))))
     if not is_numbered or {name.strip() for name in names} <= set(map(str, graph)):
         return graph
     if len(names) == len(graph):

@@ -324,6 +324,10 @@ def test_the_nodes_of_a_run_on_data_are_its_sites(graph, sites, hub, tmp_path):
         assert row["own_class_names"] == ["a", CLASSES[sites.index(row["player"]) + 1]]
 
 
+def test_sites_that_are_integers_name_nodes_as_integers():
+    assert build_game(experiment_on("generator", FROM_1, {"data.sites": FROM_1})).players == [1, 2, 3, 4]
+
+
 def test_other_data_brings_its_own_sites():
     experiment = experiment_on("generator", SITES["words"], {"data.sites": SITES["words"]})
     assert build_game(experiment).players == SITES["words"]

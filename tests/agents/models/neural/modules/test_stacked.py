@@ -70,6 +70,33 @@ class Counting(VAE):
         return mean + scale / self.calls
 
 
+class WithRunningMaximum(VAE):
+    """The trial on scratch copies leaves the value of the buffer as it is."""
+
+    def __init__(self):
+        super().__init__()
+        self.register_buffer("largest", torch.tensor(1e6))
+
+    def latent(self, mean, scale):
+        self.largest = torch.maximum(self.largest, mean.detach().max())
+        return mean
+
+
+class WithMaximumInPlace(WithRunningMaximum):
+    def latent(self, mean, scale):
+        self.largest.copy_(torch.maximum(self.largest, mean.detach().max()))
+        return mean
+
+
+LOGGED = []
+
+
+class Logging(VAE):
+    def latent(self, mean, scale):
+        LOGGED.append(mean.detach().mean())
+        return mean
+
+
 class WithBatchNorm(VAE):
     def __init__(self):
         super().__init__()
@@ -158,6 +185,14 @@ def test_a_module_that_a_stack_would_change_trains_alone(module):
         assert all(
             map(torch.equal, one.network.state_dict().values(), other.network.state_dict().values(), strict=True)
         )
+
+
+@pytest.mark.parametrize("module", [WithRunningMaximum, WithMaximumInPlace, Logging])
+def test_a_module_that_keeps_tensors_is_not_stacked(module):
+    models = models_of(module)
+    call(models, "learn", sources, 0, together=True)
+    assert models[0]._can_stack == {"learn": False}
+    assert all(np.isfinite(float(one)) for one in LOGGED)
 
 
 def test_a_stack_continues_from_a_checkpoint_to_the_bit(tmp_path):

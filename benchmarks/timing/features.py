@@ -79,7 +79,7 @@ def features(data: str, count: int) -> Iterator[tuple[str, Callable[[], Any]]]:
     yield "design", lambda: ng.design(rows, **GAME | {"graph": None}, max_neighbours=2)
     yield (
         "study_data",
-        lambda: ng.study_data(rows, **GAME, vary=vary, settings=short | {"seeds": 1}, out="study").answer,
+        lambda: ng.study_data(rows, **GAME, vary=vary, settings=short | {"seeds": 1}, jobs=1, out="study").answer,
     )
     games = []
     yield "start", lambda: games.append(ng.start(rows, **GAME, settings=short, out="paused").advance(2))

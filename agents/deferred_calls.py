@@ -14,6 +14,7 @@ To support batched calls, a model implements `Batchable`. Other models run one a
 """
 
 import threading
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from operator import itemgetter
@@ -24,8 +25,14 @@ from ..games.space import Promise
 from .models.protocol import ModelError, Request, WaitingFor, kind_of
 from .models.seeding import restoring_once
 
-_OPEN = threading.local()
-"""Thread-local storage whose attribute `calls` is the `DeferredCalls` block that the thread is in."""
+
+class _Open(threading.local):
+    """Holds the `DeferredCalls` block that this thread is in."""
+
+    calls: DeferredCalls | None = None
+
+
+_OPEN = _Open()
 
 
 def call_model(request: Request) -> Any:
@@ -36,20 +43,20 @@ def call_model(request: Request) -> Any:
     Raises:
         ModelError: the model failed.
     """
-    calls: DeferredCalls | None = getattr(_OPEN, "calls", None)
+    calls = _OPEN.calls
     return request.answer() if calls is None else calls.add(request)
 
 
 def flush(model: Any) -> None:
     """Runs the deferred calls of a model. Call it before you read the model's state during play."""
-    calls: DeferredCalls | None = getattr(_OPEN, "calls", None)
-    if calls is not None and calls.waits_for(model):
+    calls = _OPEN.calls
+    if calls is not None and id(model) in calls.newest:
         calls.flush()
 
 
 def when_done(model: Any, callback: Callable[[], None]) -> None:
     """Calls `callback` after the model's newest deferred call, or at once if it has none."""
-    calls: DeferredCalls | None = getattr(_OPEN, "calls", None)
+    calls = _OPEN.calls
     newest = None if calls is None else calls.newest.get(id(model))
     if newest is not None:
         newest.callbacks += (callback,)
@@ -112,7 +119,7 @@ class DeferredCalls:
         self._lock = threading.RLock()  # another thread may read lazy rows
 
     def __enter__(self) -> DeferredCalls:
-        self._outer, _OPEN.calls = getattr(_OPEN, "calls", None), self
+        self._outer, _OPEN.calls = _OPEN.calls, self
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
@@ -122,10 +129,6 @@ class DeferredCalls:
         else:
             with self._lock:
                 self._cancel(self._take())
-
-    def waits_for(self, model: Any) -> bool:
-        """Returns whether the model has a queued call."""
-        return id(model) in self.newest
 
     def add(self, request: Request) -> Batch | None:
         """Queues a call. Returns a lazy batch for `generate`, and None for `learn`."""
@@ -179,14 +182,14 @@ class DeferredCalls:
 
         Calls are batched if they have the same method and the same kind of model.
         """
-        groups: dict[Hashable, list[_Call]] = {}
+        groups = defaultdict[Hashable, list[_Call]](list)
         for call in stage:
-            player, _, model, method = call.request[:4]
-            if player in self.failures:
-                call.error = self.failures[player]
+            request = call.request
+            if request.player in self.failures:
+                call.error = self.failures[request.player]
                 continue
-            kind = None if method in getattr(model, "alone", ()) else kind_of(model)
-            groups.setdefault((method, id(call) if kind is None else kind), []).append(call)
+            kind = None if request.method in getattr(request.model, "alone", ()) else kind_of(request.model)
+            groups[request.method, call if kind is None else kind].append(call)
         for calls in groups.values():
             self._run_batch(calls)
 

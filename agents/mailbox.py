@@ -2,8 +2,9 @@
 
 import threading
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from operator import index
-from typing import Any, NamedTuple, final
+from typing import Any, final
 from zlib import crc32
 
 import numpy as np
@@ -25,8 +26,9 @@ A message becomes empty if the row budget drops all of its rows. It is kept so t
 _NOBODY = frozenset[Hashable]()
 
 
-class Received(NamedTuple):
-    """A message as the mailbox stores it.
+@dataclass(slots=True)
+class Received:
+    """A message as the mailbox stores it. It is never modified, but a frozen class would be slow to create.
 
     Arguments:
         sequence: the sender's sequence number.
@@ -49,8 +51,7 @@ class Received(NamedTuple):
     weights: ClassWeights | None = None
     packed: ByteRows | None = None
 
-    def __repr__(self) -> str:
-        return short_repr(self)
+    __repr__ = short_repr
 
     def parts(self) -> list[tuple[Batch, float]]:
         """Returns the rows in groups of equally weighted rows, each with its share of the message's weight."""
@@ -60,7 +61,7 @@ class Received(NamedTuple):
         """Returns the message with the rows that the mask `kept`, `[n]`, selects."""
         keys = None if self.keys is None else self.keys[kept]
         weights = None if self.weights is None else self.weights.of_kept(self.batch, kept)
-        return self._replace(batch=self.batch.select(kept), keys=keys, weights=weights, packed=None)
+        return replace(self, batch=self.batch.select(kept), keys=keys, weights=weights, packed=None)
 
     def state(self) -> dict[str, Any]:
         """Returns the message as plain values and arrays, for a checkpoint."""
@@ -152,27 +153,29 @@ class Mailbox:
             held = self._received.get(sender)
             if held is None:  # the sender left while its message was being validated
                 return False
-            if self._former and sender in self._former and message.sequence <= self._read_up_to[sender]:
+            sequence = message.sequence
+            memory = self.memory
+            if sender in self._former and sequence <= self._read_up_to[sender]:
                 self.counts["outdated"] += 1
                 return False
-            if held and message.sequence <= held[0].sequence and message.sequence in [one.sequence for one in held]:
+            if held and sequence <= held[0].sequence and sequence in [one.sequence for one in held]:
                 self.counts["duplicate"] += 1
                 return False
-            if self.memory.window is None:
-                self._unread.setdefault(sender, []).append(message.sequence)
-            elif len(held) == self.memory.window:  # the window is full, so the oldest message is evicted
+            if len(held) == memory.window:  # the window is full, so the oldest message is evicted
                 oldest = held[-1].sequence
-                if message.sequence < oldest:
+                if sequence < oldest:
                     self.counts["outdated"] += 1
                     return False
-                self.counts["replaced"] += oldest > self._read_up_to[sender]
+                if oldest > self._read_up_to[sender]:
+                    self.counts["replaced"] += 1
                 held = held[:-1]
+            elif memory.window is None:
+                self._unread.setdefault(sender, []).append(sequence)
             self.counts["accepted"] += 1
-            if self.memory.budget is not None:
-                rng = keyed_stream(*self._key, crc32(str(sender).encode()), message.sequence)
-                message = message._replace(keys=rng.random(len(message.batch)))
-            held = tuple(sorted((message, *held), key=lambda one: -one.sequence)) if held else (message,)
-            self._received[sender] = held if self.memory.budget is None else _thinned(held, self.memory.budget)
+            if memory.budget is not None:
+                rng = keyed_stream(*self._key, crc32(str(sender).encode()), sequence)
+                message = replace(message, keys=rng.random(len(message.batch)))
+            self._received[sender] = _merged(held, [message], memory) if held or memory.budget else (message,)
             return True
 
     def kept(
@@ -196,7 +199,7 @@ class Mailbox:
         for sender, received in self.read(commit=commit).items():
             for message in received:
                 if not message.verified:  # without the lock: a verifier may be slow, and messages keep arriving
-                    whole, message = message, keep(sender, message)._replace(verified=True)
+                    whole, message = message, replace(keep(sender, message), verified=True)
                     emptied += not message.batch
                     if commit:
                         self._settle(sender, whole, message)
@@ -226,16 +229,17 @@ class Mailbox:
                 newer ones evict them.
         """
         with self._lock:
-            held = self._received.copy()
-            if not all(held.values()):
-                held = {sender: received for sender, received in held.items() if received}
-            if self.memory.budget is not None:
-                rows = {sender: tuple(one for one in received if one.batch) for sender, received in held.items()}
-                held = {sender: received for sender, received in rows.items() if received}
+            held = {}
+            has_budget = self.memory.budget is not None
+            for sender, received in self._received.items():
+                if has_budget:
+                    received = tuple(one for one in received if one.batch)
+                if received:
+                    held[sender] = received
+                    if commit:
+                        self._read_up_to[sender] = received[0].sequence
             if commit:
                 self.news, self._unread = self._unread, {}
-                for sender, received in held.items():
-                    self._read_up_to[sender] = received[0].sequence
                 if self._former:
                     for sender in self._former & held.keys():
                         self._retain(sender, held[sender])
@@ -284,28 +288,18 @@ class Mailbox:
         """
         return {sender: move - received[0].arrived for sender, received in list(self._received.items()) if received}
 
-    def staleness(self, move: int) -> float:
-        """Returns the mean age of the senders' newest messages, or 0 if there are no messages.
-
-        The age of a message is the number of moves that the receiver has made since the message arrived.
-        """
-        return self.mean_ages(move)[0]
-
-    def staleness_since_sent(self, move: int) -> float:
-        """Returns the mean age of the senders' newest messages, counted from when they were sent, or 0 without any.
-
-        The age is measured in moves of the receiver. In contrast, `staleness` counts from the arrival of a message.
-        """
-        return self.mean_ages(move)[1]
-
     def mean_ages(self, move: int) -> tuple[float, float]:
-        """Returns `staleness` and `staleness_since_sent`."""
+        """Returns the mean age of the senders' newest messages since their arrival, and since they were sent.
+
+        An age is a number of moves of the receiver. Both results are 0 if there are no messages.
+        """
         count = stored = in_transit = 0
         for held in list(self._received.values()):
             if held:
+                newest = held[0]
                 count += 1
-                stored += move - held[0].arrived
-                in_transit += held[0].in_transit
+                stored += move - newest.arrived
+                in_transit += newest.in_transit
         return (stored / count, (stored + in_transit) / count) if count else (0.0, 0.0)
 
     def resize(self, neighbours: Iterable[Hashable], former: Collection[Hashable] = ()) -> None:

@@ -38,9 +38,6 @@ from .sender import Move
 from .streams import PURPOSES, PlayerStreams, keyed_stream
 from .weighting.rules import Weighting
 
-_new_tuple = tuple.__new__
-"""Creates a named tuple from all its fields, in half the time of its constructor. It is used once per message."""
-
 
 @final
 class Player:
@@ -256,8 +253,8 @@ class Player:
         except BatchError as error:
             self.rejected[error.reason] += 1
             return error.reason
-        fields = message.sequence, batch, self.moves, None, False, in_transit, message.weights, message.packed
-        self.mailbox.put(message.sender, _new_tuple(Received, fields))
+        kept = Received(message.sequence, batch, self.moves, None, False, in_transit, message.weights, message.packed)
+        self.mailbox.put(message.sender, kept)
         return None
 
     def answer(self, listener: Hashable) -> Message | None:

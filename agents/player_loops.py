@@ -62,15 +62,14 @@ class PlayerLoop:
         self._clock = clock
         self._began = clock()
         self._times: dict[Activity, list[float]] = {activity: [] for activity in activities}
-        self._stamps = {activity: partial(_stamp, times, clock) for activity, times in self._times.items()}
 
-    def finish(self, activity: Activity) -> None:
-        """Records that one more player has finished an activity."""
-        self._stamps[activity]()
+    def finish(self, activity: Activity, players: int = 1) -> None:
+        """Records that further players have finished an activity."""
+        self._times[activity] += [self._clock()] * players
 
-    def finish_with(self, model: Any, activity: Activity) -> None:
+    def finish_with(self, model: Any, activity: Activity, players: int = 1) -> None:
         """Calls `finish` once the model has run the calls that its player has just made, which may be deferred."""
-        when_done(model, self._stamps[activity])
+        when_done(model, partial(self.finish, activity, players))
 
     def progress(self) -> LoopProgress:
         """Returns the progress of the first activity that is unfinished. It may be called in another thread."""
@@ -93,10 +92,6 @@ class PlayerLoop:
         per_player = (times[-1] - times[0]) / (len(times) - 1)
         left = per_player * (self._players - len(times)) - waited
         return counted._replace(left=left if left > 0 else None)
-
-
-def _stamp(times: list[float], clock: Callable[[], float]) -> None:
-    times.append(clock())
 
 
 def is_overdue(waited: float, usual: float) -> bool:

@@ -26,7 +26,7 @@ type Generate = Callable[[int], tuple[Batch, ClassWeights | None]]
 """A function that generates n rows from a player's model. It also returns their weights if they are balanced."""
 
 
-@dataclass(frozen=True, eq=False, slots=True)
+@dataclass(eq=False, slots=True)
 class Move:
     """The messages and requests that a move produces.
 

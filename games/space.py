@@ -6,7 +6,7 @@ import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from contextvars import ContextVar
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from hashlib import blake2b
 from typing import Any, cast
@@ -144,7 +144,7 @@ class Space:
 # --- batches ----------------------------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, eq=False, init=False)
+@dataclass(eq=False, init=False, slots=True, weakref_slot=True)
 class Batch:
     """Validated, read-only rows over a space. Create a batch with `Space.batch`.
 
@@ -154,13 +154,13 @@ class Batch:
 
     space: Space
     _arrays: Mapping[str, NDArray[Any]] | None
-    _rows: int = field(repr=False)
-    _known: tuple[Any, Any] | None = field(default=None, repr=False)
-    promise: Promise | None = field(default=None, repr=False)
+    _rows: int
+    _known: tuple[Any, Any] | None
+    promise: Promise | None
     """The pending computation of a lazy batch's rows, or None once the rows exist."""
-    _pixels: tuple[str, ...] = field(default=(), repr=False)
+    _pixels: tuple[str, ...]
     """The real variables that are still stored as bytes; see `batch_with_pixels`."""
-    _groups: Groups | None = field(default=None, repr=False)
+    _groups: Groups | None
     """The groups of private rows; see `with_groups`."""
 
     def __repr__(self) -> str:
@@ -174,7 +174,7 @@ class Batch:
         """The values by variable, `[n, *shape]` each."""
         if self._pixels:
             self._scale_pixels()
-        return cast("Mapping[str, NDArray[Any]]", self.made()._arrays)
+        return self._stored
 
     @property
     def compact(self) -> Mapping[str, Any]:
@@ -194,7 +194,8 @@ class Batch:
             if arrays[name].dtype == np.uint8:  # Another thread may have scaled them.
                 arrays[name] = np.divide(arrays[name], WHITE, order="C")
                 arrays[name].flags.writeable = False
-        self.__dict__.update(_arrays=arrays, _pixels=())
+        self._arrays = arrays
+        self._pixels = ()
 
     def made(self) -> Batch:
         """Generates the rows if the batch is lazy, and returns the batch."""
@@ -225,6 +226,9 @@ class Batch:
     def __reduce__(self) -> tuple[Any, ...]:
         state = None if self._groups is None else {"_groups": self._groups}
         return Space.batch, (self.space, dict(self.arrays)), state  # validated again when it is unpickled
+
+    def __setstate__(self, state: Mapping[str, Groups]) -> None:
+        self._groups = state["_groups"]
 
     @property
     def nbytes(self) -> int:
@@ -262,7 +266,7 @@ class Batch:
 
     def remember[Result](self, who: Any, result: Result) -> Result:
         """Caches `result` in the batch under the key `who`, and returns it. The method `known` reads this cache."""
-        self.__dict__["_known"] = who, result
+        self._known = who, result
         return result
 
     def digest(self) -> bytes:
@@ -281,10 +285,9 @@ class Batch:
             chosen = chosen.astype(np.intp)
         pixels = self._pixels
         selected = self._derive(self.space, {n: a[chosen] for n, a in self._stored.items()})
-        if pixels:
-            selected.__dict__["_pixels"] = pixels
+        selected._pixels = pixels
         if self._groups is not None:
-            selected.__dict__["_groups"] = self._groups[chosen]
+            selected._groups = self._groups[chosen]
         return selected
 
     def replace(self, values: Mapping[str, Any] | None = None, /, **named: Any) -> Batch:
@@ -327,9 +330,12 @@ class Batch:
 
     def cut(self, parts: int) -> list[Batch]:
         """Splits the batch into `parts` consecutive batches of equal length."""
-        rows, names = len(self) // parts, tuple(self.arrays)
-        arrays = [a.reshape(parts, rows, *a.shape[1:]) for a in self.arrays.values()]
-        return [_batch(self.space, dict(zip(names, one)), rows) for one in zip(*arrays, strict=True)]  # noqa: B905
+        rows = len(self) // parts
+        pieces: list[dict[str, NDArray[Any]]] = [{} for _ in range(parts)]
+        for name, values in self.arrays.items():
+            for piece, part in zip(pieces, values.reshape(parts, rows, *values.shape[1:]), strict=True):
+                piece[name] = part
+        return [_batch(self.space, piece, rows) for piece in pieces]
 
     def _blocks(self, size: int) -> Iterator[Batch]:
         """Yields consecutive rows in batches, to bound the memory. Only the last may have fewer than `size` rows."""
@@ -396,8 +402,11 @@ def with_groups(batch: Batch, groups: Groups | None) -> Batch:
     """
     if groups is batch._groups:
         return batch
-    copy = object.__new__(Batch)
-    copy.__dict__.update(batch.made().__dict__, _groups=groups)
+    pixels = batch._pixels  # It is read first, because another thread may scale the pixels.
+    copy = _batch(batch.space, batch._stored, len(batch))
+    copy._known = batch._known
+    copy._pixels = pixels
+    copy._groups = groups
     return copy
 
 
@@ -441,7 +450,9 @@ class Promise(ABC):
         for promised in self._waiting:
             if (batch := promised()) is not None:
                 own = rows.restrict(batch.space)
-                batch.__dict__.update(_arrays=own.arrays, _known=own._known, promise=None)
+                batch._arrays = own.arrays
+                batch._known = own._known
+                batch.promise = None
 
 
 def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collection[str] = ()) -> Batch:
@@ -469,7 +480,7 @@ def batch_with_pixels(space: Space, arrays: Mapping[str, Any], pixels: Collectio
         else:
             checked[variable.name] = variable.check(values)
     batch = _batch(space, checked, _common_length(checked))
-    batch.__dict__["_pixels"] = tuple(kept)
+    batch._pixels = tuple(kept)
     return batch
 
 
@@ -499,7 +510,12 @@ def _batch(
 ) -> Batch:
     """Creates a batch without validation, from arrays that are already validated or from a promise."""
     batch = object.__new__(Batch)
-    batch.__dict__.update(space=space, _arrays=checked, _rows=rows, promise=promise)
+    batch.space = space
+    batch._arrays = checked
+    batch._rows = rows
+    batch.promise = promise
+    batch._known = batch._groups = None
+    batch._pixels = ()
     return batch
 
 

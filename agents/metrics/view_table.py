@@ -4,16 +4,19 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import cached_property
+from itertools import chain
 from typing import Any, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.mappings import by_key
+from ..exchange.rows.move_log import log_as_array
 from ..mailbox import Mailbox
 from ..player import Player
 from .ragged import Ragged
 from .recorded import COUNTERS
-from .views import PlayerView, current_mean, embedding_of, privacy_spent, shares, take_moves
+from .views import PlayerView, current_mean, embedding_of, privacy_spent, shares
 
 MISSING = -1
 """The entry of a column of counts for a player that does not have this count."""
@@ -89,7 +92,7 @@ class ViewTable(Sequence[PlayerView]):
             bytes=np.full(n, MISSING),
             shares=objects(map(shares, players)),
             privacy=objects(map(privacy_spent, players)),
-            heard=Ragged.of(list(map(take_moves, players))),
+            heard=_taken_moves(players),
             name=np.full(n, None),
             sent=np.zeros(n, np.int64),
             staleness_since_sent=ages[:, 1],
@@ -166,8 +169,20 @@ def objects(values: Iterable[Any]) -> NDArray[np.object_]:
     return np.fromiter(values, object)
 
 
+def _taken_moves(players: Sequence[Player]) -> Ragged:
+    """Returns `take_moves` of each player. Logs whose rows have the same lengths are converted together."""
+    logs = [player.log for player in players]
+    groups = []
+    for lengths, at in by_key((tuple(map(len, log)), k) for k, log in enumerate(logs)).items():
+        rows = log_as_array([row for k in at for row in logs[k]])
+        groups.append((np.array(at), rows.reshape(len(at), len(lengths), rows.shape[1])))
+    for log in logs:
+        log.clear()
+    return Ragged.assemble(len(players), groups)
+
+
 def _keys(mappings: Iterable[Mapping[str, Any]]) -> Iterable[str]:
-    return dict.fromkeys(key for mapping in mappings for key in mapping)
+    return dict.fromkeys(chain.from_iterable(mappings))
 
 
 def _columns(rows: Sequence[Mapping[str, int]]) -> dict[str, NDArray[np.int64]]:

@@ -104,16 +104,17 @@ def view_player(
         moving: whether the player is in the middle of a move and has already read its mailbox. If True, that move
             counts towards the staleness.
     """
+    staleness, staleness_since_sent = player.mailbox.mean_ages(player.moves + moving)
     return PlayerView(
         player.moves,
         mean(player),
         _UNCOUNTED | player.mailbox.counts,
         dict(player.rejected),
-        player.mailbox.staleness(player.moves + moving),
+        staleness,
         shares=shares(player),
         privacy=privacy_spent(player),
         heard=take_moves(player),
-        staleness_since_sent=player.mailbox.staleness_since_sent(player.moves + moving),
+        staleness_since_sent=staleness_since_sent,
         embedding=embedding_of(player),
     )
 

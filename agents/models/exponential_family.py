@@ -5,7 +5,8 @@ The sources may have missing variables.
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, partial
+from itertools import chain
 from typing import Any, cast
 
 import numpy as np
@@ -19,7 +20,10 @@ from .accounting import ReleaseAccountant
 from .protocol import Array, Source, State
 
 _MOST_STACKED = 256
-"""The largest number of statistics for which models train in one batch. Beyond it, copying costs more than it saves."""
+"""The largest number of statistics for which the sources of several models are stacked.
+
+Beyond it, copying costs more than it saves.
+"""
 
 _NONE = frozenset[str]()
 
@@ -90,8 +94,7 @@ class ExponentialFamilyModel:
         fits = all(v.kind != "real" or v.bounds == (-np.inf, np.inf) for v in family.space)
         agree = self._inherits_generate or type(self).at_once is not ExponentialFamilyModel.at_once
         self._batchable = fits and agree and getattr(family, "drawn_at_once", False)
-        plain = type(self) is ExponentialFamilyModel and self._partial is None and privacy is None
-        if plain and family.size <= _MOST_STACKED:
+        if type(self) is ExponentialFamilyModel and self._partial is None and privacy is None:
             self.alone = _NONE
         self.accountant = None if privacy is None else ReleaseAccountant(privacy)
         self._steps = 0
@@ -124,13 +127,15 @@ class ExponentialFamilyModel:
         if self._stand_ins is not None and self.accountant is not None and (mine := [s for s in sources if s.own]):
             drawn = [source._replace(own=True) for source in self._stand_ins(mine, rng)]  # to be smoothed
             sources = [*drawn, *(s for s in sources if not s.own)]
-        own_rows = sum([len(batch) for batch, _, own in sources if own])
-        response = np.zeros(self.family.size)
-        for batch, weight, own in sources:
-            response += weight * self._statistics(batch, own_rows if own else 0)
-        self._step_towards(response)
+        self._step_towards(self._response(sources))
         if self.accountant is not None and any(source.own for source in sources):
             self.accountant.used = True
+
+    def _response(self, sources: Sequence[Source]) -> Array:
+        response = np.zeros(self.family.size)
+        for source, statistics in zip(sources, self._statistics(sources), strict=True):
+            response += source.weight * statistics
+        return response
 
     def _step_towards(self, response: Array) -> None:
         if self._mean is None:
@@ -161,7 +166,7 @@ class ExponentialFamilyModel:
     def kind(self) -> Hashable:
         """The key by which model calls are batched. This key is the model's family.
 
-        Models of the same family generate their rows in one batch. Small models also train in one batch, unless they
+        Models of the same family generate their rows in one batch. They also train in one batch, unless they
         belong to a subclass or have a privacy budget.
 
         A key of None disables batching. The key is None if samples might violate the bounds of a variable, if the
@@ -198,27 +203,15 @@ class ExponentialFamilyModel:
     def _learn_at_once(
         self, models: Sequence[ExponentialFamilyModel], mixtures: Sequence[Sequence[Source]]
     ) -> Sequence[tuple[None] | None]:
-        family, of_rows, size = self.family, self.family.mean_statistics, self.family.size
-        statistics, weights = [], []
         try:
-            for model, sources in zip(models, mixtures, strict=True):
-                for source in sources:
-                    weights.append(source.weight)
-                    if source.own:
-                        statistics.append(
-                            model._statistics(source.batch, sum([len(s.batch) for s in sources if s.own]))
-                        )
-                    else:
-                        statistics.append(source.batch.known(family, of_rows))
-            terms = np.array(weights)[:, None] * np.array(statistics)
+            if self.family.size <= _MOST_STACKED:
+                responses = _stacked_responses(models, mixtures)
+            else:
+                responses = list(map(ExponentialFamilyModel._response, models, mixtures))
         except Exception:  # No model has changed. Separate calls raise the error again, with the name of its player.
             return [None] * len(models)
-        if terms.shape[1:] != (size,) or statistics[0].dtype != np.float64:
-            return [None] * len(models)
-        responses = np.zeros((len(models), size))
-        np.add.at(responses, np.arange(len(models)).repeat(list(map(len, mixtures))), terms)  # in the order of `learn`
         for model, response in zip(models, responses, strict=True):
-            model._step_towards(response.copy())  # A view would keep all responses in memory.
+            model._step_towards(response)
         return [(None,)] * len(models)
 
     def log_density(self, batch: Batch) -> Array:
@@ -274,25 +267,33 @@ class ExponentialFamilyModel:
         """Returns p(c | x) for each row under a class-conditional family, `[n, classes]`."""
         return cast("ClassConditional", self.family).class_probabilities(batch, self.mean_parameters)
 
-    def _statistics(self, batch: Batch, own_rows: int) -> Array:
-        """Returns the mean sufficient statistics of the rows of one source.
+    def _statistics(self, sources: Sequence[Source]) -> list[Array]:
+        """Returns the mean sufficient statistics of the rows of each source.
 
         The statistics of private rows are smoothed with the prior. If the rows lack variables, the expected statistics
         under the current model are used.
-
-        Arguments:
-            own_rows: the total number of private rows if `batch` holds private rows, and 0 if `batch` holds received
-                rows.
         """
+        family = self.family
+        of_rows = family.mean_statistics
         lifted = self._own_is_noisy and self.accountant is None
-        if own_rows and self._own is not None and not lifted:
-            return self._own
-        if self._partial is not None and any(name not in batch.space for name in self.space.names):
-            return self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)
-        if not own_rows:
-            return batch.known(self.family, self.family.mean_statistics)
-        key = self.family, self.smoothing, own_rows
-        return batch.known(key, lambda rows: self._smoothed(self.family.mean_statistics(rows), own_rows))
+        private_rows = sum([len(source.batch) for source in sources if source.own])
+        statistics = []
+        for source in sources:
+            batch = source.batch
+            own_rows = private_rows if source.own else 0
+            if own_rows and self._own is not None and not lifted:
+                mean = self._own
+            elif self._partial is not None and not set(self.space.names) <= set(batch.space.names):
+                mean = self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)
+            elif own_rows:
+                mean = batch.known((family, self.smoothing, own_rows), partial(self._smoothed_mean, own_rows))
+            else:
+                mean = batch.known(family, of_rows)
+            statistics.append(mean)
+        return statistics
+
+    def _smoothed_mean(self, own_rows: int, batch: Batch) -> Array:
+        return self._smoothed(self.family.mean_statistics(batch), own_rows)
 
     def _smoothed(self, mean: Array, own_rows: int) -> Array:
         if not own_rows:
@@ -305,6 +306,18 @@ class ExponentialFamilyModel:
         if self._partial is not None:
             self._partial.require_member(mean)
         return mean
+
+
+def _stacked_responses(models: Sequence[ExponentialFamilyModel], mixtures: Sequence[Sequence[Source]]) -> list[Array]:
+    """Returns the `_response` of each model. The terms are added in the same order."""
+    statistics = np.array([*chain.from_iterable(map(ExponentialFamilyModel._statistics, models, mixtures))])
+    size = models[0].family.size
+    if statistics.shape[1:] != (size,) or statistics.dtype != np.float64:
+        raise ValueError("the statistics cannot be stacked")
+    weights = np.array([source.weight for sources in mixtures for source in sources])
+    places = np.arange(len(models) * size).reshape(-1, size).repeat(list(map(len, mixtures)), axis=0)
+    responses = np.bincount(places.ravel(), (weights[:, None] * statistics).ravel(), len(models) * size)
+    return [response.copy() for response in responses.reshape(-1, size)]  # A view would keep all responses in memory.
 
 
 class PartialFamily(ABC):

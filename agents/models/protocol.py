@@ -5,6 +5,7 @@ import secrets
 import sys
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from dataclasses import dataclass
 from functools import lru_cache
 from threading import get_ident
 from time import perf_counter
@@ -279,7 +280,8 @@ class ModelError(RuntimeError):
         return ModelError(str(player), move, f"{method} raised {error_text(error)}")
 
 
-class Request(NamedTuple):
+@dataclass(eq=False, slots=True)
+class Request:
     """One call of a player's model, `model.method(what, rng)`.
 
     Arguments:

@@ -325,8 +325,12 @@ def relative_entropy(x: Array, y: Array) -> Array:
     >>> relative_entropy(np.array([0.0, 0.5, 0.5]), np.array([0.0, 0.5, 0.0]))
     array([ 0.,  0., inf])
     """
-    x, y = (np.maximum(np.asarray(part, np.float64), 0.0) for part in (x, y))  # rounding may lead below 0
+    x, y = np.asarray(x, np.float64), np.asarray(y, np.float64)
+    is_positive = x.min(initial=1.0) > 0 and y.min(initial=1.0) > 0
+    if not is_positive:
+        x, y = np.maximum(x, 0.0), np.maximum(y, 0.0)  # rounding may lead below 0
     with np.errstate(divide="ignore", over="ignore", invalid="ignore"):
-        terms = np.log(x / y)
+        terms: Array = np.asarray(x / y)
+        np.log(terms, out=terms)
         terms *= x
-    return np.where((x == 0) & (y == y), 0.0, terms)  # a NaN in y stays NaN
+    return terms if is_positive else np.where((x == 0) & (y == y), 0.0, terms)  # a NaN in y stays NaN

@@ -207,9 +207,10 @@ def draw_categories(probabilities: Array, n: int, rng: np.random.Generator) -> N
 
     The result has the shape `[..., n]`.
     """
-    cumulative = np.cumsum(probabilities, axis=-1)[..., None, :]
-    u = rng.random((*probabilities.shape[:-1], n, 1)) * cumulative[..., -1:]
-    drawn: NDArray[np.int64] = (u >= cumulative[..., :-1]).sum(axis=-1)
+    # With the categories on the first axis, NumPy compares and adds long rows.
+    cumulative = np.moveaxis(np.cumsum(probabilities, axis=-1), -1, 0)[..., None]
+    u = rng.random((*probabilities.shape[:-1], n, 1))[..., 0] * cumulative[-1]
+    drawn: NDArray[np.int64] = np.greater_equal(u, cumulative[:-1], order="C").sum(axis=0)
     return drawn
 
 

@@ -328,7 +328,8 @@ def _encode(record: Record, *, means: bool) -> bytes:
     arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
     arrays["_estimates"] = record._estimates
     if record.players:
-        players = PlayerArrays.of(record.players, record.present)
+        wanted = record.present if means else np.zeros(len(record.players), bool)  # Unwanted means are not copied.
+        players = PlayerArrays.of(record.players, wanted)
         arrays |= {"moves": players.moves, "rejected": players.rejected}
         arrays |= {age.name: getattr(players, age.name) for age in STALENESS}
         arrays |= {"mean": players.mean if means else None, **players.received}

@@ -152,8 +152,6 @@ class Duration:
 
         If the distribution is a trace (a repeating list of times), `turn` is the index of the time to return.
         """
-        if self.is_custom:
-            raise ValueError("a duration of your own has no distribution to draw from; call its function instead")
         if self.kind == "constant":
             return self.mean
         if self.kind == "exponential":
@@ -164,6 +162,8 @@ class Duration:
         if self.kind == "pareto":
             shape = self.shape or 2.0
             return self.mean * (shape - 1) / shape * (1.0 + float(rng.pareto(shape)))
+        if self.is_custom:
+            raise ValueError("a duration of your own has no distribution to draw from; call its function instead")
         trace = self.trace or (self.mean,)
         return trace[turn % len(trace)]
 

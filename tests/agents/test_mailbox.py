@@ -118,12 +118,12 @@ def test_a_stranger_has_no_box() -> None:
 
 def test_staleness_is_the_mean_age_of_the_messages_held() -> None:
     mailbox = Mailbox(SENDERS)
-    assert mailbox.staleness(9) == 0.0
+    assert mailbox.mean_ages(9)[0] == 0.0
     mailbox.put("a", message("a", 0, arrived=4))
     mailbox.put("b", message("b", 0, arrived=7))
-    assert mailbox.staleness(9) == (5 + 2) / 2
+    assert mailbox.mean_ages(9)[0] == (5 + 2) / 2
     mailbox.put("a", message("a", 1, arrived=9))
-    assert mailbox.staleness(9) == (0 + 2) / 2
+    assert mailbox.mean_ages(9)[0] == (0 + 2) / 2
 
 
 # --- state ---------------------------------------------------------------------------------------------------
@@ -157,7 +157,7 @@ def test_a_restored_mailbox_goes_on_like_the_one_it_was_saved_from(
         for sender, sequence in after:
             each.put(sender, message(sender, sequence, arrived=2))
     assert restored.counts == mailbox.counts
-    assert restored.staleness(3) == mailbox.staleness(3)
+    assert restored.mean_ages(3)[0] == mailbox.mean_ages(3)[0]
     assert held(restored) == held(mailbox)
 
 
@@ -196,7 +196,7 @@ def test_messages_may_arrive_from_another_thread_while_others_are_read() -> None
     poster.start()
     while not done.is_set():
         seen.append({sender: found[0].sequence for sender, found in mailbox.read().items()})
-        mailbox.staleness(0)
+        mailbox.mean_ages(0)[0]
         mailbox.state()
     poster.join(timeout=300)
     assert not poster.is_alive()

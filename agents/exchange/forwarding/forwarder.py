@@ -190,7 +190,7 @@ class OwnGenerator:
         if self.label is not None:
             given = Space((model.space[self.label],)).batch({self.label: labels})
             has_shortcut = hasattr(model, "generate_classes")
-            request = request._replace(method="generate_classes" if has_shortcut else "complete", what=given)
+            request = replace(request, method="generate_classes" if has_shortcut else "complete", what=given)
         return cast("Batch", request.answer())
 
     def parts(self, max_bytes: int) -> list[Part]:

@@ -182,9 +182,7 @@ class BestResponse(Exchanger):
 
 
 def _rows(player: Participant, rng: Any, rounding: Callable[[Batch], Batch] | None, n: int) -> Generated:
-    request = Request(
-        player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding, for_message=True
-    )
+    request = Request(player.name, player.moves, player.model, "generate", n, rng, player.threads, rounding, True)
     return generate_balanced(request) if player.spec.balanced else (call_model(request), None)
 
 

@@ -1,6 +1,7 @@
 """Applies a user's functions to the rows that a player sends and to those that it receives."""
 
 from collections.abc import Callable, Hashable
+from dataclasses import replace
 from functools import partial
 from inspect import ismethod
 from types import SimpleNamespace
@@ -74,7 +75,7 @@ class MessageFunction:
             return message
         # A memory with a budget has kept the rows whose random keys are below some limit.
         keys = None if message.keys is None else rng.uniform(0, message.keys.max(), len(rows))
-        return message._replace(batch=rows, keys=keys, weights=weights, packed=None)
+        return replace(message, batch=rows, keys=keys, weights=weights, packed=None)
 
     def _stream(self, player: Participant, *key: int) -> np.random.Generator:
         return keyed_stream(*player.key, PURPOSES.index(self._key), *key)

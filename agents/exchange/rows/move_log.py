@@ -1,6 +1,5 @@
 """The log of the messages on which each move has trained, from which the theory replays a run."""
 
-from collections import deque
 from collections.abc import Sequence
 
 import numpy as np
@@ -55,13 +54,11 @@ def log_restoration(player: Participant, sequence: int) -> None:
     player.log.append([player.moves, RESTORED, _shortened(sequence)])
 
 
-def log_as_array(log: deque[Sequence[int]]) -> NDArray[np.int32]:
+def log_as_array(log: Sequence[Sequence[int]]) -> NDArray[np.int32]:
     """Returns a log with one row per move, padded with -1."""
     rows = tuple(log)  # Another thread may append to the log meanwhile.
-    if len(rows) == 1:
-        return np.array(rows, np.int32)
     width = max(map(len, rows), default=3)
-    padded = [[*row, *[-1] * (width - len(row))] for row in rows]
+    padded = [row if len(row) == width else [*row, *[-1] * (width - len(row))] for row in rows]
     return np.array(padded, np.int32).reshape(-1, width)
 
 

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property, partial
+from functools import cache, cached_property, lru_cache, partial
 from typing import Any
 
 import numpy as np
@@ -22,6 +22,9 @@ from .comparison import Array
 
 _MOST_VALUES = 20_000_000
 """The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""
+
+_MOST_CACHED = 50_000
+"""The size, in the same unit, up to which records are kept after they have been read from a trace."""
 
 _CHANCE_DELAY = 3.5
 """The number of standard errors up to which an estimated delay is attributed to the randomness of losses."""
@@ -233,7 +236,8 @@ def _subsampled(trace: Sequence[Record], players: int, *, by_player: bool) -> Se
     means = _arrays(trace[0]).mean if by_player else None
     statistics = 1 if means is None else max(means.shape[1], 1)
     stride = max(1, math.ceil(len(trace) * players * statistics / _MOST_VALUES))
-    return LazySequence(len(trace), trace.__getitem__)[(len(trace) - 1) % stride :: stride]
+    read = lru_cache(_MOST_CACHED // (players * statistics))(trace.__getitem__)  # Each series reads all records.
+    return LazySequence(len(trace), read)[(len(trace) - 1) % stride :: stride]
 
 
 def _with_player_series(evidence: Evidence, records: Sequence[Record]) -> Evidence:

@@ -38,7 +38,8 @@ class LocalExecutor:
         self._alone = alone
         self._has_attackers = any(spec.conduct is not None for spec in game.specs.values())
         self._allocating: Callable[[], AbstractContextManager[None]]
-        if all(spec.model is None for spec in game.specs.values()):
+        self._of_families = all(spec.model is None for spec in game.specs.values())
+        if self._of_families:
             # The models of families create no reference cycles, and gain nothing from large batches.
             self._allocating = allocating_in_bulk
             self._together = _TOGETHER
@@ -152,10 +153,16 @@ class LocalExecutor:
         loop = begin_move(0 if first or not names else self.nodes[names[0]].moves + 1, len(names))
         moves = []
         for group in blocks_of(names, self._together):
-            moves += self._move_group([self.nodes[name] for name in group], first, loop)
+            players = [self.nodes[name] for name in group]
+            moves += self._move_group(players, first, None if self._of_families else loop)
+            if self._of_families:  # Their moves are so short that the group is timed as a whole.
+                loop.finish_with(players[-1].model, "training", len(players))
+                loop.finish_with(players[-1].model, "generating", len(players))
         return moves
 
-    def _move_group(self, players: Sequence[Player], first: bool, loop: PlayerLoop) -> list[tuple[Hashable, Move]]:
+    def _move_group(
+        self, players: Sequence[Player], first: bool, loop: PlayerLoop | None
+    ) -> list[tuple[Hashable, Move]]:
         """Lets all players train before any of them generates rows, so that similar models can be batched."""
         if self._each is not map:
             self._calls.flush()  # Other threads do not defer, so a model would train before answering requests.

@@ -73,60 +73,67 @@ class Transport:
         path = self._paths[edge] = _Path(link, latency, fixed, bandwidth, self._wire(edge[0]))
         return path
 
-    def send(self, transfer: Transfer) -> None:
-        """Sends a message or a request."""
+    def send(self, *transfers: Transfer) -> None:
+        """Sends messages or requests."""
         shared = self._shared
-        waiting = self._waiting
-        if shared is None or transfer.message is None or not shared.limit(transfer.sender, transfer.receiver):
-            self._dispatch(transfer, self._queue.time)
+        if shared is None:
+            self._dispatch(transfers, self._queue.time)
             return
-        replaced = shared.add(transfer)
-        if waiting is not None:
-            waiting.expect(transfer.receiver, transfer.round)
-        if replaced is not None:
-            self._counts["replaced"] += 1
+        waiting = self._waiting
+        for transfer in transfers:
+            if transfer.message is None or not shared.limit(transfer.sender, transfer.receiver):
+                self._dispatch([transfer], self._queue.time)
+                continue
+            replaced = shared.add(transfer)
             if waiting is not None:
-                waiting.settle(replaced.receiver, replaced.round)
+                waiting.expect(transfer.receiver, transfer.round)
+            if replaced is not None:
+                self._counts["replaced"] += 1
+                if waiting is not None:
+                    waiting.settle(replaced.receiver, replaced.round)
 
     def transmit(self, links: Sequence[int]) -> None:
         """Handles the `TRANSMIT` events that are due now, and schedules the arrivals of the finished transfers."""
         for transfer, started in self._shared.transmitted(links) if self._shared is not None else ():
-            self._dispatch(transfer, started)
+            self._dispatch([transfer], started)
             if self._waiting is not None:
                 self._waiting.settle(transfer.receiver, transfer.round)
 
-    def _dispatch(self, transfer: Transfer, started: float) -> None:
-        """Schedules the arrival of a transfer, after any bandwidth-limited uplink and downlink have transmitted it.
+    def _dispatch(self, transfers: Sequence[Transfer], started: float) -> None:
+        """Schedules the arrival of transfers, after any bandwidth-limited uplink and downlink have transmitted them.
 
         A lost transfer delivers nothing, and a duplicated transfer arrives twice. `started` is the time at which the
         transmission began.
         """
-        edge = sender, receiver = transfer.sender, transfer.receiver
         now = self._queue.time
         unit = self._unit
-        is_request = transfer.message is None
-        path = self._paths.get(edge) or self._new_path(edge)
-        link = path.link
-        rng = path.rng
-        remaining = max(self._size(transfer) / path.bandwidth - (now - started) * unit, 0.0) if self._sized else 0.0
-        is_cut = (self.cut or self._network.partitions) and self._is_cut(edge)
-        if is_cut or (link.loss and rng.random() < link.loss):
-            self._counts["lost"] += 1
-            if self._waiting is None or not self._waiting.has_rounds:
-                return
-            transfer.message = None
-            transfer.lost = True
-        is_duplicated = link.duplication and not transfer.lost and rng.random() < link.duplication
-        for _ in (1, 2) if is_duplicated else (1,):
-            at = now + (path.latency(sender, receiver, now * unit, rng, path.turn) + path.fixed + remaining) / unit
-            path.turn += 1
-            if link.ordered and not transfer.lost:
-                if at < path.last_arrival:
-                    at = path.last_arrival
-                path.last_arrival = at
-            if self._waiting is not None:
-                self._waiting.expect(sender if is_request else receiver, transfer.round)
-            self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
+        waiting = self._waiting
+        has_cuts = self.cut or self._network.partitions
+        for transfer in transfers:
+            sender = transfer.sender
+            receiver = transfer.receiver
+            is_request = transfer.message is None
+            path = self._paths.get((sender, receiver)) or self._new_path((sender, receiver))
+            link = path.link
+            rng = path.rng
+            left = max(self._size(transfer) / path.bandwidth - (now - started) * unit, 0.0) if self._sized else 0.0
+            if (has_cuts and self._is_cut((sender, receiver))) or (link.loss and rng.random() < link.loss):
+                self._counts["lost"] += 1
+                if waiting is None or not waiting.has_rounds:
+                    continue
+                transfer.message = None
+                transfer.lost = True
+            is_duplicated = link.duplication and not transfer.lost and rng.random() < link.duplication
+            for _ in (1, 2) if is_duplicated else (1,):
+                at = now + (path.latency(sender, receiver, now * unit, rng, path.turn) + path.fixed + left) / unit
+                path.turn += 1
+                if link.ordered and not transfer.lost:
+                    if at < path.last_arrival:
+                        at = path.last_arrival
+                    path.last_arrival = at
+                if waiting is not None:
+                    waiting.expect(sender if is_request else receiver, transfer.round)
+                self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
 
     def arrivals(self, transfers: list[Transfer], *, requests: bool) -> list[Transfer]:
         """Marks the transfers that are due now as finished, and returns the transfers that were not lost."""

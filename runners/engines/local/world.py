@@ -303,17 +303,20 @@ class World:
                 [(sender, receiver, message, 0) for receiver, message in messages]
             )
             return
+        moves_of = self._moves_of
+        transfers = []
         for receiver, message in messages:
             if self._away and self._skips(receiver):
                 continue
-            sent = self._moves_of(receiver)
+            sent = moves_of(receiver)
             round_ = 0
             if waiting is not None:
                 sent += self.has_read(receiver)
                 round_ = waiting.round_of[receiver if answer else sender]
                 if sender == self._server and isinstance(waiting, GlobalBarrier):
                     round_ = waiting.awaited
-            self._transport.send(Transfer(sender, receiver, message, sent, round_))
+            transfers.append(Transfer(sender, receiver, message, sent, round_))
+        self._transport.send(*transfers)
 
     def request(self, asker: Hashable, neighbours: Sequence[Hashable]) -> None:
         """Schedules the delivery of pull requests."""

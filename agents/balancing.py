@@ -1,7 +1,6 @@
 """Generates the rows and the weights of a class-balanced message; see `games.messages.balanced`."""
 
 from dataclasses import replace
-from typing import Any
 
 import numpy as np
 
@@ -31,8 +30,9 @@ def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
         raise ModelError.of(player, move, "class_shares", error) from error
     labels = np.repeat(np.arange(len(shares)), balanced_counts(shares, request.what))
     given = Space((variable,)).batch({label: labels})
-    method: Any = "generate_classes" if hasattr(model, "generate_classes") else "complete"
-    asked = replace(request, method=method, what=given)
+    asked = replace(
+        request, method="generate_classes" if hasattr(model, "generate_classes") else "complete", what=given
+    )
     rows: Batch = asked.answer()
     if not np.array_equal(rows[label], labels):
         raise ModelError(str(player), move, f"{asked.method} changed {label!r}, expected rows of the given classes")

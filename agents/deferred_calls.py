@@ -16,7 +16,6 @@ To support batched calls, a model implements `Batchable`. Other models run one a
 import threading
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import partial
 from operator import itemgetter
 from typing import Any, final
 
@@ -135,7 +134,8 @@ class DeferredCalls:
         with self._lock:
             if self._waiting >= self._most or (self._raises and self._failed):
                 self.flush()  # this also re-raises a failure that a caller has caught and ignored
-            model, generates = request.model, request.method == "generate"
+            model = request.model
+            generates = request.method == "generate"
             previous = self.newest.get(id(model))
             stage = 0 if previous is None else previous.stage + 1
             for source in () if generates else request.what:
@@ -198,11 +198,10 @@ class DeferredCalls:
         requests = [call.request for call in calls]
         answers: Sequence[tuple[Any] | None] = [None] * len(calls)
         if len(calls) > 1:
-            first = requests[0]
             models = [request.model for request in requests]
             arguments = [(one.what, one.rng) for one in requests]
-            with WaitingFor(partial(_players, requests)):
-                answers = first.model.at_once(first.method, models, arguments)
+            with WaitingFor(lambda: [request.player for request in requests]):
+                answers = models[0].at_once(requests[0].method, models, arguments)
         for call, request, answer in zip(calls, requests, answers, strict=True):
             try:
                 rows = request.answer() if answer is None else request.checked(answer[0])
@@ -220,10 +219,6 @@ class DeferredCalls:
         for stage in stages:
             for call in stage:
                 call.error = ModelError(str(call.request.player), call.request.move, "play was interrupted")
-
-
-def _players(requests: Sequence[Request]) -> list[Hashable]:
-    return [request.player for request in requests]
 
 
 @final

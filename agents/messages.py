@@ -171,7 +171,7 @@ class Message:
         return any(variable.kind == "count" for variable in rows.space)
 
     def _arrays(self) -> dict[str, NDArray[Any]]:
-        return dict((self.content if isinstance(self.content, Mapping) else self.content.arrays).items())
+        return dict(self.content if isinstance(self.content, Mapping) else self.content.arrays)
 
     def _weight_arrays(self) -> dict[str, NDArray[Any]]:
         return {} if self.weights is None else {_WEIGHTS + self.weights.label: self.weights.shares}

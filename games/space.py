@@ -357,15 +357,16 @@ class Batch:
             raise BatchError("space", f"missing variables {missing}")
         if (promise := self.promise) is not None:
             return promise.batch(space, len(self))
-        if self._pixels:
-            compact = self.compact
-            return with_groups(batch_with_pixels(space, {n: compact[n] for n in space.names}), self._groups)
-        return with_groups(self._derive(space, {n: self.arrays[n] for n in space.names}), self._groups)
+        pixels = tuple(name for name in self._pixels if name in space)
+        restricted = self._derive(space, {name: self._stored[name] for name in space.names})
+        restricted._pixels = pixels
+        restricted._groups = self._groups
+        return restricted
 
     def _derive(self, space: Space, arrays: dict[str, NDArray[Any]]) -> Batch:
         for array in arrays.values():
             array.flags.writeable = False
-        return _batch(space, arrays, len(next(iter(arrays.values()))))
+        return _batch(space, arrays, _common_length(arrays))
 
     @staticmethod
     def concatenate(batches: Sequence[Batch]) -> Batch:

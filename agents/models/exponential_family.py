@@ -5,8 +5,7 @@ The sources may have missing variables.
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import cached_property, partial
-from itertools import chain
+from functools import cached_property
 from typing import Any, cast
 
 import numpy as np
@@ -207,7 +206,7 @@ class ExponentialFamilyModel:
             if self.family.size <= _MOST_STACKED:
                 responses = _stacked_responses(models, mixtures)
             else:
-                responses = list(map(ExponentialFamilyModel._response, models, mixtures))
+                responses = [model._response(sources) for model, sources in zip(models, mixtures, strict=True)]
         except Exception:  # No model has changed. Separate calls raise the error again, with the name of its player.
             return [None] * len(models)
         for model, response in zip(models, responses, strict=True):
@@ -286,14 +285,12 @@ class ExponentialFamilyModel:
             elif self._partial is not None and not set(self.space.names) <= set(batch.space.names):
                 mean = self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)
             elif own_rows:
-                mean = batch.known((family, self.smoothing, own_rows), partial(self._smoothed_mean, own_rows))
+                key = family, self.smoothing, own_rows
+                mean = batch.known(key, lambda rows: self._smoothed(of_rows(rows), private_rows))
             else:
                 mean = batch.known(family, of_rows)
             statistics.append(mean)
         return statistics
-
-    def _smoothed_mean(self, own_rows: int, batch: Batch) -> Array:
-        return self._smoothed(self.family.mean_statistics(batch), own_rows)
 
     def _smoothed(self, mean: Array, own_rows: int) -> Array:
         if not own_rows:
@@ -310,7 +307,8 @@ class ExponentialFamilyModel:
 
 def _stacked_responses(models: Sequence[ExponentialFamilyModel], mixtures: Sequence[Sequence[Source]]) -> list[Array]:
     """Returns the `_response` of each model. The terms are added in the same order."""
-    statistics = np.array([*chain.from_iterable(map(ExponentialFamilyModel._statistics, models, mixtures))])
+    pairs = zip(models, mixtures, strict=True)
+    statistics = np.array([mean for model, sources in pairs for mean in model._statistics(sources)])
     size = models[0].family.size
     if statistics.shape[1:] != (size,) or statistics.dtype != np.float64:
         raise ValueError("the statistics cannot be stacked")

@@ -66,14 +66,14 @@ class Product(ExponentialFamily):
         return np.concatenate([block.mean(part) for block, part in block_parts(self, theta)], axis=-1)
 
     def log_partition(self, theta: Array) -> Array:
-        return np.asarray(np.stack([block.log_partition(part) for block, part in block_parts(self, theta)]).sum(axis=0))
+        return np.asarray(np.sum([block.log_partition(part) for block, part in block_parts(self, theta)], axis=0))
 
     def log_base(self, batch: Batch) -> Array:
-        return np.asarray(np.stack([block.log_base(batch) for block in self.blocks]).sum(axis=0))
+        return np.asarray(np.sum([block.log_base(batch) for block in self.blocks], axis=0))
 
     def kl(self, mu: Array, other: Array) -> Array:
         pairs = zip(block_parts(self, mu), block_parts(self, other), strict=True)
-        return np.asarray(np.stack([block.kl(part, theirs) for (block, part), (_, theirs) in pairs]).sum(axis=0))
+        return np.asarray(np.sum([block.kl(part, theirs) for (block, part), (_, theirs) in pairs], axis=0))
 
     def variance(self, mu: Array) -> Array:
         return np.concatenate([block.variance(part) for block, part in block_parts(self, mu)], axis=-1)
@@ -85,7 +85,7 @@ class Product(ExponentialFamily):
         return full
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
-        return np.asarray(np.stack([block.interior(part) for block, part in block_parts(self, mu)]).all(axis=0))
+        return np.asarray(np.all([block.interior(part) for block, part in block_parts(self, mu)], axis=0))
 
     def bound(self, point: Array) -> float:
         return float(np.linalg.norm([block.bound(part) for block, part in block_parts(self, point)]))
@@ -137,7 +137,6 @@ class ClassConditional(ExponentialFamily):
         self._k = classes
         self.size = classes * (1 + family.size)
         self.reference = self._join(self._label.reference, np.tile(family.reference, (classes, 1)))
-        self._classes = np.arange(classes, dtype=np.int32)
 
     @property
     def classes(self) -> int:
@@ -184,17 +183,14 @@ class ClassConditional(ExponentialFamily):
         odds = np.exp(logits - logits.max(axis=1, keepdims=True))
         return row_shares(odds)
 
-    def _indicators(self, batch: Batch) -> Array:
-        return np.asarray(batch[self.label][:, None] == self._classes, np.float64)
-
     def statistics(self, batch: Batch) -> Array:
-        shares = self._indicators(batch)
+        shares = self._label.statistics(batch)
         joint = shares[:, :, None] * self.family.statistics(batch)[:, None, :]
         return np.concatenate([shares, joint.reshape(len(batch), -1)], axis=-1)
 
     def group_means(self, batch: Batch, groups: int) -> Array:
         rows = len(batch) // groups
-        members = self._indicators(batch).reshape(groups, rows, -1)
+        members = self._label.statistics(batch).reshape(groups, rows, -1)
         sums = self._class_sums(batch, np.swapaxes(members, 1, 2))
         return np.concatenate([members.sum(axis=1), sums.reshape(groups, -1)], axis=1) / rows
 

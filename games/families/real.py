@@ -210,10 +210,8 @@ class GaussianDiagonal(_UnknownVariance):
 
     def covariance(self, mu: Array) -> Array:
         m, v = self._moments(mu)
-        eye = np.eye(self._k)
-        first = v[..., None] * eye
-        cross = (2 * m * v)[..., None] * eye
-        second = (2 * v**2 + 4 * m**2 * v)[..., None] * eye
+        blocks = [*np.split(self.variance(mu), 2, axis=-1), 2 * m * v]
+        first, second, cross = (diagonal[..., None] * np.eye(self._k) for diagonal in blocks)
         return np.block([[first, cross], [cross, second]])
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
@@ -331,18 +329,20 @@ class GaussianFull(_UnknownVariance):
         return np.where(inside, 0.5 * (trace + mahalanobis - self._k - log_ratio), np.inf)
 
     def variance(self, mu: Array) -> Array:
-        m, sigma = self._moments(mu)
-        diagonal = np.diagonal(sigma, axis1=-2, axis2=-1)
+        diagonal, centred, of_means = self._variance_terms(*self._moments(mu))
+        return np.concatenate([diagonal, sum(of_means, centred)], axis=-1)
+
+    def _variance_terms(self, m: Array, sigma: Array) -> tuple[Array, Array, list[Array]]:
+        """Returns Var x_a, the variance of x_a x_b if the means were 0, and the terms that the means add to it."""
         a, b = self._a, self._b
+        diagonal = np.diagonal(sigma, axis1=-2, axis2=-1)
         cross = sigma[..., a, b]
-        second = (
-            diagonal[..., a] * diagonal[..., b]
-            + cross**2
-            + m[..., a] ** 2 * diagonal[..., b]
-            + m[..., b] ** 2 * diagonal[..., a]
-            + 2 * m[..., a] * m[..., b] * cross
-        )
-        return np.concatenate([diagonal, second], axis=-1)
+        of_means = [
+            m[..., a] ** 2 * diagonal[..., b],
+            m[..., b] ** 2 * diagonal[..., a],
+            2 * m[..., a] * m[..., b] * cross,
+        ]
+        return diagonal, diagonal[..., a] * diagonal[..., b] + cross**2, of_means
 
     def covariance(self, mu: Array) -> Array:
         m, s = self._moments(mu)
@@ -417,14 +417,11 @@ class GaussianFull(_UnknownVariance):
         # Stratification reduces the variance of the first two kinds only.
         (count, scale), (m, sigma), a, b = row_counts(n), self._moments(mu), self._a, self._b
         linear, square = normal_shares(count)
-        diagonal, cross = np.diagonal(sigma, axis1=-2, axis2=-1), sigma[..., a, b]
+        diagonal, centred, of_means = self._variance_terms(m, sigma)
         squares = _root(sigma, symmetric=True) ** 2
         same = 2 * (squares @ np.swapaxes(squares, -1, -2))[..., a, b]
-        mixed = diagonal[..., a] * diagonal[..., b] + cross**2 - same
-        first = (
-            m[..., a] ** 2 * diagonal[..., b] + m[..., b] ** 2 * diagonal[..., a] + 2 * m[..., a] * m[..., b] * cross
-        )
-        second = first * linear + same * square + mixed * (1 + (1 - linear) ** 2 / np.maximum(count - 1, 1))
+        mixed = centred - same
+        second = sum(of_means) * linear + same * square + mixed * (1 + (1 - linear) ** 2 / np.maximum(count - 1, 1))
         return np.asarray(np.maximum(np.concatenate([diagonal * linear, second], axis=-1), 0.0) * scale)
 
 

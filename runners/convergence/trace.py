@@ -80,8 +80,9 @@ class Record:
     ) -> Record:
         """Creates the record of an observation from its regrets, errors and amplitude."""
         counts = observed.time, observed.seconds, observed.messages, observed.bytes
-        record = Record(*counts, observed._views, regrets, errors, amplitude, observed.undelivered)
-        moves = total_moves(observed._views) / len(observed._views) if observed._views else None
+        views = observed._views
+        record = Record(*counts, views, regrets, errors, amplitude, observed.undelivered)
+        moves = total_moves(views) / len(views) if views else None
         return replace(record, simulated_time=observed.simulated_time, moves=moves)
 
     @property

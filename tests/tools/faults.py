@@ -65,7 +65,7 @@ FAULTS = {
         ("0 if drawn.shared else index + 1", "0"),
     ],
     ("agents/mailbox.py", "agents/test_mailbox.py agents/test_player.py agents/test_memory.py"): [
-        ("move - held[0].arrived", "move + 1 - held[0].arrived"),
+        ("move - newest.arrived", "move + 1 - newest.arrived"),
         ("np.partition(keys, budget - 1)[budget - 1]", "np.partition(keys, budget)[budget]"),
     ],
     ("agents/sender.py", "agents/test_player.py agents/test_memory.py"): [
@@ -82,7 +82,7 @@ FAULTS = {
         "runners/engines/local/test_virtual.py runners/engines/local/test_asynchrony.py",
     ): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
-        ("+ path.fixed + remaining) / unit", "+ path.fixed + remaining)"),
+        ("+ path.fixed + left) / unit", "+ path.fixed + left)"),
     ],
     ("runners/engines/local/waiting.py", "runners/engines/local/test_waiting.py"): [
         ("all(round_ > last for", "all(round_ >= last for"),

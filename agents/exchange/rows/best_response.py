@@ -207,8 +207,7 @@ def _message_size(rows: int, encoding: Encoding, weights: int, space: Space) -> 
 
 def _unseen(variables: Sequence[str], sources: Sequence[Source]) -> tuple[str, ...]:
     """Returns those of the variables on which the sources do not train a model."""
-    used = [source.batch for source in contributing(sources)]
-    seen = {name for batch in used for name in batch.space.names}
+    seen = {name for source in contributing(sources) for name in source.batch.space.names}
     return tuple(name for name in variables if name not in seen)
 
 

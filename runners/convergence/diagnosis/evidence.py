@@ -281,7 +281,7 @@ def _with_distances(evidence: Evidence, records: Sequence[Record], totals: Seque
     closed_form = evidence.closed_form
     means = evidence.means
     if closed_form is not None and means is not None:
-        errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
+        errors = LazySequence(len(means), lambda k: closed_form.errors(means[k]))
         regrets = LazySequence(len(means), lambda k: closed_form.regrets(means[k]))
     if all(record.error_rms is not None for record in totals):
         errors = _series(records, lambda record: record.errors)

@@ -36,7 +36,6 @@ class LocalExecutor:
     def __init__(self, game: Game, seed: int, edges: int, *, each: Callable[..., Iterable[Any]], alone: bool) -> None:
         self._each = each
         self._alone = alone
-        self._has_attackers = any(spec.conduct is not None for spec in game.specs.values())
         self._allocating: Callable[[], AbstractContextManager[None]]
         self._of_families = all(spec.model is None for spec in game.specs.values())
         if self._of_families:
@@ -167,10 +166,6 @@ class LocalExecutor:
         if self._each is not map:
             self._calls.flush()  # Other threads do not defer, so a model would train before answering requests.
         list(self._each(partial(self._learn, first, loop), players))
-        if len(players) == 1:
-            return [self._publish(first, loop, players[0])]
-        if not self._has_attackers:
-            return list(self._each(partial(self._publish, first, loop), players))
         # Attackers come last: an attack may read its rows, which flushes all deferred calls.
         honest_first = sorted(players, key=lambda player: player.spec.conduct is not None)
         moves = dict(self._each(partial(self._publish, first, loop), honest_first))

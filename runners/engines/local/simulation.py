@@ -138,8 +138,7 @@ class Simulation:
             self._world.send(name, messages)
             if self._positions:
                 self._log_sending(name, len(messages) if name in self._fresh else bool(messages))
-            if requests:
-                self._world.request(name, requests)
+            self._world.request(name, requests)
 
     def _answer(self, requests: Sequence[tuple[Hashable, Hashable]]) -> None:
         for neighbour, messages, _ in self._executor.answer(requests):

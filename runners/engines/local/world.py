@@ -35,8 +35,7 @@ ROUNDING = 1e-9
 _LEAST_PROGRESS = 1e-6
 """The rounds that a time limit adds if no move has ended since the last round, so that records have distinct times."""
 
-_KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
-_KINDS[SERVE] = "request"
+_KINDS = {MOVE: "move", REQUEST: "request", SERVE: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 
 _PLAYERS_IN = {"move": 1, "event": 1, "link": 2, "churn": 1, "come": 1, "graph": 0}
 """For each kind of event, how many leading fields of its data are names of players.
@@ -238,9 +237,7 @@ class World:
 
     def _arrive(self, what: int, transfers: list[Transfer]) -> Iterable[Event]:
         """Returns the event for requests or messages that arrive. Messages are held back if their receivers wait."""
-        arrived = self._transport.arrivals(transfers, requests=what == REQUEST)
-        if self._away:
-            arrived = [one for one in arrived if not self._misses(what, one.sender, one.receiver)]
+        arrived = self._not_missed(what, self._transport.arrivals(transfers, requests=what == REQUEST))
         if what == REQUEST:
             return [("request", [(one.sender, one.receiver) for one in arrived])]
         if self._waiting is None:
@@ -258,7 +255,7 @@ class World:
                 self._request(asker, self._postponed.pop(asker))
         players, held = waiting.begin(woken)
         if held:
-            yield self._delivery([one for one in held if not self._misses(DELIVER, one.sender, one.receiver)])
+            yield self._delivery(self._not_missed(DELIVER, held))
         if isinstance(waiting, GlobalBarrier) and self._graphs is not None:  # Its graphs change from round to round.
             yield from self._change_graphs_until(self._graphs, waiting)
         for player in players:
@@ -278,7 +275,7 @@ class World:
         assert isinstance(waiting, GlobalBarrier)  # A server needs synchronous rounds.
         if (uploads := waiting.begin_serving()) is None:
             return
-        yield self._delivery([one for one in uploads if not self._misses(DELIVER, one.sender, one.receiver)])
+        yield self._delivery(self._not_missed(DELIVER, uploads))
         if self._postponed and self._server not in self._away:
             askers = sorted(self._postponed, key=self._order.__getitem__)
             self._postponed = {}
@@ -345,6 +342,11 @@ class World:
         if skipped:
             self.counts["missed"] += 1
         return skipped
+
+    def _not_missed(self, what: int, transfers: list[Transfer]) -> list[Transfer]:
+        if not self._away:
+            return transfers
+        return [one for one in transfers if not self._misses(what, one.sender, one.receiver)]
 
     def _misses(self, what: int, sender: Hashable, receiver: Hashable) -> bool:
         """Returns whether a transfer is dropped on arrival, and if so counts it as `missed`.

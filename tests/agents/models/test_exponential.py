@@ -252,3 +252,16 @@ def test_players_of_one_family_learn_and_generate_at_once_to_the_last_bit_as_one
             assert np.array_equal(*known)
     for model, other in zip(models, others, strict=True):
         assert np.array_equal(model.mean_parameters, other.mean_parameters)
+
+
+@pytest.mark.parametrize("size", [1, 300])
+def test_small_and_large_models_with_many_sources_learn_at_once_as_one_by_one(size: int) -> None:
+    family, rng = Gaussian((size,)), np.random.default_rng(0)
+    rows = [family.sample(rng.normal(size=size), 5, rng) for _ in range(20)]
+    mixtures = [[Source(batch, 1 / count, k == 0) for k, batch in enumerate(rows[:count])] for count in (20, 3, 9)]
+    models = [ExponentialFamilyModel(family, smoothing=1.0) for _ in mixtures]
+    assert models[0].at_once("learn", models, [(mixture, rng) for mixture in mixtures]) == [(None,)] * 3
+    for model, mixture in zip(models, mixtures, strict=True):
+        other = ExponentialFamilyModel(family, smoothing=1.0)
+        other.learn(mixture, rng)
+        assert np.array_equal(model.mean_parameters, other.mean_parameters)

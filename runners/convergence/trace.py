@@ -80,8 +80,9 @@ class Record:
     ) -> Record:
         """Creates the record of an observation from its regrets, errors and amplitude."""
         counts = observed.time, observed.seconds, observed.messages, observed.bytes
-        record = Record(*counts, observed._views, regrets, errors, amplitude, observed.undelivered)
-        moves = total_moves(observed._views) / len(observed._views) if observed._views else None
+        views = observed._views
+        record = Record(*counts, views, regrets, errors, amplitude, observed.undelivered)
+        moves = total_moves(views) / len(views) if views else None
         return replace(record, simulated_time=observed.simulated_time, moves=moves)
 
     @property
@@ -328,7 +329,8 @@ def _encode(record: Record, *, means: bool) -> bytes:
     arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
     arrays["_estimates"] = record._estimates
     if record.players:
-        players = PlayerArrays.of(record.players, record.present)
+        wanted = record.present if means else np.zeros(len(record.players), bool)  # Unwanted means are not copied.
+        players = PlayerArrays.of(record.players, wanted)
         arrays |= {"moves": players.moves, "rejected": players.rejected}
         arrays |= {age.name: getattr(players, age.name) for age in STALENESS}
         arrays |= {"mean": players.mean if means else None, **players.received}

@@ -30,7 +30,7 @@ class MessageNoise(NamedTuple):
     own_share: float = 0.0
 
 
-def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def allocate(weights: Sequence[float] | Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
     """Divides n rows among the sources in proportion to their weights, with unbiased random rounding.
 
     Source k gets n·w_k rows, rounded up or down so that the expected number is exactly n·w_k. This is systematic
@@ -52,7 +52,7 @@ def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDAr
     """
     shares = np.asarray(weights, np.float64)
     if not ((shares >= 0).all() and abs(shares.sum() - 1.0) <= 1e-9):
-        raise ValueError(f"weights are {list(weights)}, expected numbers of at least 0 that sum to 1")
+        raise ValueError(f"weights are {shares.tolist()}, expected numbers of at least 0 that sum to 1")
     edges = np.concatenate([[0.0], np.minimum(np.cumsum(shares), 1.0) * n])
     edges[-1] = n
     counts: NDArray[np.int64] = np.diff(np.floor(np.round(edges, 9) + rng.random())).astype(np.int64)
@@ -61,7 +61,7 @@ def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDAr
 
 def allocated_indices(weights: Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
     """Returns n sorted indices of rows or classes, in which k occurs as often as `allocate` decides for its weight."""
-    return np.repeat(np.arange(len(weights)), allocate(weights.tolist(), n, rng))
+    return np.repeat(np.arange(len(weights)), allocate(weights, n, rng))
 
 
 def stratified_picks(sources: Sequence[Source], n: int, rng: np.random.Generator) -> list[NDArray[np.int64]]:

@@ -130,7 +130,8 @@ def draw_curves(runs: Sequence[Curves], names: Sequence[str] = (), *, ax: Panels
             if count > 1:
                 _draw_beside(panels[1], curves, style if names else None)
     references = " or ".join(dict.fromkeys(curves.reference for curves in measured))
-    left.set(ylabel=f"distance to the {references} ({unit})", title="convergence")
+    left.set_ylabel(f"distance to the {references} ({unit})")
+    left.set_title("convergence", y=1)  # Without `y`, matplotlib measures all tick labels in each pass.
     for panel in panels:
         label_time(panel, measured[0].timeline)
         draw_marks(panel, [curves.timeline for curves in runs], [style.get("color") for style in styles])
@@ -243,7 +244,8 @@ def _draw_beside(panel: Axes, curves: Curves, style: dict[str, Any] | None) -> N
         if not style and curves.mean is not None and (curves.mean > 0).any():
             _plot_positive(panel, curves, curves.mean, linestyle="--", label="mean regret")
     else:
-        panel.set(ylabel="distance to the pooled data (MMD)", title="pooled data")
+        panel.set_ylabel("distance to the pooled data (MMD)")
+        panel.set_title("pooled data", y=1)
         times = curves.timeline.at(curves.times)
         mean, worst = curves.pooled
         panel.plot(times, mean, **style or {"marker": ".", "label": "mean over players"})

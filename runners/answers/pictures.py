@@ -195,16 +195,15 @@ def plain_texts[**Arguments](draw: Callable[Arguments, Picture | None]) -> Calla
 def _escape_controls(figure: Figure | Axes) -> None:
     """Replaces control characters by escapes, with a warning: fonts have no glyphs for them, and SVG forbids them."""
     found = []
-    artists = figure.findobj(lambda artist: isinstance(artist, Axis | Text))
-    for axis in (one for one in artists if isinstance(one, Axis)):  # it writes its tick labels anew when it is drawn
-        formatter = axis.get_major_formatter()
-        if labels := list(filter(_NO_GLYPH.search, formatter.format_ticks(list(axis.get_majorticklocs())))):
-            found += labels
-            axis.set_major_formatter(FuncFormatter(functools.partial(_escaped_label, formatter)))
-    for text in (one for one in artists if isinstance(one, Text)):
-        if _NO_GLYPH.search(text.get_text()):
-            found.append(text.get_text())
-            text.set_text(escaped(text.get_text(), _NO_GLYPH))
+    for artist in figure.findobj():
+        if isinstance(artist, Axis):  # It writes its tick labels anew when it is drawn.
+            formatter = artist.get_major_formatter()
+            if labels := list(filter(_NO_GLYPH.search, formatter.format_ticks(list(artist.get_majorticklocs())))):
+                found += labels
+                artist.set_major_formatter(FuncFormatter(functools.partial(_escaped_label, formatter)))
+        elif isinstance(artist, Text) and _NO_GLYPH.search(text := artist.get_text()):
+            found.append(text)
+            artist.set_text(escaped(text, _NO_GLYPH))
     if found:
         logging.getLogger(__name__).warning("a figure shows control characters as escapes, as in %r", found[0][:40])
 

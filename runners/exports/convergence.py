@@ -1,22 +1,21 @@
 """The convergence plot of a run, of several runs, of a study or of a forecast."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..answers.pictures import Panels, Picture
 from ..engines.clocks import Axis
 from ..evaluation.outcome import Outcome
-from ..forecasts.plot import draw_forecast
-from ..forecasts.result import Forecast
 from ..reports.plots import convergence
+from ..runs.run import Run
 from ..storage.stored import Stored
-from ..studies.figures import draw_figure
-from ..studies.results import Study
-from .source import run_or_study
+
+if TYPE_CHECKING:
+    from ..forecasts.result import Forecast
 
 
 def draw_convergence(
-    run: Outcome | Stored | Forecast | Mapping[Any, Outcome | Stored],
+    run: "Outcome | Stored | Forecast | Mapping[Any, Outcome | Stored]",
     axis: Axis | None = None,
     *,
     ax: Panels | None = None,
@@ -35,11 +34,18 @@ def draw_convergence(
     """
     if isinstance(run, Mapping):
         return convergence.draw_together(run, axis, ax=ax)
+    if isinstance(run, Outcome | Run):
+        return convergence.draw_convergence(run, axis, ax=ax)
+
+    from ..forecasts.plot import draw_forecast  # A run does not need the many modules of forecasts and studies.
+    from ..forecasts.result import Forecast
+    from ..studies.figures import draw_figure
+    from .source import run_or_study
+
     if isinstance(run, Forecast):
         return draw_forecast(run, axis, ax=ax)
-    if not isinstance(run, Outcome):
-        run = run_or_study(run, most=2)  # The plot needs no rows of single players.
-    if not isinstance(run, Study):
+    run = run_or_study(run, most=2)  # The plot needs no rows of single players.
+    if isinstance(run, Run):
         return convergence.draw_convergence(run, axis, ax=ax)
     if "convergence" in run.figures:
         return draw_figure(run, "convergence", ax=ax, x=axis or run.figures["convergence"].x)

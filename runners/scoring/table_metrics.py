@@ -6,6 +6,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ...agents.metrics.scoring.comparison import share_below
+from ...agents.models.protocol import limited_threads
 from ...games.folds import deal, independent_rows
 from ...games.metadata.grid import PRESENT, Cells, Field
 from ...games.space import Groups
@@ -158,7 +160,6 @@ def _predict(
     These are the probabilities of k classes, `[n, k]`, or numbers, `[n]`, if k is None.
     """
     from sklearn import ensemble  # slow to import, and small tables do not need it
-    from threadpoolctl import threadpool_limits
 
     predictions = np.full(len(test), y.mean()) if k is None else np.zeros((len(test), k))
     varies = (X[:1] != X).any(axis=0) & ~np.isnan(X).all(axis=0)
@@ -175,7 +176,7 @@ def _predict(
         early_stopping=False,
         random_state=0,
     )
-    with threadpool_limits(1, "openmp"):  # on so few rows threads only compete with other processes
+    with limited_threads(1):  # on so few rows threads only compete with other processes
         model.fit(X[:, varies], y)
         if k is None:
             return np.asarray(model.predict(test[:, varies]))
@@ -184,9 +185,7 @@ def _predict(
 
 
 def _auc(positive: NDArray[np.bool_], scores: NDArray[np.float64]) -> float:
-    from sklearn.metrics import roc_auc_score
-
-    return float(roc_auc_score(positive, scores))
+    return float(share_below(scores[positive], scores[~positive]).mean())
 
 
 def _auc_error(auc: float, m: int, n: int) -> float:

@@ -42,9 +42,9 @@ class Forest:
         """Converts fitted trees, and multiplies their values by `factor`."""
         trees = [estimator.tree_ for estimator in estimators]
         roots = np.cumsum([0, *(tree.node_count for tree in trees[:-1])])
-        sides = [np.stack([tree.children_left, tree.children_right], axis=1) for tree in trees]
-        nodes, outputs, values = [], [], []
+        children, nodes, outputs, values = [], [], [], []
         for root, tree in zip(roots, trees, strict=True):
+            children.append(root + np.column_stack([tree.children_left, tree.children_right]))
             leaves = np.flatnonzero(tree.feature < 0)
             table = tree.value[leaves].reshape(len(leaves), -1)
             entries = np.flatnonzero(table != 0)
@@ -56,7 +56,7 @@ class Forest:
             roots,
             features,
             np.concatenate([tree.threshold for tree in trees]).astype(np.float32),
-            np.concatenate([root + side for root, side in zip(roots, sides, strict=True)]).astype(np.int32),
+            np.concatenate(children).astype(np.int32),
             (factor * np.concatenate(values)).astype(np.float32),
             narrowed(np.concatenate(outputs)),
             np.searchsorted(np.concatenate(nodes), np.arange(len(features) + 1)).astype(np.int32),

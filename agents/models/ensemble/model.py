@@ -77,16 +77,15 @@ class Ensemble(ABC):
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits a new committee to the labelled rows. Raises `ValueError` if there are none."""
         rows, own = self._examples(sources)
-        is_reduced = self._is_reduced
         units = self.space[self.inputs.label].units or Units()
         self._stack = self._committee = self._axes = self._factors = None
         self._prepare_own(rows, own, rng)
         self._limits = limits_of(rows.y) if self.inputs.is_numeric else None
         if self.noisy and own.any() and not own.all():
-            self._stack = self._stacked(rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST)), own, is_reduced, rng)
+            self._stack = self._stacked(rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST)), own, rng)
             self._lowest = _zero_below(rows.y[own], units)
             return
-        self._axes = principal_axes(rows.x, int(own.sum()) or len(own), rng) if is_reduced else None
+        self._axes = principal_axes(rows.x, int(own.sum()) or len(own), rng) if self._is_reduced else None
         self._committee = Committee.fit(
             self._reduced(rows.x), rows.y, rows.weights, self.inputs.classes, rng, rows.groups
         )
@@ -95,11 +94,10 @@ class Ensemble(ABC):
 
     def state(self) -> State:
         """Returns the fitted parameters."""
-        committee = None if self._committee is None else asdict(self._committee)
         own = self._own_stack()
         return {
             "inputs": self.inputs.state(),
-            "committee": committee,
+            "committee": None if self._committee is None else asdict(self._committee),
             "factors": self._factors,
             "axes": self._axes,
             "lowest": self._lowest,
@@ -167,9 +165,7 @@ class Ensemble(ABC):
         """Returns the factors by which the committee's outputs are multiplied, or None."""
 
     @abstractmethod
-    def _stacked(
-        self, rows: Rows, own: NDArray[np.bool_], reduced: bool, rng: np.random.Generator
-    ) -> ClassStack | ValueStack:
+    def _stacked(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> ClassStack | ValueStack:
         """Fits separate models to the private rows, which `own` marks, and to the received rows."""
 
     def _examples(self, sources: Sequence[Source]) -> tuple[Rows, NDArray[np.bool_]]:
@@ -223,14 +219,13 @@ class EnsembleClassifier(Ensemble):
 
     def class_probabilities(self, batch: Batch) -> Array:
         """Returns the probability of each class, `[n, classes]`."""
-        p = self._outputs(batch) + _UNSEEN
-        return row_shares(p)
+        return row_shares(self._outputs(batch) + _UNSEEN)
 
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
         private, received = (np.bincount(targets, weights * rows, self.inputs.classes) for rows in (own, ~own))
         return prior_ratios(self._prior, private.astype(np.float64), received.astype(np.float64))
 
-    def _stacked(self, rows: Rows, own: NDArray[np.bool_], reduced: bool, rng: np.random.Generator) -> ClassStack:
+    def _stacked(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> ClassStack:
         private, received = rows.select(own), rows.select(~own)
         prior = self._class_shares(rows)
         if self._prior == "equal":
@@ -239,7 +234,7 @@ class EnsembleClassifier(Ensemble):
             prior = network_prior(self._class_shares(private), self._class_shares(received))
         has_arrays = any(variable.shape for variable in self.space)
         shape = self.inputs.shape if has_arrays else None
-        return ClassStack.fit(private, received, prior, shape, reduced, rng)
+        return ClassStack.fit(private, received, prior, shape, self._is_reduced, rng)
 
     def _class_shares(self, rows: Rows) -> Array:
         return np.asarray(np.bincount(rows.y, rows.weights, self.inputs.classes), np.float64)
@@ -257,8 +252,8 @@ class EnsembleRegressor(Ensemble):
     def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> None:
         return None
 
-    def _stacked(self, rows: Rows, own: NDArray[np.bool_], reduced: bool, rng: np.random.Generator) -> ValueStack:
-        return ValueStack.fit(rows.select(own), rows.select(~own), reduced, rng)
+    def _stacked(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> ValueStack:
+        return ValueStack.fit(rows.select(own), rows.select(~own), self._is_reduced, rng)
 
 
 def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:

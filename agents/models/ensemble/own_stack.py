@@ -148,8 +148,7 @@ class OwnStack:
     def _with_own_prior(self, p: Array, prior: Array) -> Array:
         """Replaces the `prior` of class probabilities. The small constant denies a probability of 0 its veto."""
         ratios = np.divide(p, prior, out=np.zeros_like(p), where=prior > 0) + 0.01
-        joint = ratios * (self.counts + _SMOOTHING * prior)
-        return row_shares(joint)
+        return row_shares(ratios * (self.counts + _SMOOTHING * prior))
 
     @staticmethod
     def load(state: Mapping[str, Any]) -> OwnStack:

@@ -101,10 +101,9 @@ def complete(
         quick: whether to use only a few samples per row, however uneven their weights are.
     """
     result = Cells(cells.values.copy(), cells.states.copy())
-    pending = np.flatnonzero(
-        (cells.states != PRESENT).any(axis=1) if not quick else (cells.states == UNKNOWN).any(axis=1)
-    )
-    sums, squares = np.full(len(result.values), -np.inf), np.full(len(result.values), -np.inf)
+    incomplete = cells.states == UNKNOWN if quick else cells.states != PRESENT
+    pending = np.flatnonzero(incomplete.any(axis=1))
+    sums, squares = np.full((2, len(result.values)), -np.inf)
     found = np.zeros(len(result.values), bool)
     count = _PARTICLES // 2 if quick else _PARTICLES
     while len(pending) and count <= _MOST_PARTICLES:

@@ -259,14 +259,14 @@ class TreeModel:
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
         cells = inference.sample(self._fitted, self._rules, n, rng)
-        return self._batch(self._fitted, cells, np.zeros(len(self._grid.fields), bool), rng)
+        return self._batch(self._fitted, cells, rng)
 
     def _generate_message(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws the n rows of a message. With `resample`, these include received rows."""
         if self._resampler is None:
             return self.generate(n, rng)
         cells = self._resampler.sample(self._rules, n, rng)
-        return self._batch(self._resampler.private, cells, np.zeros(len(self._grid.fields), bool), rng)
+        return self._batch(self._resampler.private, cells, rng)
 
     def _message_noise(self, n: int) -> MessageNoise:
         """Returns the noise of a message of n rows."""
@@ -284,7 +284,7 @@ class TreeModel:
         """
         given = self._grid.cells([condition])
         drawn = inference.sample_given(self._fitted, self._rules, given, n, rng)
-        return self._batch(self._fitted, drawn, given.states[0] != UNKNOWN, rng)
+        return self._batch(self._fitted, drawn, rng, free=given.states[0] == UNKNOWN)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Returns complete rows. Missing variables are drawn conditional on the variables that the batch has.
@@ -511,8 +511,10 @@ class TreeModel:
             synthetic=self._uses_stand_ins and not smooth,
         )
 
-    def _batch(self, chain: Chain | None, cells: Cells, given: NDArray[np.bool_], rng: np.random.Generator) -> Batch:
-        """Converts sampled cells to a batch that keeps the declared rules. The columns `given` do not change.
+    def _batch(
+        self, chain: Chain | None, cells: Cells, rng: np.random.Generator, *, free: NDArray[np.bool_] | bool = True
+    ) -> Batch:
+        """Converts sampled cells to a batch that keeps the declared rules. Only the `free` columns may change.
 
         If a column had no known cell in the training rows, its cells are marked `UNKNOWN`, so that receivers ignore
         them. `chain` is None if all cells are passed on.
@@ -521,8 +523,8 @@ class TreeModel:
             columns = zip(chain.codings, self._grid.fields, strict=True)
             cells.states[:, [not coding.known and field.gap is not None for coding, field in columns]] = UNKNOWN
         if self._rules:
-            ranks = np.arange(1, len(given) + 1) if chain is None else _ranks(chain)
-            cells = mended(self._rules, cells, ranks * ~given, rng)
+            ranks = np.arange(1, len(self._grid.fields) + 1) if chain is None else _ranks(chain)
+            cells = mended(self._rules, cells, ranks * free, rng)
             broken = self._rules.broken(cells)
             if (left := np.asarray(broken.any(axis=0))).any():
                 if left.all():

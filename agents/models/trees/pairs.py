@@ -64,8 +64,8 @@ def analyse_pairs(
     allowed = {}
     dependencies = {frozenset(rule[1:3]): rule for rule in rules if rule.kind in ("determines", "bands")}
     for j in range(count):
-        for i in range(count):
-            if i >= j or (j - i > WINDOW and label not in (i, j)):
+        for i in range(j):
+            if j - i > WINDOW and label not in (i, j):
                 continue
             table = data.table(i, j)
             rows, columns, total = table.sum(axis=1), table.sum(axis=0), table.sum()

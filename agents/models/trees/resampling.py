@@ -1,7 +1,7 @@
 """Messages that pass received rows on, instead of rows of a model that was fitted to them."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any, NamedTuple, final
 
 import numpy as np
@@ -34,10 +34,11 @@ class Resampler:
         """Draws n rows in random order. A received row is repeated only if its weight exceeds that of one of them."""
         order = rng.permutation(len(self.received.weights))
         weights = np.r_[self.private_weight, self.received.weights[order]]
-        counts = allocate((weights / weights.sum()).tolist(), n, rng)
-        cells = self.received.cells(np.repeat(order, counts[1:]))
-        if self.private is not None:
-            cells = joined(inference.sample(self.private, rules, int(counts[0]), rng), cells)
+        counts = allocate(weights / weights.sum(), n, rng)
+        rows = np.repeat(order, counts[1:])
+        if self.private is None:
+            return self.received.cells(rng.permutation(rows))
+        cells = joined(inference.sample(self.private, rules, int(counts[0]), rng), self.received.cells(rows))
         return cells.select(rng.permutation(n))
 
     def noise(self, n: int) -> MessageNoise:
@@ -46,19 +47,16 @@ class Resampler:
         A received row with the weight w is drawn n·w times, and only the rounding of that number is random.
         """
         total = self.private_weight + self.received.weights.sum()
-        fractions = n * self.received.weights / total % 1
+        expected = n * self.received.weights / total
+        fractions = expected - np.floor(expected)
         own = self.private_weight / total
         return MessageNoise(own + (fractions * (1 - fractions)).sum() / n, own)
 
     def state(self) -> dict[str, Any]:
         """Returns a copy of the fields as dictionaries, lists and arrays."""
-        return {
-            "private": None if self.private is None else self.private.state(),
-            "private_weight": self.private_weight,
-            "values": self.received.values.copy(order="K"),
-            "states": self.received.states.copy(order="K"),
-            "weights": self.received.weights.copy(),
-        }
+        state = asdict(self)
+        received = state.pop("received")
+        return {**state, **received}
 
     @staticmethod
     def load(state: Mapping[str, Any]) -> Resampler:

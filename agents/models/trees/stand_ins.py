@@ -114,10 +114,12 @@ def _balanced(chain: Chain, drawn: Cells, classes: Codes, counts: Codes, shares:
     for c in np.argsort(-shares / counts.clip(1), kind="stable"):  # Later rows weigh less, and correct the earlier.
         rows = np.flatnonzero(classes == c)
         if count := min(counts[c], len(rows)):
-            centre = points[rows].mean(axis=0)
-            for candidates in np.array_split(rows[: _CANDIDATES * count], count):
-                chosen.append(candidates[(points[candidates] @ error).argmin()])
-                error += (points[chosen[-1]] - centre) * shares[c] / count
+            candidates = points[rows]
+            changes = (candidates - candidates.mean(axis=0)) * shares[c] / count
+            for group in np.array_split(np.arange(len(rows))[: _CANDIDATES * count], count):
+                best = group[candidates.take(group, 0).dot(error).argmin()]
+                chosen.append(rows[best])
+                error += changes[best]
     return np.sort(np.array(chosen, np.int64))
 
 

@@ -67,12 +67,12 @@ class WeightedRows:
 
     def know_all_columns(self, share: float) -> bool:
         """Returns whether each column is known in at least this share of the rows."""
-        return bool(((self.cells.states != UNKNOWN).sum(axis=0) >= share * len(self)).all())
+        return all(np.count_nonzero(known) >= share * len(self) for known in self.cells.states.T != UNKNOWN)
 
     def class_weights(self, label: int, classes: int) -> Array:
         """Returns the total weight of the rows of each class, `[classes]`."""
         labelled = self.cells.states[:, label] == PRESENT
-        labels = self.cells.values[labelled, label].astype(np.int64)
+        labels = self.cells.values[:, label][labelled].astype(np.int64)
         return np.asarray(np.bincount(labels, self.weights[labelled], classes), np.float64)
 
 
@@ -90,13 +90,13 @@ class PackedRows:
         """Packs the rows."""
         return PackedRows(narrowed(rows.cells.values), narrowed(rows.cells.states), rows.weights)
 
-    def cells(self, rows: Any) -> Cells:
-        """Returns the cells of some rows."""
-        return Cells(self.values[rows].astype(np.float64), self.states[rows].astype(np.int64))
+    def cells(self, rows: NDArray[np.int64]) -> Cells:
+        """Returns the cells of some rows. They are gathered column by column, as they are stored."""
+        return Cells(self.values.T.take(rows, 1).T.astype(np.float64), self.states.T.take(rows, 1).T.astype(np.int64))
 
     def unpacked(self) -> WeightedRows:
         """Returns all rows."""
-        return WeightedRows(self.cells(slice(None)), self.weights)
+        return WeightedRows(self.cells(np.arange(len(self.weights))), self.weights)
 
 
 def joined(first: Cells, second: Cells) -> Cells:

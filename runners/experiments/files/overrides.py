@@ -226,8 +226,9 @@ def _full_key(key: str) -> str:
 def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
     """Returns all dotted keys of a section, each with a flag that is true if the key takes a free-form mapping."""
     keys: dict[str, bool] = {}
+    annotations = get_type_hints(section)
     for name in section.model_fields if issubclass(section, BaseModel) else section.__dataclass_fields__:
-        annotation = get_type_hints(section)[name]
+        annotation = annotations[name]
         keys[prefix + name] = any(kind in str(annotation) for kind in ("dict", "Mapping", "SizeRange"))
         if isinstance(annotation, type) and (issubclass(annotation, BaseModel) or is_dataclass(annotation)):
             keys |= _keys(annotation, f"{prefix}{name}.")

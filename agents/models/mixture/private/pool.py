@@ -112,7 +112,7 @@ def _resampled(
     """Draws n rows by their weights. With `keep_mean`, real values are shifted to their mean, within their range."""
     weights = weights / weights.sum()
     order = rng.permutation(len(weights))
-    chosen = np.repeat(order, allocate(weights[order].tolist(), n, rng))
+    chosen = np.repeat(order, allocate(weights[order], n, rng))
     arrays = {}
     for variable in space:
         values = np.concatenate([batch[variable.name] for batch in batches])

@@ -159,10 +159,10 @@ class Clustering:
         if smooth:
             self._scores = _clipped(self._scores, self._classes, data.weights)
         self._effects = category_effects(data, self._scores, self._classes, inputs)
-        points = np.hstack([self._scores - self._effects.shifts, _indicators(data, inputs)])
+        residuals = self._scores - self._effects.shifts
+        points = np.hstack([residuals, _indicators(data, inputs)])
         classes = data.codings[label].values if label >= 0 else 0
         size = _cluster_size(len(numeric), classes)
-        residuals = self._scores - self._effects.shifts
         self._smoothing = None
         if smooth:
             is_diagonal = label >= 0 and not _are_dependent(residuals, self._classes)
@@ -291,7 +291,7 @@ def partition(points: Array, classes: Codes, weights: Array, leaf: float, rng: n
     pending = [np.flatnonzero(classes == c) for c in np.unique(classes)]
     while pending:
         rows = pending.pop()
-        halves = _split(points[rows], weights[rows], leaf, rng)
+        halves = _split(points.take(rows, 0), weights[rows], leaf, rng)
         if halves is None:
             clusters.append(rows)
         else:
@@ -307,6 +307,8 @@ def _split(points: Array, weights: Array, leaf: float, rng: np.random.Generator)
     first, second = points[rng.permutation(len(points))[[0, -1]]]
     halves = None
     for _ in range(_ITERATIONS):
+        if halves is not None:
+            first, second = (np.einsum("nd->d", points.take(half, 0)) / len(half) for half in halves)
         direction = first - second
         along = points @ direction
         order = along.argsort(kind="stable")
@@ -318,5 +320,4 @@ def _split(points: Array, weights: Array, leaf: float, rng: np.random.Generator)
         nearer = int(np.count_nonzero(along < (first + second) @ direction / 2))
         cut = min(max(nearer, fewest), most)
         halves = order[:cut], order[cut:]
-        first, second = (points[half].sum(axis=0) / len(half) for half in halves)
     return halves

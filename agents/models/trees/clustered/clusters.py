@@ -56,8 +56,7 @@ class Clusters:
             if link.cluster_factors is not None and known[:, link.column].any():
                 logs += _log_ratios(link, link.cluster_factors, codes, known) * known[:, link.column, None]
         logs -= logs.max(axis=1, keepdims=True)
-        odds = np.exp(logs.clip(min=_LOWEST_LOG))
-        return row_shares(odds)
+        return row_shares(np.exp(logs.clip(min=_LOWEST_LOG)))
 
 
 @final

@@ -40,9 +40,9 @@ def category_effects(data: Coded, scores: Array, classes: Codes, inputs: Sequenc
         within_class = scores - group_means(scores - shifts, classes, data.weights)[classes]
         for j, of_input in zip(inputs, effects, strict=True):
             codes = data.codes[:, j]
-            shifts -= of_input[codes]
+            shifts -= of_input.take(codes, 0)
             of_input[: codes.max() + 1] = _shrunk_means(within_class - shifts, codes, data.weights)
-            shifts += of_input[codes]
+            shifts += of_input.take(codes, 0)
     return Effects(list(inputs), effects, shifts)
 
 
@@ -60,11 +60,11 @@ def _shrunk_means(values: Array, groups: Codes, weights: Array) -> Array:
     """
     masses = np.bincount(groups, weights)
     count = np.count_nonzero(masses)
-    values = values - np.average(values, axis=0, weights=weights)
+    values = values - weights @ values / masses.sum()
     means = group_means(values, groups, weights)
     if not 1 < count < len(values):
         return np.zeros(means.shape)
-    within = weights @ (values - means[groups]) ** 2 / (len(values) - count)
+    within = weights @ (values - means.take(groups, 0)) ** 2 / (len(values) - count)
     between = (masses @ means**2 - (count - 1) * within) / (masses.sum() - masses @ masses / masses.sum())
     priors = np.maximum(within / np.maximum(between, 1e-12), _SMALLEST_PRIOR)
     return np.asarray(means * masses[:, None] / (masses[:, None] + priors))

@@ -15,7 +15,6 @@ To support batched calls, a model implements `Batchable`. Other models run one a
 
 import threading
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from functools import partial
 from operator import itemgetter
 from typing import Any, final
 
@@ -43,7 +42,7 @@ def call_model(request: Request) -> Any:
 def flush(model: Any) -> None:
     """Runs the deferred calls of a model. Call it before you read the model's state during play."""
     calls: DeferredCalls | None = getattr(_OPEN, "calls", None)
-    if calls is not None and calls.waits_for(model):
+    if calls is not None and id(model) in calls.newest:
         calls.flush()
 
 
@@ -123,10 +122,6 @@ class DeferredCalls:
             with self._lock:
                 self._cancel(self._take())
 
-    def waits_for(self, model: Any) -> bool:
-        """Returns whether the model has a queued call."""
-        return id(model) in self.newest
-
     def add(self, request: Request) -> Batch | None:
         """Queues a call. Returns a lazy batch for `generate`, and None for `learn`."""
         with self._lock:
@@ -198,7 +193,7 @@ class DeferredCalls:
             first = requests[0]
             models = [request.model for request in requests]
             arguments = [(one.what, one.rng) for one in requests]
-            with WaitingFor(partial(_players, requests)):
+            with WaitingFor(lambda: [one.player for one in requests]):
                 answers = first.model.at_once(first.method, models, arguments)
         for call, request, answer in zip(calls, requests, answers, strict=True):
             try:
@@ -217,10 +212,6 @@ class DeferredCalls:
         for stage in stages:
             for call in stage:
                 call.error = ModelError(str(call.request.player), call.request.move, "play was interrupted")
-
-
-def _players(requests: Sequence[Request]) -> list[Hashable]:
-    return [request.player for request in requests]
 
 
 @final

@@ -8,7 +8,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 _BULK = 1_000_000
-"""The number of new objects between two collections in `allocating_in_bulk`."""
+"""The largest number of new objects between two collections in `allocating_in_bulk`."""
+
+_OBJECTS_PER_PLAYER = 20
+"""The number of new objects per player between two collections during play."""
 
 _PLAYERS_PER_STEP = 50
 """The number of players per increment of the threshold for a full garbage collection.
@@ -61,12 +64,17 @@ def space_out_collections(players: int) -> None:
 
 
 @contextmanager
-def allocating_in_bulk() -> Iterator[None]:
-    """Makes all collections rare in a block that creates many objects and few cycles, such as saving a checkpoint."""
+def allocating_in_bulk(players: int = _BULK) -> Iterator[None]:
+    """Makes all collections rare in a block that creates many objects and few cycles, such as saving a checkpoint.
+
+    A block that plays a game passes the number of `players`. Garbage then stays in proportion to the game, and nothing
+    changes for up to 100 players.
+    """
     young = gc.get_threshold()[0]
-    raised = 0 < young < _BULK  # An enclosing block or another thread may have raised it, and then restores it.
+    wanted = min(_OBJECTS_PER_PLAYER * players, _BULK)
+    raised = 0 < young < wanted  # An enclosing block or another thread may have raised it, and then restores it.
     if raised:
-        gc.set_threshold(_BULK)
+        gc.set_threshold(wanted)
     try:
         yield
     finally:

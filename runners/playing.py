@@ -12,6 +12,7 @@ from ..games.checks.rounding_warning import warn_of_rounding
 from ..games.game import unused_sampling
 from ..games.phases import Change, Phases
 from ..games.releases.privacy_warning import warn_of_privacy
+from .convergence.diagnosis.nash_condition import unchecked_players
 from .convergence.diagnosis.small_players import require_learner
 from .convergence.measurement import Measurement
 from .convergence.origin import Origin
@@ -221,8 +222,12 @@ class Playthrough:
             self._monitor.remember(record)
         self._monitor.measurements.extend(earlier_measurements)
         self._measurements = measurements or Measurements()
-        if isinstance(game, Game) and self._measurements.rows:
-            finishing = replace(self._measurements._finishing, columns=searched_columns(game))
+        if isinstance(game, Game):
+            finishing = replace(
+                self._measurements._finishing,
+                columns=searched_columns(game) if self._measurements.rows else (),
+                unchecked=unchecked_players(game, self._measurements.checked_players, seed),
+            )
             self._measurements = replace(self._measurements, _finishing=finishing)
         self._engine = engine if origin is None else origin.engine(engine)
         self._keep_states = keep_states
@@ -272,7 +277,7 @@ class Playthrough:
         require_learner(self._game, observed._views)
         if self._last is None and observed.time == 0 and observed.has_measurement:
             self._before = observed.samples
-            self._first_searches = parts.own_searches(self._game, observed, first=True)
+            self._first_searches = parts.first_searches(self._game, observed)
         self._last = observed
         phase = monitor.phase
         record = monitor.read(observed)
@@ -300,16 +305,15 @@ class Playthrough:
             last = Observation(
                 record.time, record.seconds, record.messages, record.bytes, record.players, record.undelivered
             )
-        first = Observation(0.0, 0.0, 0, 0, (), samples=self._before)
         return conclude(
             self._runner,
             self._seed,
             self._game,
             self._monitor,
-            first,
             last,
             self._examiner,
             measurements=self._measurements,
+            before=self._before,
             first_searches=self._first_searches,
             clock=self._clock,
             outages=self._outages,

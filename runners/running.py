@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..agents.garbage import allocating_in_bulk
 from ..agents.personal.trial_fit import require_fit
 from ..games import Game
 from ..games.data.sources.parsed import parsing_once
@@ -154,8 +155,9 @@ def play_experiment(
 
     It raises the errors of `Session.play`.
     """
-    outcome = session.play()
-    return fulfil(outcome, session, requests_in(session.run.about).union(added), without_budget)
+    with allocating_in_bulk(len(session.ready.game.players)):
+        outcome = session.play()
+        return fulfil(outcome, session, requests_in(session.run.about).union(added), without_budget)
 
 
 def finished(run: Run) -> Run:

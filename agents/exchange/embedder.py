@@ -116,9 +116,9 @@ class Embedder:
     @limited_threads(1)  # The rounding must not depend on the engine.
     def _embedding(self, sample: _Sample) -> Embedding:
         rows, weights = sample.messages[0]
-        mean, variance = self._features.of_message(rows, weights)
+        mean, variance, freedom = self._features.of_message(rows, weights)
         if len(sample.messages) > 1:
-            repeated, _ = self._features.of_message(*sample.messages[1])
+            repeated = self._features.of_message(*sample.messages[1])[0]
             variance = ((mean - repeated) ** 2).mean() / 2
         elif sample.message_noise is not None:
             factor, own = sample.message_noise
@@ -126,8 +126,8 @@ class Embedder:
                 variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
             variance = factor * max(variance, 0.0)
         # This noise is new in each move, so it is no error of the model.
-        variance += sample.fit_noise * max(1 - (mean**2).mean(), 0.0)
-        return Embedding(mean, variance, self._features.freedom(rows), sample.move, sample.is_gradual)
+        variance += sample.fit_noise * max(1 - mean @ mean / FEATURES, 0.0)
+        return Embedding(mean, variance, freedom, sample.move, sample.is_gradual)
 
     @cached_property
     def _is_gradual(self) -> bool:

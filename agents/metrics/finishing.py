@@ -1,6 +1,6 @@
 """What the driver leaves to the process of each player, and the few numbers that it gets back."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -29,6 +29,7 @@ class Finishing:
         shown: the number of players, from the first, that return all generated rows nevertheless.
         label: the variable whose class shares are counted if not all rows are returned.
         store_generator, store_personal: where the final models go, or None if the run stores none.
+        unchecked: the players that skip the check of the Nash condition, because they are not in its sample.
     """
 
     columns: Sequence[Column] = ()
@@ -37,6 +38,7 @@ class Finishing:
     label: str | None = None
     store_generator: StoreModel | None = None
     store_personal: StoreModel | None = None
+    unchecked: frozenset[Hashable] = frozenset()
 
 
 class CopySearch(NamedTuple):

@@ -92,14 +92,6 @@ def own_metrics(values: Iterable[Mapping[str, object]]) -> list[str]:
     return list(dict.fromkeys(name for one in values for name in one if name not in built_in))
 
 
-def held_out(player: Player) -> float | None:
-    """Returns the mean log-density of a player's held-out rows; see `held_out_density`.
-
-    The result is None until the player's model has been trained.
-    """
-    return held_out_density(_context(player)) if player.ready else None
-
-
 def measure(player: Player, n: int) -> Batch | None:
     """Generates n rows for evaluation without affecting play; None until the model has been trained.
 

@@ -50,47 +50,40 @@ class PlayerMeasurement:
 
     def __call__(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
         """Returns the results by the fields of `Observation` that they belong to. `test` is the player's test rows."""
-        # Scores call a user's model in many ways, and each call may use the global random generators.
-        with seeded_for(player.model, *player.key, player.moves):
-            return self._results(player, test)
-
-    def _results(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
         results: dict[str, Any] = {}
         found: dict[str, Any] = {}  # the fields of `Findings`
-        if self.rows:
-            results["samples"] = self._examined_rows(found, player)
-        if self.regret_steps:
-            from .scoring.regret import estimate_regret
+        # Scores call a user's model in many ways, and each call may use the global random generators.
+        with seeded_for(player.model, *player.key, player.moves):
+            if self.rows:
+                results["samples"] = self._examined_rows(found, player)
+            if self.regret_steps:
+                from .scoring.regret import estimate_regret
 
-            results["regret_estimates"] = estimate_regret(player, self.regret_steps)
-        if self.states and merges_parameters(player.spec.exchange):
-            from .parameters import compared_parameters
+                results["regret_estimates"] = estimate_regret(player, self.regret_steps)
+            if self.states and merges_parameters(player.spec.exchange):
+                from .parameters import compared_parameters
 
-            if (parameters := compared_parameters(player)) is not None:
-                results["parameters"] = parameters
-        if self.scoring is not None:
-            self.scoring(player, test, results, found)
-        else:
-            results |= self._without_scores(player)
-        has_generator = player.ready and player.spec.model is not None  # An exponential family is not worth a file.
-        if self.last and has_generator and self.finishing.store_generator is not None:
-            found["generator"] = self.finishing.store_generator(player.key[1], player.model.state())
-        if self.last and implements(player.model, RecordsLosses):
-            found["losses"] = player.model._recorded_loss_curve()
-        if self.checks:
-            from .nash.check import check_player
+                if (parameters := compared_parameters(player)) is not None:
+                    results["parameters"] = parameters
+            if self.scoring is not None:
+                self.scoring(player, test, results, found)
+            else:
+                if self.figures or player.metrics:
+                    results["figures"] = measures.figures(player, built_in=self.figures)
+                if self.last:
+                    results["baselines"] = WITHOUT_ROWS
+            # An exponential family is not worth a file.
+            has_generator = player.ready and player.spec.model is not None
+            if self.last and has_generator and self.finishing.store_generator is not None:
+                found["generator"] = self.finishing.store_generator(player.key[1], player.model.state())
+            if self.last and implements(player.model, RecordsLosses):
+                found["losses"] = player.model._recorded_loss_curve()
+            if self.checks and player.name not in self.finishing.unchecked:
+                from .nash.check import check_player
 
-            found["nash_check"] = check_player(player)
+                found["nash_check"] = check_player(player)
         if found:
             results["_findings"] = Findings(**found)
-        return results
-
-    def _without_scores(self, player: Player) -> dict[str, Any]:
-        results: dict[str, Any] = {}
-        if self.figures or player.metrics:
-            results["figures"] = measures.figures(player, built_in=self.figures)
-        if self.last:
-            results["baselines"] = WITHOUT_ROWS
         return results
 
     def _examined_rows(self, found: dict[str, Any], player: Player) -> Batch | None:

@@ -12,6 +12,7 @@ approximately. For stratified rows, a second draw gives it. A move that sends no
 alone, from a random stream of its own. That changes no message if the model draws only from the `rng` that it is given.
 """
 
+import math
 import zlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -114,49 +115,49 @@ class FeatureMap:
 
     def __call__(self, rows: Batch) -> NDArray[np.float32]:
         """Returns the features of each row, `[n, FEATURES]`. Of a missing value, only its indicator counts."""
-        texts = [variable for variable in self.space if is_text(variable)]
-        other_share = 1 - sum(map(self._share, texts))
         features = np.zeros((len(rows), FEATURES), np.float32)
-        if len(texts) < len(self.space.names):
+        if len(self._texts) < len(self.space.names):
             angles = self._angles(rows)
-            features = np.hstack([np.cos(angles), np.sin(angles)]) * np.float32(np.sqrt(2 * other_share))
-        for text in (one for one in texts if one.name in rows.space):
-            features += hashed_trigrams(text, rows) * (np.sqrt(self._share(text)) / self.scales[text.name])
+            np.concatenate([np.cos(angles), np.sin(angles)], axis=1, out=features)
+            features *= math.sqrt(2 * (1 - sum(map(self._share, self._texts))))
+        for text in self._texts:
+            if text.name in rows.space:
+                features += hashed_trigrams(text, rows) * (np.sqrt(self._share(text)) / self.scales[text.name])
         return features
 
     def _angles(self, rows: Batch, without: str | None = None) -> NDArray[np.float32]:
         """Returns ωᵀx of all variables but texts and `without`, `[n, FEATURES / 2]`."""
         angles = np.zeros((len(rows), _FREQUENCIES), np.float32)
-        indicators = {v.gap_of: v.name for v in self.space if v.gap_of and v.name in rows.space}
         numbers = []
         frequencies = []
-        for variable in self.space:
-            name = variable.name
-            if name not in rows.space or name == without or is_text(variable):
+        for name, own in self._frequencies.items():
+            if name not in rows.space or name == without:
                 continue
-            present = rows[indicators[name]][:, None] == PRESENT if name in indicators else True
+            variable = self.space[name]
+            indicator = self.space._indicators.get(name)
+            present = rows[indicator][:, None] == PRESENT if indicator in rows.space else True
             if variable.kind == "categorical":
                 codes = rows[name].reshape(len(rows), -1) * present
-                for of_categories, column in zip(self._frequencies[name], codes.T, strict=True):
+                for of_categories, column in zip(own, codes.T, strict=True):
                     angles += of_categories[column]
             else:
-                standardised = numbers_of(variable, rows) * (present / self.scales.get(name, 1.0))
-                if not -_PERIOD < standardised.min() <= standardised.max() < _PERIOD:
-                    standardised = np.fmod(np.nan_to_num(standardised), _PERIOD)
-                numbers.append(standardised)
-                frequencies.append(self._frequencies[name])
+                numbers.append(numbers_of(variable, rows) * (present / self.scales.get(name, 1.0)))
+                frequencies.append(own)
         if numbers:
-            angles += np.hstack(numbers, dtype=np.float32) @ np.vstack(frequencies)
+            standardised = np.concatenate(numbers, axis=1)
+            if not np.abs(standardised).max() < _PERIOD:
+                standardised = np.fmod(np.nan_to_num(standardised), _PERIOD)
+            angles += standardised.astype(np.float32) @ np.concatenate(frequencies)
         return angles
 
     def mean(self, parts: Sequence[Batch]) -> Array:
         """Returns the mean features of the rows of several batches, `[FEATURES]`. Rows that lack a text are skipped."""
-        texts = [variable.name for variable in self.space if is_text(variable)]
-        parts = [rows for rows in parts if all(name in rows.space for name in texts)] or parts
+        parts = [rows for rows in parts if all(text.name in rows.space for text in self._texts)] or parts
         for variable in self.space:
             if variable.gap_of is None:
                 parts = self._completed(parts, variable)
-        return self._moments(parts)[0]
+        sums = (self(block).sum(axis=0, dtype=np.float64) for rows in parts for block in rows._blocks(_BLOCK))
+        return sum(sums, np.zeros(FEATURES)) / sum(map(len, parts))
 
     def _completed(self, parts: Sequence[Batch], variable: Variable) -> Sequence[Batch]:
         """Gives the rows that lack a variable, and have no compared indicator, the value of their nearest neighbour.
@@ -181,35 +182,35 @@ class FeatureMap:
             completed.append(Space((*rows.space, variable)).batch({**rows.arrays, name: values[nearest]}))
         return completed
 
-    def _moments(self, parts: Sequence[Batch]) -> tuple[Array, float]:
-        """Returns the mean features of the rows, and the variance of one row's features, averaged over them."""
-        total = np.zeros(FEATURES)
-        squares = 0.0
-        for rows in parts:
-            for block in rows._blocks(_BLOCK):
-                features = self(block)
-                total += features.sum(axis=0, dtype=np.float64)
-                squares += float(np.square(features).sum(dtype=np.float64))
-        count = sum(map(len, parts))
-        mean = total / count
-        return mean, max(squares / (count * FEATURES) - (mean**2).mean(), 0.0)
+    def of_message(self, rows: Batch, weights: ClassWeights | None) -> tuple[Array, float, float]:
+        """Returns the `mean`, `variance` and `freedom` of the `Embedding` of a message with independent rows.
 
-    def of_message(self, rows: Batch, weights: ClassWeights | None) -> tuple[Array, float]:
-        """Returns the weighted mean features of a message, and their sampling variance if its rows are independent."""
+        The freedom is estimated from a few evenly spaced rows, and errs on the low side.
+        """
         total = np.zeros(FEATURES)
         variance = 0.0
+        step = max(1, len(rows) // _CORRELATED_ROWS)
+        spaced = []
+        position = 0
         for part, share in [(rows, 1.0)] if weights is None else weights.split(rows):
-            mean, of_one_row = self._moments([part])
+            mean = np.zeros(FEATURES)
+            square = 0.0
+            for block in part._blocks(_BLOCK):
+                features = self(block).astype(np.float64)
+                mean += features.sum(axis=0) / len(part)
+                square += np.vdot(features, features) / len(part)
+                spaced.append(features[-position % step :: step].copy())  # A view would keep the block in memory.
+                position += len(block)
             total += share * mean
-            variance += share**2 * of_one_row / max(len(part) - 1, 1)
-        return total, variance
+            variance += share**2 * max(square - mean @ mean, 0.0) / (FEATURES * max(len(part) - 1, 1))
+        centred = np.concatenate(spaced)
+        centred -= centred.sum(axis=0) / len(centred)
+        gram = centred @ centred.T
+        return total, variance, gram.trace() ** 2 / np.vdot(gram, gram) if gram.any() else 1.0
 
-    def freedom(self, rows: Batch) -> float:
-        """Estimates `Embedding.freedom` from a few of the rows. The estimate errs on the low side."""
-        features = self(rows.select(slice(None, None, max(1, len(rows) // _CORRELATED_ROWS)))).astype(np.float64)
-        features -= features.mean(axis=0)
-        gram = features @ features.T
-        return float(np.trace(gram) ** 2 / (gram**2).sum()) if gram.any() else 1.0
+    @cached_property
+    def _texts(self) -> list[Variable]:
+        return list(filter(is_text, self.space))
 
     @cached_property
     def _frequencies(self) -> dict[str, NDArray[np.float32]]:

@@ -34,7 +34,7 @@ def linear_game(game: Game, anchors: Array, variances: Array, start: Array | Non
     of_one_row = max(1 - float((pooled**2).mean()), _LEAST_VARIANCE)  # The features have the mean square 1.
     counts_rows = any(spec.gossip.weights == "rows" or spec.gossip.keeps.budget for spec in specs)
     if not counts_rows:  # Otherwise the sizes of messages also set their weights.
-        samples = np.ceil(np.divide(of_one_row, variances, out=samples, where=variances > 0))
+        samples = np.ceil(np.divide(of_one_row, variances, out=samples, where=variances > _LEAST_VARIANCE))
     family = Gaussian((FEATURES,), variance=of_one_row)
     linear = {}
     for k, (player, spec, anchor, rows) in enumerate(zip(game.players, specs, anchors, samples, strict=True)):

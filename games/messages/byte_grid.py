@@ -50,7 +50,7 @@ class ByteGrid:
     def rounded(self, values: NDArray[np.float64], rng: np.random.Generator) -> NDArray[np.float64]:
         """Rounds each value stochastically to one of the two levels around it, without bias.
 
-        The result is `values` itself if all of them are levels, and a new read-only array otherwise.
+        The result is `values` itself if all of them are levels, and a new array otherwise.
         """
         result = values
         for block, part, codes in self._blocks(values):
@@ -62,8 +62,6 @@ class ByteGrid:
             below = codes - (nearest > part)
             lower, upper = self.levels.take(below), self.levels.take(below + 1, mode="clip")
             result.reshape(-1)[block] = np.where(rng.random(len(part)) * (upper - lower) < part - lower, upper, lower)
-        if result is not values:
-            result.flags.writeable = False  # spares the batch a copy
         return result
 
     def codes(self, values: NDArray[np.float64]) -> NDArray[np.uint8]:

@@ -70,7 +70,7 @@ def round_rows(batch: Batch, encoding: Encoding, rng: np.random.Generator) -> Ba
     for variable in batch.space:
         if variable.kind == "real" and variable.publish:
             arrays[variable.name] = _rounded(variable, arrays[variable.name], encoding, rng)
-    return batch if all(arrays[name] is batch[name] for name in arrays) else batch.space.batch(arrays)
+    return batch._derive(batch.space, arrays)  # Rounded values are valid.
 
 
 def spacing(values: Array, encoding: Encoding) -> Array:
@@ -170,9 +170,7 @@ def _rounded(variable: Variable, values: Array, encoding: Encoding, rng: np.rand
     if variable.low is not None or variable.high is not None:
         below, above = np.maximum(below, variable.bounds[0]), np.minimum(above, variable.bounds[1])
         step = above - below
-    rounded: Array = np.where(rng.random(values.shape) * step < values - below, above, below)
-    rounded.flags.writeable = False  # spares the batch a copy
-    return rounded
+    return np.where(rng.random(values.shape) * step < values - below, above, below)
 
 
 def _simulated(family: ExponentialFamily, mu: Array, encoding: Encoding) -> Array:

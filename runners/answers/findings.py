@@ -35,7 +35,7 @@ def diagnosis_texts(data: DiagnosisData) -> dict[str, Any]:
             for one in data.comparisons
         ),
         "objections": tuple(map(sentence_of, data.objections)),
-        "nash_checks": data.nash_checks and sentence_of(data.nash_checks),
+        "nash_checks": "; ".join(map(sentence_of, data.nash_checks)) or None,
     }
 
 
@@ -183,6 +183,10 @@ TEMPLATES = {
     "Nash check failed": "player {player} does not generate its training mixture: {detail}{others}",
     "Nash checks failed": "the check of the training mixture fails at {players:names}",
     "Nash check also failed": "; the check also fails at {players:names}",
+    "Nash check sampled": (
+        "the check of the training mixture was limited to a random sample of {count:,} of the {total:,} players "
+        "(play.checked_players)"
+    ),
     # What the run is compared with
     "weights changed": (
         "the weights changed during play, so the run is not compared with the equilibrium of the graph's weights"

@@ -14,8 +14,6 @@ from typing import Any
 import typer
 
 from ...agents import ModelError
-from ...agents.garbage import space_out_collections
-from ...games import Game
 from ...topology._support.names import trusted
 from ...topology._support.phrases import Detail, error_text
 from ..after_play.fulfilling import Fulfilled, fulfil
@@ -66,8 +64,6 @@ def play_run(
         without_budget: the game with which a run under `privacy.recipe` is compared.
     """
 
-    if isinstance(ready.game, Game):
-        space_out_collections(len(ready.game.specs))
     details = details or Request.DETAILS in requests_in(directory.about)
     with ProgressDisplay(term.console, details=details) as progress:
         abandon = partial(_abandon, directory, term)

@@ -38,10 +38,12 @@ class Measurements:
         baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
             the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
             trained only where it is cheap: for exponential families, tables, trees, n-grams and low-rank mixtures.
+        checked_players: the largest number of black-box players that check the Nash condition at the end. In a game
+            with more, they are a random sample that depends only on the seed, and the diagnosis says so.
 
     Raises:
-        ValueError: there are fewer than 2 measurements, a number is negative, the test rows lack `label`, or
-            `baseline` is not `auto`, True or False.
+        ValueError: there are fewer than 2 measurements, a number is negative, the test rows lack `label`, no player
+            is checked, or `baseline` is not `auto`, True or False.
     """
 
     rows: int = 0
@@ -50,6 +52,7 @@ class Measurements:
     test: Batch | Mapping[Hashable, Batch | Sequence[Batch]] | None = None
     label: str = ""
     baseline: Baseline = "auto"
+    checked_players: int = 100
     _finishing: Finishing = field(default=Finishing(), kw_only=True, repr=False)
 
     def __post_init__(self) -> None:
@@ -60,6 +63,8 @@ class Measurements:
                 f"measurements are {self.count} with {self.rows} rows and {self.regret_steps} steps, "
                 "expected at least 2 measurements and no negative numbers"
             )
+        if self.checked_players < 1:
+            raise ValueError(f"checked_players is {self.checked_players}, expected at least 1")
         tests = [] if self.test is None else [self.test] if isinstance(self.test, Batch) else self.test.values()
         for rows in tests:
             for part in [rows] if isinstance(rows, Batch) else rows:

@@ -1,6 +1,6 @@
 """The computation of the outcome of a run from its records."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -8,7 +8,7 @@ import numpy as np
 from ...agents.exchange.rows.functions import MessageFunctionWarning
 from ...agents.exchange.rows.private_rows import PRIVATE_ROWS
 from ...agents.metrics.gains import CaresAbout, Gains
-from ...games import FleetGame, Game, Prediction
+from ...games import Batch, FleetGame, Game, Prediction
 from ...games.checks.personal_scope import keeps_generator_scores
 from ...games.checks.privacy_caveats import privacy_caveats
 from ...games.game import site_titles, title_of
@@ -54,11 +54,11 @@ def conclude(
     seed: int,
     game: Game | FleetGame,
     monitor: Monitor,
-    first: Observation,
     last: Observation,
     examiner: "parts.Examiner | parts.DefaultEvaluator | None" = None,
     *,
     measurements: Measurements | None = None,
+    before: Mapping[Hashable, Batch | None] | None = None,
     first_searches: Searches | None = None,
     clock: Clock | None = None,
     outages: Sequence[Outage] = (),
@@ -66,9 +66,9 @@ def conclude(
 ) -> Outcome:
     """Computes the `Outcome` of a finished run.
 
-    `monitor` holds the records of the run, and `first` and `last` are the run's first and last observations. `examiner`
-    evaluates the rows that the players generated, and `measurements` holds their test rows. `first_searches` are the
-    searches for copies before the first move, if they have been made.
+    `monitor` holds the records of the run, and `last` is its last observation. `examiner` evaluates the rows that the
+    players generated, and `measurements` holds their test rows. `before` are the rows that were generated before the
+    first move, and `first_searches` the searches for copies among them.
     """
     phases = monitor.reference.phases
     if monitor.last is None:
@@ -89,12 +89,10 @@ def conclude(
     verdicts = {}
     if isinstance(game, Game):
         verdicts = player_verdicts(game, last, diagnosis, prediction.spectral_radius)
-        diagnosis = with_nash_condition(diagnosis, game, verdicts)
+        is_sample = measurements is not None and bool(measurements._finishing.unchecked)
+        diagnosis = with_nash_condition(diagnosis, game, verdicts, is_sample=is_sample)
     honest = _honest_figures(game, monitor, prediction)
-    before = first.samples if first.time == 0 else {}
-    if first_searches is None:
-        first_searches = parts.own_searches(game, first, first=True) if before else {}
-    copying = parts.copying_of(game, last, first_searches)
+    copying = parts.copying_of(game, last, first_searches or {})
     leaks = list(_private_row_signatures(game, last))
     signatures = (
         *leaks,
@@ -130,7 +128,7 @@ def conclude(
         players=players,
         trace=_whole_times(monitor),
         last=with_list(monitor.newest),
-        before=before,
+        before=before or {},
         after=last.samples,
         states=last.states,
         diagnosis=worded,

@@ -73,13 +73,13 @@ def require_personal_fit(game: Game | FleetGame) -> None:
         require_fit(game)
 
 
-def own_searches(game: Game | FleetGame, observed: Observation, *, first: bool) -> Searches:
-    """Returns each player's searches for its private rows among the rows that it generated."""
+def first_searches(game: Game | FleetGame, observed: Observation) -> Searches:
+    """Returns each player's searches for its private rows among the rows that it generated before its first move."""
     if isinstance(game, FleetGame) or not observed.samples or not (columns := searched_columns(game)):
         return {}
     from ..scoring.copying import searches_in
 
-    return searches_in(game, columns, observed, first=first)
+    return searches_in(game, columns, observed, first=True)
 
 
 def copying_of(game: Game | FleetGame, last: Observation, first: Searches) -> Copying | None:

@@ -92,8 +92,8 @@ class PlayerOutcome:
             describe its generator, as do its scores before the personal model is trained.
         training_loss: pairs of a gradient step and the mean loss since the previous pair, if its generator is a plain
             torch module.
-        nash_check: the comparison of its generated rows with its training mixture, if it has a black-box model; see
-            docs/reference/outcomes.md#the-check-at-each-player.
+        nash_check: the comparison of its generated rows with its training mixture, if it has a black-box model and is
+            among the checked players; see docs/reference/outcomes.md#the-check-at-each-player.
     """
 
     player: Hashable

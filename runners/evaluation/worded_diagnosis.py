@@ -82,8 +82,9 @@ class Diagnosis:
             the final weights.
         by_quality: whether the players followed a baseline, so that convergence was not tested.
         tested: whether convergence was tested. If not, `budget reached` does not mean that the players had not settled.
-        nash_checks: a clause on the players' checks of the Nash condition, if it adds to the first reason. It also
-            appears in `reasons`. If failed checks alone prevent convergence, they are among the `objections` instead.
+        nash_checks: what the players' checks of the Nash condition add to the first reason, and whether only a sample
+            was checked. It also appears in `reasons`. If failed checks alone prevent convergence, they are among the
+            `objections` instead.
     """
 
     outcome: str

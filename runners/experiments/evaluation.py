@@ -49,7 +49,9 @@ def measurements_with(
     mixed = experiment.data.pool or experiment.data.distil
     baseline = False if mixed or others_train_on_held_out_rows(experiment, players) else play.baseline
     tests, label = (None, "") if datasets is None else _tests_and_label(experiment, players, datasets)
-    return Measurements(play.measure, play.measurements, play.regret_steps, tests, label, baseline)
+    return Measurements(
+        play.measure, play.measurements, play.regret_steps, tests, label, baseline, play.checked_players
+    )
 
 
 def _tests_and_label(

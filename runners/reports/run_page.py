@@ -301,21 +301,25 @@ def _share_cells(player: Mapping[str, Any], classes: Sequence[str]) -> list[str]
     return [_cell(shares.get(name)) for name in classes]
 
 
-def _failed_players(view: Run) -> str:
-    """Names the players that have failed their check of the Nash condition, if any."""
-    titles = titles_of(view.graph)
-    failed = [row["player"] for row in view.players or () if (row.get("nash_check") or {}).get("result") == "failed"]
-    return names_of(titles.get(player, player) for player in failed) if failed else ""
-
-
-def _nash_table(view: Run) -> PageTable | None:
+def _nash_cells(view: Run) -> list[list[str]]:
+    """Returns the title, the result and the details of each checked player. Those that have failed come first."""
     titles = titles_of(view.graph)
     checks = {row["player"]: row["nash_check"] for row in view.players or () if row.get("nash_check")}
-    cells = [
+    return [
         [titles.get(player, player), one["result"], "; ".join(filter(None, (one["detail"], one["omission"])))]
         for player, one in sorted(checks.items(), key=lambda pair: pair[1]["result"] != "failed")
     ]
-    caption = "The Nash condition: does each player generate its own training mixture?"
+
+
+def _failed_players(view: Run) -> str:
+    """Names the players that have failed their check of the Nash condition, if any."""
+    failed = [title for title, result, _ in _nash_cells(view) if result == "failed"]
+    return names_of(failed) if failed else ""
+
+
+def _nash_table(view: Run) -> PageTable | None:
+    cells = _nash_cells(view)
+    caption = "The Nash condition: does each checked player generate its own training mixture?"
     return PageTable.first(caption, ["player", "check", "largest difference"], cells) if cells else None
 
 

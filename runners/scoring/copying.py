@@ -57,8 +57,6 @@ def searches_in(game: Game, columns: Sequence[Column], observed: Observation, *,
 
     The built-in engines have made them in place. The rows of a user's engine are searched here.
     """
-    if not observed.samples:
-        return {}
     searches = {player: found.copies for player, found in observed._findings.items() if found.copies is not None}
     for player, rows in observed.samples.items():
         if rows and player not in searches and game.specs[player].parts:

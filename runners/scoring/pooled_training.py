@@ -58,7 +58,7 @@ def pooled_distance(game: Game, train: Trainer) -> float | None:
         return None
     first, spec = next(iter(specs.items()))
     rows = Request(first, 0, train(first, False), "generate", spec.samples, np.random.default_rng(0)).answer()
-    mean, variance = features.of_message(rows, None)
+    mean, variance, _ = features.of_message(rows, None)
     return math.sqrt(max(((mean - features.mean(_training_rows(game))) ** 2).mean() - variance, 0.0))
 
 

@@ -22,11 +22,11 @@ from nashgossip.agents import (
     State,
     blueprints,
 )
-from nashgossip.agents.metrics.measures import held_out
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, GameError, Gaussian, PlayerSpec, Space, StepSize, Variable, predict
 from nashgossip.games.families import FAMILIES, synthetic_family
 from nashgossip.runners import play
+from tests.player_figures import held_out
 
 FAMILY = Gaussian((2,))
 

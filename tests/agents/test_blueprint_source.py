@@ -11,7 +11,6 @@ import pytest
 from ray import cloudpickle
 
 from nashgossip.agents import Blueprint, JointTable, Player, blueprints
-from nashgossip.agents.metrics.measures import held_out
 from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Game, GameError, PlayerSpec, Space, Variable
@@ -19,6 +18,7 @@ from nashgossip.games.families import FAMILIES, synthetic_family
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import rounds
 from nashgossip.topology import attach_alpha, generate_graph
+from tests.player_figures import held_out
 
 
 def family_spec(name: str, player: int, seed: int = 0) -> PlayerSpec:

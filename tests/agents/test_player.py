@@ -15,13 +15,14 @@ from nashgossip.agents import ExponentialFamilyModel, Message, ModelError, Move,
 from nashgossip.agents.actors.asynchronous import pause
 from nashgossip.agents.edges import Neighbour
 from nashgossip.agents.exchange.rows.mixture import new_rows
-from nashgossip.agents.metrics.measures import held_out, measure
+from nashgossip.agents.metrics.measures import measure
 from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.agents.streams import PURPOSES, stream
 from nashgossip.games import Batch, Bernoulli, ExponentialFamily, Gaussian, PlayerSpec, Space, StepSize, Variable
 from nashgossip.games.families import FAMILIES, GaussianDiagonal, synthetic_family
 from nashgossip.games.player_spec import MAX_ROWS, Stream
+from tests.player_figures import held_out
 
 PROPERTY = settings(max_examples=50)
 FAMILY = Gaussian((2,))

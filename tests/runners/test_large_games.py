@@ -14,7 +14,7 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.agents.garbage import space_out_collections
+from nashgossip.agents.garbage import allocating_in_bulk, space_out_collections
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Deployment, Outcome, Playthrough, play, rounds
@@ -155,6 +155,14 @@ def default_thresholds() -> Iterator[None]:
 def test_only_full_collections_of_many_players_are_spaced_out(players: int, expected: int) -> None:
     space_out_collections(players)
     assert gc.get_threshold()[::2] == (700, expected)
+
+
+@pytest.mark.usefixtures("default_thresholds")
+@pytest.mark.parametrize(("players", "expected"), [(10, 700), (1000, 20_000), (10**9, 1_000_000)])
+def test_collections_are_spaced_out_only_while_many_players_play(players: int, expected: int) -> None:
+    with allocating_in_bulk(players):
+        assert gc.get_threshold() == (expected, 10, 10)
+    assert gc.get_threshold() == (700, 10, 10)
 
 
 @pytest.mark.slow

@@ -4,6 +4,8 @@ from collections.abc import Hashable, Mapping
 from dataclasses import replace
 from typing import Any
 
+import numpy as np
+
 from ....agents.metrics.results import Difference, NashCheck
 from ....games import Game
 from ....games.game import title_of
@@ -20,6 +22,13 @@ type Verdict = dict[str, Any]
 """The value of `PlayerOutcome.nash_check`."""
 
 
+def unchecked_players(game: Game, most: int, seed: int) -> frozenset[Hashable]:
+    """Returns the honest black-box players that remain after drawing a random sample of at most `most` of them."""
+    players = [name for name, spec in game.specs.items() if spec.model is not None and spec.conduct is None]
+    np.random.default_rng(seed).shuffle(players)
+    return frozenset(players[most:])
+
+
 def player_verdicts(game: Game, last: Observation, diagnosis: DiagnosisData, radius: float) -> dict[Hashable, Verdict]:
     """Returns the verdict on each checked player, given the spectral `radius` ρ of the weights.
 
@@ -34,23 +43,33 @@ def player_verdicts(game: Game, last: Observation, diagnosis: DiagnosisData, rad
     return verdicts
 
 
-def with_nash_condition(diagnosis: DiagnosisData, game: Game, verdicts: Mapping[Hashable, Verdict]) -> DiagnosisData:
-    """Objects to convergence if a player has failed its check, and notes the players whose check is incomplete."""
+def with_nash_condition(
+    diagnosis: DiagnosisData, game: Game, verdicts: Mapping[Hashable, Verdict], *, is_sample: bool
+) -> DiagnosisData:
+    """Objects to convergence if a player has failed its check, and notes whose check is incomplete or missing."""
     finding = _failures(game, verdicts)
-    if finding and diagnosis.outcome == "converged":  # The reason for convergence is withdrawn.
-        return replace(diagnosis, outcome="budget reached", reason=finding, objections=(finding,))
-    if finding and diagnosis.reason.kind == "limited by models":  # The headline already has the cause.
-        titles = [title_of(game.graph, player) for player, one in verdicts.items() if one["result"] == "failed"]
-        return replace(diagnosis.with_notes(finding), nash_checks=Finding("Nash checks failed", players=titles))
     omitted = {player: one["omission"] for player, one in verdicts.items() if one["omission"]}
-    if diagnosis.outcome == "converged" and omitted:
+    results = [one["result"] for one in verdicts.values()]
+    if finding and diagnosis.outcome == "converged":  # The reason for convergence is withdrawn.
+        diagnosis = replace(diagnosis, outcome="budget reached", reason=finding, objections=(finding,))
+    elif finding and diagnosis.reason.kind == "limited by models":  # The headline already has the cause.
+        titles = [title_of(game.graph, player) for player, one in verdicts.items() if one["result"] == "failed"]
+        diagnosis = replace(diagnosis.with_notes(finding), nash_checks=(Finding("Nash checks failed", players=titles),))
+    elif finding:
+        diagnosis = _with_clause(diagnosis, finding)
+    elif omitted and diagnosis.outcome == "converged":
         titles = [title_of(game.graph, player) for player in omitted]
         causes = list(dict.fromkeys(omitted.values()))[:_MOST_REASONS]
-        finding = Finding("Nash check incomplete", players=titles, causes=causes)
-    all_passed = sum(one["result"] == "passed" for one in verdicts.values()) == len(game.specs)
-    if all_passed and not omitted and not diagnosis.tested:
-        finding = Finding("Nash check passed")
-    return replace(diagnosis.with_notes(finding), nash_checks=finding) if finding else diagnosis
+        diagnosis = _with_clause(diagnosis, Finding("Nash check incomplete", players=titles, causes=causes))
+    elif results.count("passed") == len(game.specs) and not omitted and not diagnosis.tested:
+        diagnosis = _with_clause(diagnosis, Finding("Nash check passed"))
+    if is_sample and verdicts:
+        diagnosis = _with_clause(diagnosis, Finding("Nash check sampled", count=len(verdicts), total=len(game.specs)))
+    return diagnosis
+
+
+def _with_clause(diagnosis: DiagnosisData, finding: Finding) -> DiagnosisData:
+    return replace(diagnosis.with_notes(finding), nash_checks=(*diagnosis.nash_checks, finding))
 
 
 def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> Finding | None:

@@ -53,7 +53,7 @@ class DiagnosisData:
     final_weights: bool = False
     by_quality: bool = False
     tested: bool = True
-    nash_checks: Finding | None = None
+    nash_checks: tuple[Finding, ...] = ()
 
     def overruled(self, outcome: str, reason: Finding, *further: Finding) -> DiagnosisData:
         """Returns a copy with another outcome and reason. Its notes begin with `further` and the former reason."""

@@ -143,6 +143,13 @@ class PlaySection(Section):
             "set data.holdout",
         ),
     )
+    checked_players: int = key(
+        100,
+        "The largest number of black-box players that "
+        "[check the Nash condition](outcomes.md#the-check-at-each-player). In a larger game, they are a random sample.",
+        label="number of checked players",
+        ge=1,
+    )
     checkpoint_seconds: float = key(
         10.0,
         "The minimum wall-clock time between [checkpoints](runs.md#checkpoints).",

@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 from matplotlib.axes import Axes
+from matplotlib.collections import LineCollection
 from numpy.typing import NDArray
 
 from ....agents.metrics.measures import MEASURES, own_metrics
@@ -147,16 +148,17 @@ def draw_training_losses(run: Run) -> Picture | None:
     players = [row for row in run.players or () if row.get("training_loss")]
     if not players:
         return None
-    titles = titles_in(players)
     figure, (panel,) = new_picture(6.0, 3.6)
-    for k, row in enumerate(players):
-        steps, losses = zip(*row["training_loss"], strict=True)
-        if len(players) > _MOST_LOSS_LINES:
-            panel.plot(steps, losses, color="C0", linewidth=0.6, alpha=0.4)
-        else:
-            panel.plot(steps, losses, label=f"player {titles[row['player']]}", **curve_style(k, len(steps)))
     panel.set(xlabel="gradient steps", ylabel="mean loss of the minibatches", title="training loss")
-    if len(players) <= _MOST_LOSS_LINES:
+    if len(players) > _MOST_LOSS_LINES:
+        lines = LineCollection([row["training_loss"] for row in players], color="C0", linewidth=0.6, alpha=0.4)
+        panel.add_collection(lines)
+        panel.autoscale_view()
+    else:
+        titles = titles_in(players)
+        for k, row in enumerate(players):
+            steps, losses = zip(*row["training_loss"], strict=True)
+            panel.plot(steps, losses, label=f"player {titles[row['player']]}", **curve_style(k, len(steps)))
         shared_legend(figure, loc="outside right upper")
     return figure
 

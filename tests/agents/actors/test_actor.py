@@ -10,10 +10,11 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import PlayerActor, Source, blueprints
-from nashgossip.agents.metrics.measures import held_out, measure
+from nashgossip.agents.metrics.measures import measure
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Game, Gossip
 from nashgossip.runners.storage.checkpoints import CheckpointStore
+from tests.player_figures import held_out
 
 from .crew import (
     BOUND_S,

@@ -35,7 +35,7 @@ def test_a_message_is_unbiased_and_knows_its_variance(balanced):
     shares = np.array([0.8, 0.15, 0.05])
     weights = ClassWeights("c", shares) if balanced else None
     labels = [np.arange(3).repeat(10) if balanced else rng.choice(3, 30, p=shares) for _ in range(400)]
-    means, variances = map(np.array, zip(*(MAP.of_message(rows(one, rng), weights) for one in labels), strict=True))
+    means, variances, _ = map(np.array, zip(*(MAP.of_message(rows(one, rng), weights) for one in labels), strict=True))
     excess = ((means - MAP.mean([rows(rng.choice(3, 50_000, p=shares), rng)])) ** 2).mean(axis=1) - variances
     assert abs(excess.mean()) < 4 * excess.std() / np.sqrt(len(excess)) < variances.mean() / 4
 
@@ -53,7 +53,7 @@ def test_a_missing_value_counts_by_its_indicator_alone():
 def test_a_shift_is_seen_if_the_scale_is_unknown(scale):
     features = FeatureMap(Space((X,)), {}, None)
     values = np.random.default_rng(2).normal(size=(2000, 3))
-    (one, variance), (other, _) = (
+    (one, variance, _), (other, _, _) = (
         features.of_message(features.space.batch({"x": scale * (values + shift)}), None) for shift in (0, 1)
     )
     assert ((one - other) ** 2).mean() > 10 * variance
@@ -84,3 +84,11 @@ def test_gaps_without_an_indicator_are_filled_given_the_other_variables(kind):
 
     # The features have a variance of at most 1, and about 200 donors stand for the incomplete rows.
     assert error(parts) < 4 * is_empty.mean() / np.sqrt(200) < error(parts[:1])
+
+
+@pytest.mark.parametrize("count", [30, 3500])
+@pytest.mark.parametrize("weights", [None, ClassWeights("c", np.array([0.8, 0.15, 0.05]))])
+def test_the_freedom_is_that_of_evenly_spaced_rows(count, weights):
+    batch = rows(np.arange(count) * 3 // count, np.random.default_rng(4))
+    variances = np.linalg.eigvalsh(np.cov(MAP(batch)[:: max(1, count // 64)].T))
+    assert MAP.of_message(batch, weights)[2] == pytest.approx(variances.sum() ** 2 / (variances**2).sum())

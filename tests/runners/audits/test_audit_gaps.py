@@ -11,7 +11,6 @@ from scipy.stats import binom
 
 from nashgossip.agents import Source
 from nashgossip.agents.blueprint import blueprints
-from nashgossip.agents.metrics.measures import held_out
 from nashgossip.agents.metrics.scoring.regret import gain_of_clone
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.games.data.partition.private_rows import by_variables
@@ -23,6 +22,7 @@ from nashgossip.runners.audits.page import audit_lines, write_audit
 from nashgossip.runners.audits.row_encoder import RowEncoder
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha, generate_graph
+from tests.player_figures import held_out
 
 SPACE = Space((*(Variable(name, "real") for name in "abcd"), Variable("ward", "categorical", categories=3)))
 

@@ -27,7 +27,7 @@ from typer.testing import CliRunner
 from nashgossip.agents import EmpiricalModel, EstimatorModel, ExponentialFamilyModel, Move, Player, blueprints
 from nashgossip.agents.actors.host import envelopes_of
 from nashgossip.agents.actors.transport import pack
-from nashgossip.agents.metrics.measures import held_out, measure
+from nashgossip.agents.metrics.measures import measure
 from nashgossip.agents.metrics.scoring.regret import estimate_regret
 from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec
@@ -36,6 +36,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.published import read_published
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha, generate_graph
+from tests.player_figures import held_out
 
 NUMBERS = re.compile(rb"\d{3,}\.\d{3,}")
 BASE64 = re.compile(rb"[A-Za-z0-9+/]{64,}={0,2}")

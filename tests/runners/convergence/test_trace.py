@@ -52,7 +52,6 @@ def test_memory_does_not_grow_with_the_length_of_a_run(monkeypatch: pytest.Monke
         views = [PlayerView(time, mu, {"accepted": 2 * time, "outdated": 0}, {}, 1.0) for mu in means]
         return Observation(float(time), float(time), 200 * time, 200 * time, views)
 
-    first = observed(0)
     tracemalloc.start()
     try:
         for time in range(500):
@@ -61,7 +60,7 @@ def test_memory_does_not_grow_with_the_length_of_a_run(monkeypatch: pytest.Monke
                 early, _ = tracemalloc.get_traced_memory()
         late, _ = tracemalloc.get_traced_memory()
         tracemalloc.reset_peak()
-        conclude("rounds", 0, played, watching, first, observed(500))
+        conclude("rounds", 0, played, watching, observed(500))
         _, most = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()

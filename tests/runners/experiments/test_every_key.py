@@ -316,6 +316,7 @@ LISTED = {
     "description": ("is shown in the terminal and in the report",),
     "cares_about": ("chooses the gain in the headline; test_gain.py tests it",),
     "after_play": ("names the steps that follow the play; test_running.py tests it",),
+    "play.checked_players": ("limits the checks of black-box players; test_nash_condition.py tests it",),
     "variants": ("offers groups of settings, which take effect when one is chosen",),
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),

@@ -16,7 +16,6 @@ from ray import cloudpickle
 from typer.testing import CliRunner
 
 from nashgossip.agents import Blueprint, blueprints
-from nashgossip.agents.metrics.measures import held_out
 from nashgossip.games import Game, PlayerSpec, predict
 from nashgossip.games.fleet import ARRAY_GRAPHS
 from nashgossip.games.theory import NoClosedFormError, closed_form_of
@@ -32,6 +31,7 @@ from nashgossip.runners.experiments.remote_rows import (
     summary_here,
 )
 from nashgossip.topology import UnknownNameError
+from tests.player_figures import held_out
 
 from ...summaries import answer_here, build_lean_game
 

@@ -24,7 +24,7 @@ G = attach_alpha(generate_graph("complete", n=2), 0.5)
 
 def copying_of(game, last, first=None):
     first, last = (Observation(0.0, 0.0, 0, 0, (), samples=samples or {}) for samples in (first, last))
-    return parts.copying_of(game, last, parts.own_searches(game, first, first=True))
+    return parts.copying_of(game, last, parts.first_searches(game, first))
 
 
 def rows(n, rng, decimals=2):

@@ -61,7 +61,7 @@ def held_against(theory: Game, played: Game, *, seed: int = 0, moves: int = 300)
     seen = list(rounds(played, seed=seed, moves=moves))
     for observed in seen:
         monitor.read(observed)
-    return conclude("rounds", seed, theory, monitor, seen[0], seen[-1])
+    return conclude("rounds", seed, theory, monitor, seen[-1])
 
 
 def verdicts(outcome: Outcome) -> dict[str, str]:

@@ -114,7 +114,7 @@ def played(game: Game, *, moves: int = 200, seed: int = 1, network: Network | No
         observations = list(virtual(game, seed=seed, moves=moves, every=every, network=network))
     for observed in observations:
         monitor.read(observed)
-    return conclude("test", seed, game, monitor, observations[0], observations[-1])
+    return conclude("test", seed, game, monitor, observations[-1])
 
 
 def signatures(outcome: Outcome) -> list[str]:

@@ -194,3 +194,47 @@ def test_only_long_moves_of_a_module_get_the_rate_of_best_responses(steps, has_r
     model = {"kind": Mean, "options": {"steps": steps}}
     plan = {"topology": nx.complete_graph(3), "data": data, "model": model, "play": QUICK | {"moves": 3}}
     assert (ng.run_experiment(plan, progress=False).summary["predicted"]["rate"] is not None) == has_rate
+
+
+def sampled_run(players, seed=0, kind=Mean, **play):
+    site = np.arange(40 * players) % players
+    data = {"x": np.random.default_rng(0).normal(size=(len(site), 2)), "site": site}
+    settings = {"seed": seed, "model.kind": kind, "model.options.steps": 1, "after_play": []}
+    settings["play"] = QUICK | {"moves": 2, "samples": 40} | play
+    run = ng.run_data(data, player="site", graph="ring", settings=settings, progress=False)
+    return run, {row["player"] for row in run.players if row["nash_check"]}
+
+
+def test_the_seed_chooses_the_checked_players_and_the_verdict_states_their_number():
+    run, checked = sampled_run(12, checked_players=5)
+    assert len(checked) == 5
+    assert "sample of 5 of the 12 players" in run.headline
+    assert "each player generates" not in run.headline
+    assert "sample of 5 of the 12 players" in ng.runners.write_report(run).read_text("utf-8")
+    assert sampled_run(12, checked_players=5, runner="virtual")[1] == checked
+    assert sampled_run(12, seed=1, checked_players=5)[1] != checked
+
+
+@pytest.mark.parametrize(
+    ("players", "play", "count"), [(100, {}, 100), (101, {}, 100), (12, {"checked_players": 12}, 12)]
+)
+def test_only_a_game_with_more_players_than_are_checked_has_a_sample(players, play, count):
+    run, checked = sampled_run(players, **play)
+    assert len(checked) == count
+    assert ("random sample" in run.headline) == (count < players)
+
+
+class Constant(Mean):
+    def sample(self, n):
+        return self.mean.expand(n, 2)
+
+
+def test_a_failure_in_the_sample_is_reported_with_the_size_of_the_sample():
+    run, checked = sampled_run(12, kind=Constant, checked_players=3, samples=300)
+    assert {row["player"] for row in run.players if (row["nash_check"] or {}).get("result") == "failed"} == checked
+    assert "sample of 3 of the 12 players" in run.headline
+
+
+def test_at_least_one_player_is_checked():
+    with pytest.raises(ValueError, match="checked_players is 0"):
+        ng.runners.Measurements(checked_players=0)

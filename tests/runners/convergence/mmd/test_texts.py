@@ -90,7 +90,7 @@ def test_the_forecast_knows_the_noise_of_a_message_of_texts():
     game = game_of()
     linear = expected_linear_game(game).specs[0]
     features = feature_map_of(game)
-    _, variance = features.of_message(play(game, moves=5, measure=600).after[0], None)
+    _, variance, _ = features.of_message(play(game, moves=5, measure=600).after[0], None)
     assert linear.family.variance(linear.private_mean()).mean() / linear.samples == pytest.approx(variance, rel=0.2)
 
 

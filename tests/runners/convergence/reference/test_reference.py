@@ -135,7 +135,7 @@ def test_feature_that_the_theory_does_not_declare_gets_no_prediction(monkeypatch
     monkeypatch.setitem(FEATURES, "balance", Feature("balance", "balanced messages", lambda spec: True))
     monitor = Monitor(reference_of(Rounds(), game))
     assert all(monitor.read(observed).errors is None for observed in observations)
-    outcome = conclude("rounds", 0, game, monitor, observations[0], observations[-1])
+    outcome = conclude("rounds", 0, game, monitor, observations[-1])
     assert outcome.prediction.noise_floor_rms is None
     assert predict(game).noise_floor_rms is None
     assert outcome.headline.startswith(

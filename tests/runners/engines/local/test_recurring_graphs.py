@@ -55,7 +55,7 @@ def test_a_run_converges_to_the_long_run_mean_but_not_to_that_of_other_graphs():
     for monitor in (right, wrong):
         for observed in observations:
             monitor.read(observed)
-        outcomes.append(conclude("virtual", 0, game, monitor, observations[0], observations[-1]))
+        outcomes.append(conclude("virtual", 0, game, monitor, observations[-1]))
     assert [one.outcome for one in outcomes] == ["converged", "budget reached"]
     assert "long-run mean" in outcomes[0].headline
     assert outcomes[0].summary()["predicted"]["long_run"] == "formula"

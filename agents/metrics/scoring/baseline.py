@@ -104,7 +104,8 @@ def compare_on_own_rows(
     noisy: GenerativeModel | None = None,
 ) -> Gains:
     """Compares two models on a player's held-out rows and test rows, whose classes are `own_label` and `label`."""
-    compare_on, results = partial(compare, model, alone, noisy=noisy), list[Gains]()
+    compare_on = partial(compare, model, alone, noisy=noisy)
+    results = []
     if held_out:
         results.append(compare_on(held_out, "held_out", own_label, population=player.data))
     if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):

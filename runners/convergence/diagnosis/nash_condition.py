@@ -87,8 +87,7 @@ def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> Finding | Non
 
 def _verdict(check: NashCheck, lag: float) -> Verdict:
     if not check.differences:
-        fields = dict.fromkeys(Difference._fields)
-        return {"result": "not covered", **fields, "detail": None, "omission": check.omission}
+        return {"result": "not covered", **dict.fromkeys((*Difference._fields, "detail")), "omission": check.omission}
     # Coverage concerns the private rows alone, and a squared error grows with the square of a difference.
     # New rows at two standard deviations from the mean add four times their share to the variance.
     allowed = {"coverage": 0.0, "distribution": lag, "n-grams": lag, "variance": 4 * lag, "utility": 2 * lag**2}

@@ -26,7 +26,7 @@ def test_pixels_arrive_exactly_and_are_not_copied(bounds, levels):
     space = Space((Variable("x", "real", (28, 28), **bounds), Variable("label", "categorical", categories=10)))
     rng = np.random.default_rng(0)
     rows = space.batch({"x": rng.choice(levels, (100, 28, 28)) / 255, "label": rng.integers(10, size=100)})
-    assert round_rows(rows, "compact-8", rng) is rows
+    assert round_rows(rows, "compact-8", rng)["x"] is rows["x"]
     payload = pack_rows(rows, "compact-8")
     assert len(payload) == message_bytes(space, 100, "compact-8") == 785 * 100 + 25
     assert unpack_rows(payload, space, 100) == rows

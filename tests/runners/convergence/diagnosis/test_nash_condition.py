@@ -230,7 +230,7 @@ class Constant(Mean):
 
 
 def test_a_failure_in_the_sample_is_reported_with_the_size_of_the_sample():
-    run, checked = sampled_run(12, kind=Constant, checked_players=3, samples=300)
+    run, checked = sampled_run(12, kind=Constant, checked_players=3, samples=300, moves=10)
     assert {row["player"] for row in run.players if (row["nash_check"] or {}).get("result") == "failed"} == checked
     assert "sample of 3 of the 12 players" in run.headline
 

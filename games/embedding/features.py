@@ -134,7 +134,7 @@ class FeatureMap:
             if name not in rows.space or name == without:
                 continue
             variable = self.space[name]
-            indicator = self.space._indicators.get(name)
+            indicator: Any = self.space._indicators.get(name)
             present = rows[indicator][:, None] == PRESENT if indicator in rows.space else True
             if variable.kind == "categorical":
                 codes = rows[name].reshape(len(rows), -1) * present
@@ -202,9 +202,9 @@ class FeatureMap:
                 spaced.append(features[-position % step :: step].copy())  # A view would keep the block in memory.
                 position += len(block)
             total += share * mean
-            variance += share**2 * max(square - mean @ mean, 0.0) / (FEATURES * max(len(part) - 1, 1))
+            variance += share**2 * max(float(square - mean @ mean), 0.0) / (FEATURES * max(len(part) - 1, 1))
         centred = np.concatenate(spaced)
-        centred -= centred.sum(axis=0) / len(centred)
+        centred -= centred.mean(axis=0)
         gram = centred @ centred.T
         return total, variance, gram.trace() ** 2 / np.vdot(gram, gram) if gram.any() else 1.0
 

@@ -194,13 +194,15 @@ def rows_in_use(data: PreparedData | None, tests: Sequence[Dataset | None] | Non
     parts = data.parts.values()
     has_own_files = len(data.datasets) > 1
     training = [(part.dataset.name, part.training_rows) for part in parts]
-    tested = [one for one in tests or () if one is not None]
+    tested = {id(one): one for one in tests or () if one is not None}.values()  # Players share their test rows.
     set_aside = [(one.name, rows) for one, rows in zip(data.datasets, data.test_shares, strict=True) if len(rows)]
-    whole_files = [(one.name, np.arange(len(one))) for one in tested]
     return {
         "sites": [part.shard.owner or part.player.name for part in parts if part.shard.owner or has_own_files],
         "training": [sum(len(rows) for _, rows in training), _digest(training)],
-        "test": [max(map(len, tested), default=0), _digest(set_aside or whole_files)],
+        "test": [
+            max(map(len, tested), default=0),
+            _digest(set_aside or [(one.name, np.arange(len(one))) for one in tested]),
+        ],
     }
 
 

@@ -87,7 +87,7 @@ def differing_scales(datasets: Sequence[Dataset], sources: Sequence[Source], spe
 
 def rows_of_totals(sites: Sequence[Site]) -> Iterator[Note]:
     """Finds a row at either end of a site or a table that has the sum of all other rows in some column."""
-    whole = {id(site.dataset): (site.dataset.name, site.dataset, np.arange(len(site.dataset))) for site in sites}
+    whole = {id(site.dataset): (site.dataset.name, site.dataset, slice(None)) for site in sites}
     numbers = {key: _amounts(dataset) for key, (_, dataset, _) in whole.items()}
     for name, dataset, rows in (*whole.values(), *((site.name, site.dataset, site.rows) for site in sites)):
         names, amounts = numbers[id(dataset)]

@@ -126,7 +126,7 @@ class Embedder:
                 variance -= own / (1 - own) * ((mean - self._first) ** 2).mean() / len(rows)
             variance = factor * max(variance, 0.0)
         # This noise is new in each move, so it is no error of the model.
-        variance += sample.fit_noise * max(1 - mean @ mean / FEATURES, 0.0)
+        variance += sample.fit_noise * max(1 - float(mean @ mean) / FEATURES, 0.0)
         return Embedding(mean, variance, freedom, sample.move, sample.is_gradual)
 
     @cached_property

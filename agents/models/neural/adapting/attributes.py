@@ -83,7 +83,7 @@ class Snapshot:
 
     def outline(self, weights: Iterable[Tensor]) -> Hashable:
         """Returns a key for the types and the recorded contents of all values. Of the `weights`, only shapes count."""
-        shapes = {id(one): (one.shape, one.dtype, one.requires_grad) for one in weights}
+        shapes: dict[int, Hashable] = {id(one): (one.shape, one.dtype, one.requires_grad) for one in weights}
         return tuple(
             (path, type(value), shapes.get(id(value)) or (repr(_key(content)) if _is_value(value) else None))
             for path, (value, content) in self._records.items()

@@ -69,7 +69,8 @@ def run_stacked(method: str, models: Sequence[_Model], requests: Sequence[tuple[
     use_threads(models[0]._threads)
     answers: list[tuple[Any] | None] = []
     with seeded_for(models[0]):
-        for block in np.array_split(np.arange(len(models)), -(-len(models) // _MOST)):
+        for indices in np.array_split(np.arange(len(models)), -(-len(models) // _MOST)):
+            block: list[int] = indices.tolist()
             answers += _run(method, [models[k] for k in block], [requests[k] for k in block], models[0])
     return answers
 

@@ -48,11 +48,13 @@ def reconstruction(
 
 
 def _share(hits: NDArray[np.bool_]) -> dict[str, Any]:
-    from scipy.stats import binomtest  # imported late, as it takes a second
+    """Returns the share of hits with its Clopper–Pearson interval at 95 %."""
+    from scipy.special import betaincinv
 
     count, n = int(hits.sum()), len(hits)
-    interval = binomtest(count, n).proportion_ci(0.95)
-    return {"share": count / n, "interval": [float(interval.low), float(interval.high)]}
+    low = betaincinv(count, n - count + 1, 0.025) if count else 0.0
+    high = betaincinv(count + 1, n - count, 0.975) if count < n else 1.0
+    return {"share": count / n, "interval": [float(low), float(high)]}
 
 
 def copies(rows: MaskedRows, published: Sequence[Batch]) -> NDArray[np.bool_]:

@@ -17,6 +17,9 @@ HELD = 2
 _COMPONENTS = 48
 """The number of principal components of the players' means that are followed."""
 
+_MOST_DENSE = 64
+"""The number of players up to which dense matrices are faster."""
+
 _PROBES = 16
 """The number of simulated histories of the noise of messages."""
 
@@ -100,7 +103,11 @@ def held(distances: Array) -> Array:
     return np.asarray(distances[later].max(axis=0))
 
 
-def _weights(shares: csr_array, self_weight: float) -> tuple[Array, csr_array]:
+def _weights(shares: csr_array, self_weight: float) -> tuple[Array, csr_array | Array]:
     """Returns the weights of the private rows, `[N, 1]`, and those of the messages, `[N, N]`."""
     own = shares.diagonal()
-    return (self_weight + (1 - self_weight) * own)[:, None], (1 - self_weight) * (shares - diags_array(own))
+    if len(own) <= _MOST_DENSE:
+        others = shares.toarray() - np.diag(own)
+    else:
+        others = shares - diags_array(own)
+    return (self_weight + (1 - self_weight) * own)[:, None], (1 - self_weight) * others

@@ -8,8 +8,8 @@ from typing import Any
 
 from ..... import agents
 from .....agents.models.describing.description import COSTLY_ROWS, Description
-from .....games import Space
-from .....games.model_traits import BUILDING_ON_CPU, ModelTags
+from .....games import Space, model_traits
+from .....games.model_traits import ModelTags
 from .....topology._support.extras import is_instance
 from .....topology._support.signatures import parameters_of
 from .....topology._support.values.mappings import without
@@ -100,7 +100,8 @@ def module_factory(module: Any, given: Collection[str] = (), /, **defaults: Any)
     def build(space: Space, *, label: str | None = None, **options: Any) -> Any:
         options = defaults | options
         training = {name: options.pop(name) for name in training_names if name in options}
-        training["tries"] = BUILDING_ON_CPU.get()  # The model whose traits are read is tried for all players.
+        # The model whose traits are read is tried for all players. Ray can pickle a module, but no `ContextVar`.
+        training["tries"] = model_traits.BUILDING_ON_CPU.get()
         return ModuleModel(space, module, label=label if takes_label else None, options=options, **training)
 
     vars(build).update(

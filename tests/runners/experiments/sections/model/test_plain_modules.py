@@ -237,3 +237,9 @@ def test_a_unet_plays_as_a_module_with_the_label_if_it_has_classes(classes):
 def test_a_unet_for_other_images_is_refused(settings):
     with pytest.raises(ValueError, match=r"but the rows have the shape \(1, 8, 8\)"):
         prepared({"kind": unet(**settings)})
+
+
+def test_the_factory_of_a_module_can_be_sent_to_an_actor():
+    cloudpickle = pytest.importorskip("ray.cloudpickle")
+    factory = cloudpickle.loads(cloudpickle.dumps(prepared({"kind": ClassMeans}).game.specs[0].model))
+    assert isinstance(factory().network, ClassMeans)

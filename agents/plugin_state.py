@@ -22,8 +22,8 @@ _BIT_GENERATORS = ("PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64")
 def encode(value: Any, convert: Callable[[Any], Any] | None = None) -> Any:
     """Converts a plug-in's state into a tree of plain values and arrays, so that a checkpoint can store it.
 
-    The result shares no mutable object with `value`. `convert` turns an object of another type into plain values, which
-    `decode` passes to its argument `restore`.
+    The result shares no mutable object with `value`. `convert` turns an object of another type into new plain values
+    and arrays, which `decode` passes to its argument `restore`.
 
     Raises:
         TypeError: the value contains an object whose type a checkpoint cannot hold.
@@ -53,7 +53,7 @@ def encode(value: Any, convert: Callable[[Any], Any] | None = None) -> Any:
     if kind is np.random.Generator and type(value.bit_generator).__name__ in _BIT_GENERATORS:
         return {_TAG: "generator", "items": encode(value.bit_generator.state)}
     if convert is not None:
-        return {_TAG: "converted", "items": encode(convert(value))}
+        return {_TAG: "converted", "items": convert(value)}
     raise TypeError(f"a checkpoint cannot hold a {kind.__name__}")
 
 

@@ -238,29 +238,6 @@ class PlayerActor:
         """Receives packets from another actor. It never waits, so packets cannot exhaust Ray's concurrent calls."""
         self._round_loop.receive(epoch, step, sender, routed)
 
-    async def publish(self, number: int, homes: Sequence[int]) -> tuple[Any, ...]:
-        """Returns the latest messages of the actor's players, for delivery in the next round.
-
-        `publish`, `answer` and `move` serve callers that forward the packets themselves. The driver uses `play_until`.
-
-        Arguments:
-            number: the number of rounds played.
-            homes: the indices of the actors that may receive messages from this actor.
-
-        Returns:
-            A tuple whose first element is True, which signals that the call has completed. The other elements are the
-            packets, one for each actor in `homes`. `answer` and `move` return the same kind of tuple.
-        """
-        return True, *await self._rounds.publish(number, homes)
-
-    async def answer(self, number: int, homes: Sequence[int], *packets: Packet) -> tuple[Any, ...]:
-        """Answers other players' requests for messages in one synchronous round; see `SynchronousPlay.answer`."""
-        return True, *await self._rounds.answer(number, homes, packets)
-
-    async def move(self, number: int, homes: Sequence[int], *packets: Packet) -> tuple[Any, ...]:
-        """Lets each player make its move of one synchronous round; see `SynchronousPlay.move`."""
-        return True, *await self._rounds.move(number, homes, packets)
-
     async def enter(self, number: int) -> None:
         """Sets the actor's round counter to `number`, so that it can join a synchronous run that is in progress."""
         await self._rounds.go_on(number)
@@ -363,16 +340,6 @@ class PlayerActor:
             return answers
 
         return await self._thread.run(ask_all)
-
-    async def measure_fields[T](
-        self, ask: Callable[..., Mapping[str, Mapping[Hashable, T]]], *arguments: Any
-    ) -> dict[str, dict[Hashable, T]]:
-        """Calls `measure` with a function that returns named mappings, and merges the mappings of all players."""
-        fields: dict[str, dict[Hashable, T]] = {}
-        for answer in (await self.measure(ask, *arguments)).values():
-            for name, values in answer.items():
-                fields.setdefault(name, {}).update(values)
-        return fields
 
     async def models(self, skipped: Container[Hashable] = ()) -> Compact:
         """Returns the entries `model` and `ready` of each player's state by name. They suffice to generate rows."""

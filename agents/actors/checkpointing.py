@@ -94,6 +94,7 @@ class Checkpointer:
             if self._refused >= _ATTEMPTS:
                 raise
 
+    @allocating_in_bulk()
     def resume(self) -> bool:
         """Restores the newest checkpoint. Returns False if there is none.
 
@@ -113,6 +114,7 @@ class Checkpointer:
         self._plan.tell("restored", checkpoint=saved[0], incarnation=self.incarnation, process=os.getpid())
         return True
 
+    @allocating_in_bulk()
     def go_back(self, number: int) -> None:
         """Rolls all players back to a checkpoint, and removes the later checkpoints.
 

@@ -104,5 +104,5 @@ class RoundLoop:
             if self._plan.pulls:
                 replies = await self._rounds.answer(number, exchange.peers, received)
                 received = await exchange.swap(replies)
-            await self._rounds.move(number, homes=(), packets=received)
+            await self._rounds.move(number, received)
         return await self._report() if report else None

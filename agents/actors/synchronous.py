@@ -28,7 +28,7 @@ class SynchronousPlay:
 
     In a round, all players receive the latest messages, answer pull requests and move. Each phase takes the packets
     from other processes as arguments, and returns the packets for the other processes. `RoundLoop`
-    calls the phases and exchanges the packets. A phase that is requested a second time is not run again.
+    calls the phases and exchanges the packets.
 
     The attribute `number` counts the rounds played. The attribute `held` stores the players' latest messages, which are
     delivered in the next round.
@@ -38,7 +38,7 @@ class SynchronousPlay:
         self._plan, self._host, self._thread = plan, host, thread
         self.number = 0
         self.held: list[Envelope] = []
-        self._answers: list[Envelope] | None = None
+        self._answers: list[Envelope] = []
         self._beat = asyncio.Lock()
 
     async def go_on(self, number: int, load: Callable[[], None] = lambda: None) -> None:
@@ -51,7 +51,7 @@ class SynchronousPlay:
         """
         async with self._beat:
             await self._thread.run(load)
-            self.number, self._answers = number, None
+            self.number = number
 
     async def wait_for_phase(self) -> None:
         """Waits until the phase that is running, if any, has finished."""
@@ -92,36 +92,32 @@ class SynchronousPlay:
         """
         async with self._beat:
             self.require_round(number)
-            if self._answers is None:
-                # As in the simulation, a player answers before the messages of the round arrive, and a server after.
-                to_players, to_server = self._requests(packets)
-                answers = await self._answer(to_players)
-                await self._hear(self.held, packets)
-                self._answers = answers + await self._answer(to_server)
+            # As in the simulation, a player answers before the messages of the round arrive, and a server after.
+            to_players, to_server = self._requests(packets)
+            answers = await self._answer(to_players)
+            await self._hear(self.held, packets)
+            self._answers = answers + await self._answer(to_server)
             return self._packets(self._answers, homes)
 
-    async def move(self, number: int, homes: Sequence[int], packets: Sequence[Packet]) -> list[Packet]:
-        """Delivers the pending messages of a round, lets each player move, and returns the new messages, packed.
+    async def move(self, number: int, packets: Sequence[Packet]) -> None:
+        """Delivers the pending messages of a round, and lets each player move.
 
         In a game with pull gossip, the pending messages are the replies to pull requests. Otherwise they are the
-        messages from the players' previous moves. The arguments are the same as for `answer`. The result has one packet
-        for each actor index in `homes`.
+        messages from the players' previous moves. The arguments are as for `answer`.
 
         Raises:
             ModelError: a model failed.
             OutOfStepError: the players are at another round.
         """
         async with self._beat:
-            if self.number != number + 1:  # otherwise the move was already made, and only its reply was lost
-                self.require_round(number, answered=self._plan.pulls)
-                await self._hear(self.held if self._answers is None else self._answers, packets)
-                self.held = await self._thread.run(self._host.move)
-                self.number, self._answers = number + 1, None
-            return self._packets(self.held, homes)
+            self.require_round(number)
+            await self._hear(self._answers if self._plan.pulls else self.held, packets)
+            self.held = await self._thread.run(self._host.move)
+            self.number, self._answers = number + 1, []
 
-    def require_round(self, number: int, *, answered: bool = False) -> None:
-        """Raises OutOfStepError unless the players are at this round and, if `answered`, have answered its requests."""
-        if self.number != number or (answered and self._answers is None):
+    def require_round(self, number: int) -> None:
+        """Raises OutOfStepError unless the players are at this round."""
+        if self.number != number:
             raise OutOfStepError(
                 f"round {number} is played, but the players of actor {self._plan.index} are at round {self.number}"
             )
@@ -159,8 +155,6 @@ class SynchronousPlay:
             self._host.receive(packet)
 
     def _packets(self, envelopes: Iterable[Envelope], homes: Sequence[int]) -> list[Packet]:
-        if not homes:
-            return []
         parts: dict[int, list[Envelope]] = {home: [] for home in homes}
         for envelope in envelopes:
             if (home := self._plan.homes[envelope.listener]) in parts:

@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Protocol, Self, final
 
+from ...agents.garbage import allocating_in_bulk
 from ...agents.saved_rows import sharing_rows
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ..storage.paths import RunPath
@@ -169,7 +170,7 @@ class LocalCheckpointing[Resumable: Configurable]:
     def save(self, content: Callable[[], Mapping[str, Any]], number: int) -> None:
         """Saves a checkpoint with the entries `play`, `time`, `rows` and `evaluation`, and schedules the next one."""
         begun = time.monotonic()
-        with sharing_rows():
+        with sharing_rows(), allocating_in_bulk():
             self._store.save(content(), number)
         took = time.monotonic() - begun
         interval = self._storage.interval

@@ -8,7 +8,7 @@ from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, final
 
-from ...agents import Player
+from ...agents import Player, State
 from ...agents.metrics.finishing import Finishing
 from ...agents.metrics.results import Baseline
 from ...games import Batch, Game
@@ -145,3 +145,21 @@ class Measurements:
         if self.test is not None or has_personal(game):
             return True
         return any(spec.holdout_parts or spec.summary is not None or spec.commons for spec in game.specs.values())
+
+
+def by_field(answers: Mapping[Hashable, Mapping[str, Any]]) -> dict[str, Any]:
+    """Turns the results of a `MeasurePlayer`, which are given by player, into fields of an `Observation`."""
+    fields: dict[str, Any] = {}
+    for player, answer in answers.items():
+        for name, value in answer.items():
+            fields.setdefault(name, {})[player] = value
+    return fields
+
+
+def stored_states(fields: Mapping[str, Any]) -> dict[Hashable, State]:
+    """Returns the entries of `Observation.states` of those players whose models a measurement has stored."""
+    return {
+        player: {"model": found.generator, "ready": True}
+        for player, found in fields.get("_findings", {}).items()
+        if found.generator is not None
+    }

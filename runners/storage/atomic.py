@@ -39,14 +39,14 @@ def private_file(path: Path) -> Iterator[IO[bytes]]:
 
 
 @contextmanager
-def whole_file(path: RunPath) -> Iterator[IO[bytes]]:
+def whole_file(path: RunPath, *, syncs_folder: bool = True) -> Iterator[IO[bytes]]:
     """Opens a temporary file for writing. The file atomically replaces `path` if the block ends without an error.
 
     The folder of `path` must exist.
 
-    The temporary file is synchronised to disk and renamed. Then the folder is synchronised. For a URL, the temporary
-    file is local and is uploaded at the end. Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB
-    and similar storages, a killed process can leave a truncated file.
+    The temporary file is synchronised to disk and renamed. Then the folder is synchronised, unless the caller does
+    that once for many files. For a URL, the temporary file is local and is uploaded at the end. Object stores (S3, GCS,
+    Azure) create an object atomically. On SFTP, SMB and similar storages, a killed process can leave a truncated file.
     """
     if not isinstance(path, Path):
         # A remote file that is closed after an error would be stored as far as it has been written.
@@ -65,7 +65,8 @@ def whole_file(path: RunPath) -> Iterator[IO[bytes]]:
     except BaseException:
         draft.unlink(missing_ok=True)
         raise
-    synchronise(path.parent)
+    if syncs_folder:
+        synchronise(path.parent)
 
 
 @contextmanager

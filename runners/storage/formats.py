@@ -332,7 +332,22 @@ def current_state(value: Any) -> Any:
         state = {"mean": _gaussian_mean(state) if state["learned"] else None, "steps": state["steps"]}
     elif state.keys() == {"is_unscaled", "shift", "scale"}:  # In format 9, a module had one range for all channels.
         state |= {"ranges": [[state["is_unscaled"]]], "span": [0.0, 0.0]}
+    elif state.keys() >= {"changes", "trainable", "losses"}:
+        state |= _with_flat_adam(state["changes"])
     return state
+
+
+def _with_flat_adam(changes: list[Any]) -> dict[str, Any]:
+    """Takes the state of a plain module's Adam out of its `changes`, which held it before format 11."""
+    states = {}
+    for change in changes:
+        if change["path"] == ["_optimizer"]:
+            states = dict(change["value"]["state"].get("items", ()))
+    values = [state[key]["items"][0] for state in states.values() for key in ("exp_avg", "exp_avg_sq", "step")]
+    return {
+        "changes": [change for change in changes if change["path"] != ["_optimizer"]],
+        "adam": {"used": list(states), "values": np.concatenate(values or [[]], axis=None)},
+    }
 
 
 def _gaussian_mean(state: Mapping[str, Any]) -> NDArray[np.float64]:

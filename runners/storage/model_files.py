@@ -6,8 +6,10 @@ Each file is written by the process of its player, and is read on demand.
 from collections import UserDict
 from collections.abc import Mapping
 from functools import cached_property
+from pathlib import Path
 from typing import Any, final
 
+from .atomic import synchronise
 from .checkpoints import CheckpointError, CheckpointStore
 from .paths import RunPath
 from .stored import holds_run
@@ -41,7 +43,7 @@ def store_model(folder: RunPath, position: int, state: Mapping[str, Any]) -> Sto
         if not holds_run(folder.parent):  # This node does not share the storage.
             return None
         stored.store.folder.mkdir(parents=True, exist_ok=True)
-        write_tree(stored.store.file(position), state)
+        write_tree(stored.store.file(position), state, syncs_folder=False)  # `write_index` does.
     except Exception:  # The errors of remote storages have no common base class.
         return None
     return stored
@@ -62,6 +64,13 @@ def index_entry(folder: RunPath, state: Mapping[str, Any] | None) -> dict[str, A
         stored = store_model(folder.absolute(), state.position, state.data)
         state = state.data if stored is None else stored
     return {"file": state.position} if isinstance(state, StoredState) else {"state": state}
+
+
+def write_index(folder: Path, tree: Any) -> None:
+    """Writes the index of a folder, once the names of the files to which it refers would survive a power failure."""
+    if (folder / "players").is_dir():
+        synchronise(folder / "players")
+    CheckpointStore(folder.parent, folder.name, kept=1).save(tree, 0)
 
 
 def state_of(folder: RunPath, entry: Mapping[str, Any]) -> Any:

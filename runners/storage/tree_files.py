@@ -41,8 +41,8 @@ type _Tensors = dict[str, list[NDArray[Any]]]
 """The arrays that are concatenated in each tensor of a file."""
 
 
-def write_tree(path: RunPath, tree: Any) -> None:
-    """Writes a tree atomically, one array at a time. `safetensors.save_file` would need a copy of all arrays.
+def write_tree(path: RunPath, tree: Any, *, syncs_folder: bool = True) -> None:
+    """Writes a tree with `whole_file`, one array at a time. `safetensors.save_file` would need a copy of all arrays.
 
     Raises:
         TypeError: a leaf has an unsupported type, or a key is not a string.
@@ -60,7 +60,7 @@ def write_tree(path: RunPath, tree: Any) -> None:
         header[name] = {"dtype": code, "shape": [size], "data_offsets": [end, end := end + size * dtype.itemsize]}
     text = json.dumps(header, separators=(",", ":")).encode()
     text += b" " * (-len(text) % 8)
-    with whole_file(path) as file:
+    with whole_file(path, syncs_folder=syncs_folder) as file:
         file.write(len(text).to_bytes(8, "little") + text)
         for name in names:
             file.writelines(map(_bytes_of, tensors[name]))
@@ -114,7 +114,7 @@ def _tensors_of(tree: Any) -> _Tensors:
 def _require_string_keys(value: Any) -> None:
     """Refuses the keys that JSON would silently turn into strings."""
     if isinstance(value, dict):
-        if _REFERENCE in value or not all(isinstance(key, str) for key in value):
+        if _REFERENCE in value or not all(map(isinstance, value, itertools.repeat(str))):
             raise TypeError(f"keys of a checkpoint are strings other than {_REFERENCE!r}, got {list(value)[:5]}")
         value = value.values()
     for inner in value:
@@ -170,6 +170,6 @@ def _checksum(tensors: _Tensors) -> int:
     return total
 
 
-def _bytes_of(array: NDArray[Any]) -> memoryview:
-    """Returns the bytes of an array in C order and little-endian byte order. It copies only other layouts."""
-    return np.ascontiguousarray(array, array.dtype.newbyteorder("<")).reshape(-1).view(np.uint8).data
+def _bytes_of(array: NDArray[Any]) -> Any:
+    """Returns a buffer of an array in C order and little-endian byte order. It copies only other layouts."""
+    return np.ascontiguousarray(array, array.dtype.newbyteorder("<"))

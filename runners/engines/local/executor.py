@@ -67,8 +67,8 @@ class Executor(Protocol):
     def player_state(self, name: Hashable) -> State:
         """Returns the state of one player."""
 
-    def final_states(self) -> dict[Hashable, State]:
-        """Returns `Observation.states`."""
+    def final_states(self, stored: Mapping[Hashable, State]) -> dict[Hashable, State]:
+        """Returns `Observation.states`, given the `stored_states` of the last measurement."""
 
     def state(self) -> dict[str, Any]:
         """Returns the entries that the executor adds to the state of the simulation."""

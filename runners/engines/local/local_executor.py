@@ -15,7 +15,7 @@ from ....agents.player_loops import PlayerLoop, begin_evaluation, begin_move
 from ....games import Game
 from ....topology._support.values.blocks import blocks_of
 from ....topology._support.values.mappings import without
-from ..measurements import Measurements
+from ..measurements import Measurements, by_field
 from ..published import PublishedBatches
 from .executor import OnDelivery, Sent
 from .world import Delivery
@@ -113,25 +113,25 @@ class LocalExecutor:
         present = without(self._players, *absent)
         measure = measurements._function(self._game, absent, first=first, last=last, streamed=not self._alone)
         loop = begin_evaluation(max((player.moves for player in present.values()), default=0), len(present))
-        fields: dict[str, Any] = {}
+        answers = {}
         for name, player in present.items():
-            for field, value in measure(player, measurements.test_of(name)).items():
-                fields.setdefault(field, {})[name] = value
+            answers[name] = measure(player, measurements.test_of(name))
             loop.finish("evaluating")
-        return fields
+        return by_field(answers)
 
     def player_state(self, name: Hashable) -> State:
         """Returns the state of one player."""
         return self.nodes[name].state()
 
-    def final_states(self) -> dict[Hashable, State]:
-        """Returns the state of each player."""
-        return {name: player.state() for name, player in self._players.items()}
+    def final_states(self, stored: Mapping[Hashable, State]) -> dict[Hashable, State]:
+        """Returns the state of each player, unless its model is `stored`."""
+        return {name: stored.get(name) or player.state() for name, player in self._players.items()}
 
     def state(self) -> dict[str, Any]:
         """Returns the states of all players, and their logs of moves."""
         players = self.nodes.values()
-        return {"players": [player.state() for player in players], "heard": [player.logged for player in players]}
+        states = [player._state(unused_streams=False) for player in players]
+        return {"players": states, "heard": [player.logged for player in players]}
 
     def load(self, state: Mapping[str, Any]) -> None:
         """Restores the entries of `state()`."""

@@ -31,7 +31,7 @@ from ....topology._support.phrases import error_text
 from ....topology._support.values.mappings import by_position
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
-from ..measurements import Measurements
+from ..measurements import Measurements, stored_states
 from ..observation import ANSWERED, Observation
 from ..pause import Pause, Timing
 from .event_queue import MOVE
@@ -266,7 +266,7 @@ class Simulation:
             players=views,
             undelivered=self.counts["lost"] + self.counts["missed"] + self.counts["replaced"],
             has_measurement=measurements is not None,
-            states=self._executor.final_states() if last and keep_states else {},
+            states=self._executor.final_states(stored_states(answers)) if last and keep_states else {},
             simulated_time=self.simulated_time,
             _sendings=sendings,
             **answers,

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Hashable
 from dataclasses import asdict
 from functools import cache, partial
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -24,8 +25,7 @@ from ...experiments.files.loading import load_stored
 from ...experiments.sections.model.personal import personal_of, personal_sections
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore
-from ...storage.model_files import index_entry, state_of
-from ...storage.paths import RunPath
+from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.stored import Stored
 from ..directory import PERSONAL_MODELS
 from ..run import Run
@@ -108,7 +108,7 @@ def stored_class_counts(run: Run, player: str) -> Array | None:
     return np.array(counts[player], np.float64) if player in counts else None
 
 
-def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
+def keep_personal(run: Path, game: Game | FleetGame, last: Observation) -> None:
     """Writes the index of the personal models, and the class counts of the players, to `personal/`.
 
     They are kept apart from `models/`, because no privacy budget covers them.
@@ -126,7 +126,7 @@ def keep_personal(run: RunPath, game: Game | FleetGame, last: Observation) -> No
             counts[str(player)] = own.tolist()
     if players or counts:
         tree = {"names": [*map(str, game.players)], "players": players, "class_counts": counts}
-        CheckpointStore(run, PERSONAL_MODELS, kept=1).save(tree, 0)
+        write_index(run / PERSONAL_MODELS, tree)
 
 
 def sites_of(run: Stored | Outcome) -> dict[str, str | None]:

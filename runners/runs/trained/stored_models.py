@@ -29,7 +29,7 @@ from ...experiments.sections.data.players import model_entries
 from ...experiments.sections.model.devices import on_present_devices
 from ...experiments.sections.player_names import node_named
 from ...storage.checkpoints import CheckpointStore, stores_in
-from ...storage.model_files import index_entry, state_of
+from ...storage.model_files import index_entry, state_of, write_index
 from ...storage.paths import RunPath
 from ..directory import MODELS, RunDirectoryError
 from ..outdated import refusal, stored_rules
@@ -59,7 +59,7 @@ class StoredRun(Protocol):
 
 
 @allocating_in_bulk()
-def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
+def keep_models(run: Path, game: Game | FleetGame, last: Observation) -> None:
     """Writes the index of `models/`, with each player's variables, and its model unless that has a file already.
 
     `last` is the last observation. It must hold the players' states or, for a fleet, their mean parameters.
@@ -86,7 +86,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
             }
         )
     described = [[asdict(variable) for variable in space] for space in spaces]
-    CheckpointStore(run, MODELS, kept=1).save({"spaces": described, "players": players}, 0)
+    write_index(run / MODELS, {"spaces": described, "players": players})
 
 
 def stored_label(spec: PlayerSpec) -> str | None:

@@ -66,7 +66,7 @@ Maker = Callable[[Hashable, Hashable, PlayerActor], Any]
 class Crew:
     """Actors of `size` players each, which find each other's handles; `handles` by (sender, listener) actor.
 
-    `later` are the blueprints of graphs that follow. `said` is what actors have said to each other in rounds.
+    `later` are the blueprints of graphs that follow.
     """
 
     def __init__(
@@ -85,7 +85,6 @@ class Crew:
         self.names = {k: [name for name, home in homes.items() if home == k] for k in set(homes.values())}
         self.handles: dict[tuple[int, int], Any] = {}
         self.homes = homes
-        self.said: dict[int, list[Any]] = {}
         self.actors = [self._actor(k) for k in self.names]
         for k in self.names:
             self._meet(k)
@@ -128,26 +127,27 @@ class Crew:
         return await asyncio.wait_for(asyncio.gather(*calls), BOUND_S)
 
     async def play_rounds(self, count: int) -> None:
-        """Beats time, as the laboratory does."""
+        """Calls the phases of each round, and forwards the packets."""
         for _ in range(count):
-            number = (self.actors[0]._rounds.number,)
-            if not self.said:
-                await self._beat("publish", *number)
+            number = self.actors[0]._rounds.number
+            others = {k: [home for home in self.names if home != k] for k in self.names}
+            rounds = {k: self.actors[k]._rounds for k in self.names}
+            packets = await self._swap(others, [rounds[k].publish(number, others[k]) for k in rounds])
             if any(blueprint.spec.gossip.pulls for blueprint in self._made):
-                await self._beat("answer", *number)
-            await self._beat("move", *number)
+                packets = await self._swap(others, [rounds[k].answer(number, others[k], packets[k]) for k in rounds])
+            await asyncio.wait_for(asyncio.gather(*(rounds[k].move(number, packets[k]) for k in rounds)), BOUND_S)
 
-    async def _beat(self, method: str, *number: int) -> None:
-        said, self.said = pickle.loads(pickle.dumps(self.said)), {k: [] for k in self.names}
-        others = {k: [home for home in self.names if home != k] for k in self.names}
-        beats = [getattr(self.actors[k], method)(*number, others[k], *said.get(k, ())) for k in self.names]
-        for k, (_, *packets) in zip(self.names, await asyncio.wait_for(asyncio.gather(*beats), BOUND_S), strict=True):
-            for home, packet in zip(others[k], packets, strict=True):
-                self.said[home].append(packet)
+    async def _swap(self, others: dict[int, list[int]], phases: list[Any]) -> dict[int, list[Any]]:
+        """Awaits a phase of each actor, and returns copies of their packets by receiver."""
+        received: dict[int, list[Any]] = {k: [] for k in others}
+        sent = await asyncio.wait_for(asyncio.gather(*phases), BOUND_S)
+        for homes, packets in zip(others.values(), sent, strict=True):
+            for home, packet in zip(homes, packets, strict=True):
+                received[home].append(pickle.loads(pickle.dumps(packet)))
+        return received
 
     async def restore(self, number: int) -> None:
         """Takes everybody back to a checkpoint."""
-        self.said = {}
         await self.each("restore", number)
 
     async def of_each(self, method: str, *arguments: Any) -> dict[Hashable, Any]:

@@ -111,24 +111,6 @@ async def test_rounds_broken_off_go_on_from_a_checkpoint_as_if_nothing_had_been(
     assert frozen(await crew.of_each("state")) == frozen(expected.states)
 
 
-@pytest.mark.parametrize("make", [undirected, lambda: asking(undirected())])
-async def test_a_beat_whose_answer_was_lost_is_done_once(make: Callable[[], Game]) -> None:
-    crew = await connected(blueprints(make(), 13), size=3, synchronous=True)
-    again = await connected(blueprints(make(), 13), size=3, synchronous=True)
-    beat = again._beat
-
-    async def twice(method: str, *number: int) -> None:
-        said = again.said
-        await beat(method, *number)
-        again.said = said
-        await beat(method, *number)
-
-    again._beat = twice  # type: ignore[method-assign]
-    for each in (crew, again):
-        await each.play_rounds(4)
-    assert frozen(await crew.of_each("state")) == frozen(await again.of_each("state"))
-
-
 async def test_who_goes_back_while_its_model_learns_goes_back_after_that(tmp_path: Path) -> None:
     model = Pondering(3)
     made = blueprints(pair(model=lambda: model, family=None), 0)
@@ -137,7 +119,7 @@ async def test_who_goes_back_while_its_model_learns_goes_back_after_that(tmp_pat
     await crew.play_rounds(2)
     await actor.save(2)
     held = frozen(actor._host.envelope_state(actor._rounds.held))
-    playing = asyncio.create_task(actor.move(2, []))
+    playing = asyncio.create_task(actor._rounds.move(2, []))
     await until(model.begun.is_set)
     restoring = asyncio.create_task(actor.restore(2))
     model.go_on.set()

@@ -2,7 +2,7 @@
 
 import copy
 from collections import deque
-from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from types import FunctionType
@@ -168,7 +168,7 @@ class Snapshot:
         attributes = vars(self._model)
         # The network comes first, so that a tensor with several names is found under its name in the network.
         slots = {name: _Slot(attributes, name, attributes[name]) for name in ("network", *attributes)}
-        return dict(_walk(slots, (), self._ignored, set(), {id(self._model)}))
+        return _walk(slots, self._ignored, self._model)
 
     def _outermost(
         self, is_wanted: Callable[[Path, Any], bool], slots: Mapping[Path, _Slot] | None = None
@@ -211,7 +211,7 @@ class Snapshot:
 def move_tensors(network: nn.Module, device: torch.device) -> None:
     """Moves a network to a device, with the tensors in its plain attributes, which `network.to` leaves behind."""
     network.to(device)
-    for _, (holder, key, value, _) in list(_walk(_slots_of(network), (), (), set(), {id(network)})):
+    for holder, key, value, _ in _walk(_slots_of(network), (), network).values():
         if isinstance(value, torch.optim.Optimizer) and value.state:
             value.load_state_dict(value.state_dict())  # It moves the state to the devices of the parameters.
         elif isinstance(value, Tensor) and _is_value(value) and not isinstance(holder, tuple):
@@ -231,24 +231,24 @@ def decoded(tree: Any, device: torch.device) -> Any:
 # --- the attributes of a model ----------------------------------------------------------------------------------------
 
 
-def _walk(
-    slots: Mapping[str, _Slot], above: Path, ignored: Container[str], skipped: set[int], entered: set[int]
-) -> Iterator[tuple[Path, _Slot]]:
-    """Yields the slots and all that they hold.
-
-    `skipped` collects the ids of ignored tensors, which are left out under other names too. `entered` collects those of
-    the objects whose slots were yielded.
-    """
-    for name, slot in slots.items():
-        path, value = (*above, name), slot.value
+def _walk(slots: dict[str, _Slot], ignored: Container[str], owner: Any) -> dict[Path, _Slot]:
+    """Returns the slots of an owner and all that they hold, depth first. Each object is entered once."""
+    found = {}
+    skipped = set()  # The ids of ignored tensors, which are left out under other names too.
+    entered = {id(owner)}
+    pending: list[tuple[Path, _Slot]] = [((name,), slot) for name, slot in reversed(slots.items())]
+    while pending:
+        path, slot = pending.pop()
+        value = slot.value
         if ".".join(path) in ignored or id(value) in skipped:
             if isinstance(value, Tensor):
                 skipped.add(id(value))
             continue
-        yield path, slot
+        found[path] = slot
         if not _is_value(value) and id(value) not in entered:
             entered.add(id(value))
-            yield from _walk(_slots_of(value), path, ignored, skipped, entered)
+            pending += [((*path, name), inner) for name, inner in reversed(_slots_of(value).items())]
+    return found
 
 
 def _slots_of(owner: Any) -> dict[str, _Slot]:

@@ -29,6 +29,7 @@ from ..stack import tensors_of
 from ..steps import LossError, take_steps, use_threads
 from ..tensors import as_array
 from . import contract
+from .adam import Adam
 from .loss_history import LossHistory
 from .rows import RowArray, TokenArray
 from .schedule import Schedule
@@ -208,6 +209,7 @@ class ModuleModel:
         gradients = {name: p.grad for name, p in parameters.items() if p.grad is not None and not p.grad.is_sparse}
         return {
             "changes": self._untrained.saved_changes(),
+            "adam": self._optimizer and self._optimizer.saved(),
             "extra": self._extra_state(),
             "creates": self._creates,
             "seed": self._seed,
@@ -220,14 +222,18 @@ class ModuleModel:
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`. This model then continues exactly like the saved model."""
-        self._seed = int(state.get("seed", self._seed))  # The state holds the changes to the module of that seed.
-        self._start()
+        seed = int(state.get("seed", self._seed))  # The state holds the changes to the module of that seed.
+        if seed != self._seed or self._shares is not None:  # Training sets the shares before it touches the module.
+            self._seed = seed
+            self._start()
         creates = state.get("creates", True)
         if creates:
             self._try_step()
         if creates is not None:
             self._complete(may_create=creates)
         self._untrained.load_changes(state["changes"])
+        if self._optimizer is not None:
+            self._optimizer.load(state["adam"])
         if extra := state.get("extra"):
             entries = self.network.state_dict()
             entries.update({name: decoded(value, torch.device("cpu")) for name, value in extra.items()})
@@ -326,11 +332,7 @@ class ModuleModel:
         if self._creates is None:
             self._complete()
         if self._optimizer is not None:
-            group = self._optimizer.param_groups[0]
-            group["lr"] = self._schedule.rate(k, steps, self._history.steps)
-            # Fused Adam takes each parameter as one block of memory. A module can change the layout in any step.
-            group["fused"] = group["fused"] and all(map(Tensor.is_contiguous, self._parameters))
-            self._optimizer.step()
+            self._optimizer.step(self._schedule.rate(k, steps, self._history.steps))
         return loss
 
     def _call(self, x: Tensor, y: Tensor) -> Tensor | float | None:
@@ -414,7 +416,7 @@ class ModuleModel:
         """Replaces the module by a new one. It is created on the CPU, so that no weight depends on the device."""
         for name in ("network", "_mode", "_tensors", "_untrained"):  # Two modules may not fit in memory.
             vars(self).pop(name, None)
-        self._optimizer: torch.optim.Adam | None = None
+        self._optimizer: Adam | None = None
         self._parameters: list[nn.Parameter] = []  # It is filled after the first step.
         self._creates: bool | None = None  # Whether the first step has created objects; None before that step.
         with seeded_globals(self._seed):
@@ -423,7 +425,7 @@ class ModuleModel:
             move_tensors(self.network, self.device)
         self._mode = ModeSwitch(self.network)
         self._tensors = tensors_of(self.network)
-        ignored = {*vars(self), "_untrained", "_kind"} - {"network", "_optimizer"}
+        ignored = {*vars(self), "_untrained", "_kind"} - {"network"}
         self._untrained = Snapshot(self, ignored, saves_constants=True)
         self._kind = self._stacking_key()
 
@@ -469,9 +471,7 @@ class ModuleModel:
         self._creates = may_create and self._untrained.adopt()
         self._parameters += self.network.parameters()  # In place, because the running move holds this list.
         if not self._trains_itself:
-            can_fuse = all(p.is_floating_point() for p in self._parameters)  # Fused Adam takes no complex parameters.
-            self._optimizer = torch.optim.Adam(self._parameters, betas=(0.9, 0.99), fused=can_fuse)
-            self._untrained.adopt()
+            self._optimizer = Adam(self._parameters)
 
     def _try_module(self) -> None:
         """Raises `ContractError` if a step on noise or a sample shows that the module does not fit the data."""

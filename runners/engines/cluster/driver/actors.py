@@ -58,7 +58,7 @@ _CONCURRENCY = 1000
 _SET_BACK = (OutOfStepError, RayError)
 """The errors that an actor raises in synchronous play if another actor has died, or if it was restarted itself."""
 
-_LOOPING = frozenset({"begin", "play_until", "measure_fields"})
+_LOOPING = frozenset({"begin", "play_until", "measure"})
 """The methods of an actor that loop over its players."""
 
 _DONE = {

@@ -6,11 +6,10 @@ from typing import Any, final
 import ray
 
 from .....agents import Player, State
-from .....agents.metrics.finishing import Findings
 from .....games import Batch
 from .....games.exchange.settings import merges_parameters
 from .....topology._support.values.mappings import by_position
-from ...measurements import Measurements, MeasurePlayer
+from ...measurements import Measurements, MeasurePlayer, by_field
 from .layout import Layout
 
 type Call = Callable[..., Mapping[int, Any]]
@@ -28,7 +27,6 @@ class Queries:
     def __init__(self, layout: Layout, measurements: Measurements) -> None:
         self._layout = layout
         self._measurements = measurements
-        self._findings: Mapping[Hashable, Findings] = {}  # of the latest measurement
         reads_parameters = merges_parameters(layout.game.exchange) and layout.deployment.source is None
         has_metrics = any(spec.metrics for spec in layout.game.specs.values())
         has_rows = bool(measurements.rows) or measurements.test is not None
@@ -55,7 +53,7 @@ class Queries:
             if player.name in absent:
                 return {}
             test = rows[tests[player.name]] if player.name in tests else None
-            return {field: {player.name: value} for field, value in measure(player, test).items()}
+            return measure(player, test)
 
         def arguments(index: int) -> tuple[Any, ...]:
             tests = self._tests.get(index, {})
@@ -63,21 +61,13 @@ class Queries:
             places = by_position(dict.fromkeys(tests.values()))
             return ask, shared, {player: places[rows] for player, rows in tests.items()}, *places
 
-        answers = call("measure_fields", each=arguments, patience=deployment.patience).values()
-        names = dict.fromkeys(name for answer in answers for name in answer)
-        fields = {name: self._in_order(answer.get(name, {}) for answer in answers) for name in names}
-        self._findings = fields.get("_findings", {})
-        return fields
+        answers = call("measure", each=arguments, patience=deployment.patience).values()
+        return by_field(self._in_order(answers))
 
-    def states(self, call: Call) -> dict[Hashable, State]:
-        """Returns `Observation.states`. Models that their players have stored are not fetched, but loaded on demand."""
+    def states(self, call: Call, stored: Mapping[Hashable, State]) -> dict[Hashable, State]:
+        """Returns `Observation.states`. The `stored_states` are not fetched, but loaded on demand."""
         if self._layout.deployment.persistence.whole_states:
             return self._in_order(call("state").values())
-        stored = {
-            player: {"model": found.generator, "ready": True}
-            for player, found in self._findings.items()
-            if found.generator is not None
-        }
         answers = call("models", each=lambda index: (stored.keys() & self._layout.hosted_by(index),))
         return self._in_order([stored, *answers.values()])
 

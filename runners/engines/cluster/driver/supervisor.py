@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from .....agents.actors.plan import Report
 from .....agents.garbage import allocating_in_bulk
 from .....agents.metrics.view_table import ViewTable
-from ...measurements import Measurements
+from ...measurements import Measurements, stored_states
 from ...observation import Observation
 from ..errors import StoreError, named
 from .actors import ActorPool, Lost, Rollback, Silent, ready_of
@@ -406,7 +406,7 @@ class Supervisor:
             **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
             has_measurement=is_due,
             **measured,
-            states=self._queries.states(self.call) if last and self._keep_states else {},
+            states=self._queries.states(self.call, stored_states(measured)) if last and self._keep_states else {},
             aside=self._policy.causes,
         )
 

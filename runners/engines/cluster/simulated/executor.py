@@ -161,9 +161,9 @@ class ActorExecutor:
         state: State = self._attempt.ask(SimulatedPlay.player_state, lambda index: (name,), on=[home])[home]
         return state
 
-    def final_states(self) -> dict[Hashable, State]:
+    def final_states(self, stored: Mapping[Hashable, State]) -> dict[Hashable, State]:
         """Fetches the state of each player."""
-        return self._queries.states(self._attempt.query)
+        return self._queries.states(self._attempt.query, stored)
 
     def _collect_published(self) -> None:
         archive = self._layout.deployment.persistence.kept

@@ -75,9 +75,9 @@ def test_short_moves_of_an_experiment_share_a_schedule():
     data = {"source": "digits"}
     spec = prepared({"kind": ClassMeans, "options": {"steps": 1, "rate": 0.01}}, data=data).game.specs[0]
     model = spec.model()
-    for move in range(3):
+    for move in range(2):
         model.learn([Source(spec.parts[0], 1.0)], np.random.default_rng(move))
-    assert model._optimizer.param_groups[0]["lr"] == pytest.approx(0.003)
+    assert model._schedule.rate(0, 1, model._history.steps) == pytest.approx(0.003)
 
 
 def test_an_experiment_gives_each_channel_its_own_range():

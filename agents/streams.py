@@ -1,7 +1,7 @@
 """Independent random streams for each player and purpose. The streams are derived from the seed of the run."""
 
 import threading
-from collections.abc import Iterable, Iterator, Mapping, MutableMapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, final
 
 import numpy as np
@@ -55,7 +55,7 @@ def keyed_stream(seed: int, *key: int) -> np.random.Generator:
 
 
 @final
-class PlayerStreams(MutableMapping[str, np.random.Generator]):
+class PlayerStreams(Mapping[str, np.random.Generator]):
     """The random streams of one player by purpose; see `stream`.
 
     Each is created on first use, because most players use two, and seeding takes longer than building a small model.
@@ -75,9 +75,6 @@ class PlayerStreams(MutableMapping[str, np.random.Generator]):
 
     def __setitem__(self, purpose: str, rng: np.random.Generator) -> None:
         self._streams[purpose] = rng
-
-    def __delitem__(self, purpose: str) -> None:
-        del self._streams[purpose]
 
     def state(self, *, unused: bool = True) -> dict[str, Any]:
         """Returns the state of each stream. Without `unused`, a stream that was never created has the state None."""

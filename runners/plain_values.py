@@ -1,7 +1,8 @@
 """Conversions of nested dictionaries and lists for JSON and for tables."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import wraps
 from typing import Any
 
 
@@ -17,14 +18,23 @@ def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     return leaves
 
 
+def on_leaves(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Extends a function of single values to nested dictionaries and lists, which it copies."""
+
+    @wraps(convert)
+    def extended(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: extended(inner) for key, inner in value.items()}
+        return list(map(extended, value)) if isinstance(value, list) else convert(value)
+
+    return extended
+
+
+@on_leaves
 def finite(value: Any) -> Any:
     """Returns a copy of nested dictionaries and lists in which NaN and infinite numbers are replaced by None.
 
     >>> finite({"a": [1.5, float("inf")]})
     {'a': [1.5, None]}
     """
-    if isinstance(value, dict):
-        return {key: finite(inner) for key, inner in value.items()}
-    if isinstance(value, list):
-        return [finite(inner) for inner in value]
     return None if isinstance(value, float) and not math.isfinite(value) else value

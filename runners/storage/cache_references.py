@@ -9,6 +9,7 @@ from typing import Any
 
 from ...topology._support.cache import cache_folder
 from ...topology._support.input_files import is_object_name
+from ..plain_values import on_leaves
 
 _PREFIX = "cache:"
 _FILE = r"(?:datasets|graphs)/\w+-[0-9a-f]{16}\.(?:npz|csv|parquet|graphml)"
@@ -23,23 +24,17 @@ def is_saved_object(file: str) -> bool:
     return _ANY_FILE.search(file) is not None or is_object_name(file)
 
 
+@on_leaves
 def with_cache_references(value: Any) -> Any:
     """Replaces the paths of saved objects by references, anywhere in a text or in nested dictionaries and lists."""
-    if isinstance(value, dict):
-        return {key: with_cache_references(inner) for key, inner in value.items()}
-    if isinstance(value, list):
-        return list(map(with_cache_references, value))
     if not isinstance(value, str) or not _ANY_FILE.search(value):  # Finding the cache needs a slow import.
         return value
     return re.sub(f"{re.escape(str(cache_folder('')))}/(?={_FILE})", _PREFIX, value)
 
 
+@on_leaves
 def with_cache_paths(value: Any) -> Any:
     """Replaces each value that is a reference by its path in this user's cache, also in dictionaries and lists."""
-    if isinstance(value, dict):
-        return {key: with_cache_paths(inner) for key, inner in value.items()}
-    if isinstance(value, list):
-        return list(map(with_cache_paths, value))
     if isinstance(value, str) and (reference := _REFERENCE.fullmatch(value)):
         return str(cache_folder(reference[1]))
     return value

@@ -5,6 +5,7 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
+from ..plain_values import on_leaves
 from .cache_references import with_cache_references
 
 LOGIN = re.compile(
@@ -27,6 +28,7 @@ _KEY = re.compile(
 """Matches the query parameters that authenticate a URL, such as `?token=…` or `&sig=…`."""
 
 
+@on_leaves
 def without_credentials(value: Any) -> Any:
     """Removes passwords and tokens from the URLs in a string, or in nested dictionaries, lists and tuples.
 
@@ -39,9 +41,7 @@ def without_credentials(value: Any) -> Any:
     if isinstance(value, str):
         value = with_cache_references(value)
         return _KEY.sub(r"\1***", LOGIN.sub("://", value)) if "://" in value else value
-    if isinstance(value, dict):
-        return {key: without_credentials(inner) for key, inner in value.items()}
-    if isinstance(value, list | tuple):
+    if isinstance(value, tuple):
         return type(value)(map(without_credentials, value))
     return value
 

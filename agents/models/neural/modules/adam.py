@@ -12,7 +12,7 @@ from torch.optim.adam import adam
 from ...protocol import State
 from ..tensors import as_array
 
-_SETTINGS: dict[str, Any] = {"beta1": 0.9, "beta2": 0.99, "eps": 1e-8, "weight_decay": 0, "amsgrad": False}
+_BETAS, _EPS = (0.9, 0.99), 1e-8
 
 _KEYS = ("exp_avg", "exp_avg_sq", "step")
 
@@ -25,7 +25,7 @@ class Adam:
     times slower to write and to load.
     """
 
-    param_groups = ({"betas": (0.9, 0.99), "eps": 1e-8},)
+    param_groups = ({"betas": _BETAS, "eps": _EPS},)
 
     def __init__(self, parameters: Sequence[Tensor]) -> None:
         self._parameters = parameters
@@ -39,7 +39,22 @@ class Adam:
         # Fused Adam takes each parameter as one block of real numbers. A module can change the layout in any step.
         fused = all(p.is_floating_point() and p.is_contiguous() for p in used)
         gradients: list[Any] = [p.grad for p in used]
-        adam(used, gradients, means, squares, [], steps, fused=fused, lr=rate, maximize=False, **_SETTINGS)
+        adam(
+            used,
+            gradients,
+            means,
+            squares,
+            [],
+            steps,
+            fused=fused,
+            lr=rate,
+            beta1=_BETAS[0],
+            beta2=_BETAS[1],
+            eps=_EPS,
+            weight_decay=0,
+            amsgrad=False,
+            maximize=False,
+        )
 
     def saved(self) -> State:
         """Returns the indices of the parameters that have a state, and these states as one flat array."""

@@ -1,14 +1,14 @@
 """The response of a run to actors that die or stall."""
 
-from collections.abc import Callable, Hashable, Sequence
-from typing import NoReturn, final
+from collections.abc import Callable, Collection, Hashable
+from typing import Any, NoReturn, final
 
 import numpy as np
 from numpy.typing import NDArray
 
 from .....agents.actors.plan import Failure, Report
 from ..errors import PlayerLostError, named
-from .actors import ActorPool, Lost, Rollback, reason_of
+from .actors import ActorPool, Lost, Rollback, Silent, reason_of
 from .watchdog import Watchdog, stall_error
 
 
@@ -29,6 +29,22 @@ class FailurePolicy:
         self.aside: dict[Hashable, Failure | None] = {}
         self._layout, self._pool, self._deployment, self._tell = pool.layout, pool, pool.layout.deployment, tell
         self._watchdog = Watchdog(pool.handles, self._deployment.patience)
+
+    def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
+        """Calls one method on all actors, and retries lost calls as the policy decides; see `ActorPool.call`.
+
+        Raises:
+            Rollback: a process died in synchronous play, and is being restarted.
+            ModelError: a model failed.
+            PlayerLostError: a process died.
+            StallError: no actor answered within the timeout `patience`. The error names the players concerned.
+        """
+        options.setdefault("lost", self.lost)
+        options.setdefault("patience", self._deployment.patience)
+        try:
+            return self._pool.call(method, *arguments, **options)
+        except Silent as error:
+            self.give_up(error.indices)
 
     def lost(self, error: Lost) -> bool:
         """Handles a call that failed because its actor was dead or unreachable, and returns whether to retry it.
@@ -108,10 +124,9 @@ class FailurePolicy:
         """Raises StallError if a move in asynchronous play exceeds `patience`, or an actor is silent for that long."""
         self._watchdog.poll()
         if self._watchdog.silent:
-            self.give_up(self._layout.players_of(*self._watchdog.silent))
+            self.give_up(self._watchdog.silent)
 
-    def give_up(self, players: Sequence[Hashable]) -> NoReturn:
-        """Raises a StallError that names these players, and the cause if it is known."""
-        homes = {self._layout.homes[player] for player in players}
-        cause = self._pool.why_silent(homes & self._pool.handles.keys())
-        raise stall_error(players, self._deployment.patience, cause)
+    def give_up(self, actors: Collection[int]) -> NoReturn:
+        """Raises a StallError that names the players of these actors, and the cause if it is known."""
+        cause = self._pool.why_silent(self._pool.handles.keys() & actors)
+        raise stall_error(self._layout.players_of(*actors), self._deployment.patience, cause)

@@ -24,7 +24,7 @@ class RoundCalls:
     """Links the actors to each other, and waits while they play. The driver never handles their packets.
 
     Arguments:
-        call: the function that calls a method on all actors; see `Supervisor.call`.
+        call: the function that calls a method on all actors; see `FailurePolicy.call`.
     """
 
     def __init__(self, layout: Layout, call: Callable[..., dict[int, Any]]) -> None:
@@ -41,7 +41,7 @@ class RoundCalls:
 
         Raises:
             StallError: a model hangs, or the packets of an actor do not arrive.
-            Rollback, ModelError, PlayerLostError: see `Supervisor.call`.
+            Rollback, ModelError, PlayerLostError: see `FailurePolicy.call`.
         """
         if graph_index != self._linked_graph:
             self._link(graph_index, done)

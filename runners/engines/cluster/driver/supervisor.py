@@ -67,6 +67,7 @@ class Supervisor:
         self.journal = DriverJournal(self._storage)
         self._tell = self.journal.tell
         self._policy = FailurePolicy(pool, self._tell)
+        self.call = self._policy.call
         self.graph_index = layout.first_graph
         earlier, players = layout.absent[: self.graph_index], len(self._game.graph)
         left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
@@ -269,24 +270,6 @@ class Supervisor:
         self._observed_at, self._views.logged = self._unobserved
         self.poll(rounds=number)
         self.counts.catch_up()
-
-    # --- calls ----------------------------------------------------------------------------------------------------
-
-    def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
-        """Calls one method on all actors, and retries lost calls as the failure policy decides; see `ActorPool.call`.
-
-        Raises:
-            Rollback: a process died in synchronous play, and is being restarted.
-            ModelError: a model failed.
-            PlayerLostError: a process died.
-            StallError: no actor answered within the timeout `patience`. The error names the players concerned.
-        """
-        options.setdefault("lost", self._policy.lost)
-        options.setdefault("patience", self._patience)
-        try:
-            return self._pool.call(method, *arguments, **options)
-        except Silent as error:
-            self._policy.give_up(self._layout.players_of(*error.indices))
 
     # --- reports --------------------------------------------------------------------------------------------------
 

@@ -7,7 +7,7 @@ from typing import Any, final
 
 from .....agents.actors.simulated.play import SimulatedPlay
 from .....agents.models.protocol import WaitingFor
-from ..driver.actors import ActorPool, Lost, Rollback, Silent, ready_of
+from ..driver.actors import ActorPool, Lost, Rollback, ready_of
 from ..driver.failures import FailurePolicy
 from ..driver.watchdog import Watchdog
 
@@ -28,15 +28,6 @@ class Attempt:
         self.number = number
         self._patience = pool.layout.deployment.patience
 
-    def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
-        """Calls a method of `PlayerActor` on all actors; see `ActorPool.call`."""
-        options.setdefault("lost", self.policy.lost)
-        options.setdefault("patience", self._patience)
-        try:
-            return self.pool.call(method, *arguments, **options)
-        except Silent as error:
-            self.policy.give_up(self.pool.layout.players_of(*error.indices))
-
     def ask(
         self,
         method: Callable[..., Any],
@@ -44,7 +35,7 @@ class Attempt:
         on: Sequence[int] | None = None,
     ) -> dict[int, Any]:
         """Calls a method of `SimulatedPlay` on the actors. `arguments` gives those for the actor with an index."""
-        answers = self.call("simulate", each=lambda index: (self.number, method, *arguments(index)), on=on)
+        answers = self.policy.call("simulate", each=lambda index: (self.number, method, *arguments(index)), on=on)
         if any(answer is None for answer in answers.values()):
             raise Rollback
         return answers
@@ -52,7 +43,7 @@ class Attempt:
     def query(
         self, method: str, each: Callable[[int], tuple[Any, ...]] = lambda index: (), patience: float | None = None
     ) -> dict[int, Any]:
-        """Like `call`, but no answer is from a restarted actor."""
+        """Like `FailurePolicy.call`, but no answer is from a restarted actor."""
 
         def issue(index: int) -> Any:
             return getattr(self.pool.handles[index], method).remote(*each(index))
@@ -84,7 +75,7 @@ class Attempt:
             self.ask(SimulatedPlay.check)
             watchdog.poll()
             if watchdog.silent.issuperset(self.pool.handles) and time.monotonic() - began > patience:
-                self.policy.give_up(self.pool.layout.players_of(*behind))
+                self.policy.give_up(behind)
 
     def allow_retry(self, error: Lost) -> None:
         """Applies the failure policy to a lost call, and returns only if its process has answered again."""

@@ -110,7 +110,7 @@ class SimulatedRun:
         """Waits until every actor, including any that restarts, has players that have not moved."""
         layout = self._pool.layout
         patience = max(self._deployment.patience, start_limit(self._deployment, len(layout.indices), len(layout.homes)))
-        attempt.call("begin_attempt", attempt.number, lost=self._policy.lost_at_restore, patience=patience)
+        self._policy.call("begin_attempt", attempt.number, lost=self._policy.lost_at_restore, patience=patience)
         while self._policy.away:
             self._journal.tell("back", actor=self._policy.away.pop(), incarnation=attempt.number)
         return ActorExecutor(attempt, self._queries)

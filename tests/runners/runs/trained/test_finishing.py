@@ -77,3 +77,11 @@ def test_generate_repeats_the_warning_of_copied_rows():
 def test_a_process_that_cannot_see_the_run_leaves_its_model_to_the_driver():
     assert store_model(Path("elsewhere/models"), 0, {"mean": np.zeros(2)}) is None
     assert not Path("elsewhere").exists()
+
+
+def test_the_final_states_refer_to_the_stored_models():
+    run_experiment(EXPERIMENT, out="run", progress=False)
+    ready = prepare(load_experiment(EXPERIMENT))
+    steps = ready.playthrough(measurements=session.measurements_for(ready, Path("run")), keep_states=True)
+    list(steps)
+    assert [state["model"].position for state in steps.outcome().states.values()] == [0, 1, 2, 3]

@@ -101,7 +101,7 @@ class Checkpointer:
         In asynchronous play, the players then continue with sequence numbers above all that they used before (a new
         incarnation).
         """
-        saved = self._plan.store and self._plan.store.latest()
+        saved = None if self._plan.store is None else self._plan.store.latest()
         if saved is None:
             return False
         self.number, tree = saved
@@ -134,7 +134,7 @@ class Checkpointer:
         Raises:
             LookupError: there is no checkpoint, or the checkpoint does not contain this player.
         """
-        saved = self._plan.store and self._plan.store.latest()
+        saved = None if self._plan.store is None else self._plan.store.latest()
         if saved is None:
             raise LookupError("there is no checkpoint")
         self._host.restart(player, saved[1]["ensemble"])

@@ -1,12 +1,13 @@
-"""Times many small players on one machine in nashgossip on Ray, in gossipy and in Flower.
+"""Times the same work in a hand-written loop, in nashgossip on Ray, and in Flower's simulation on Ray.
 
-    python -m venv peers && peers/bin/pip install torch gossipy-dfl "flwr[simulation]"
-    python benchmarks/timing/peers.py --peers peers/bin/python
+    python -m venv flower && flower/bin/pip install torch psutil "flwr[simulation]"
+    python -m benchmarks.timing.peers --flower flower/bin/python [--players 100] [--rounds 20]
 
-Each player has 50 rows of four values and makes 20 moves. The work of a move differs: in nashgossip a Gaussian
-learns from its own and its neighbours' rows and generates 20; in gossipy a linear classifier takes a step on its rows
-and sends its weights to one neighbour; in Flower a client averages its rows and sends the mean to the server. So these
-are times of the three programs, not of the same work.
+`small_vae.py` describes the work. Each player opens with a step on its private rows, and then moves once per round.
+Both frameworks get two actors. Flower's clients cannot send to each other, so its server passes the rows on, and each
+client keeps its weights and its optimiser in its context. Only nashgossip saves checkpoints, stores the models and
+measures convergence. The times include the start of Ray and the imports of the framework, but not the import of torch
+in the first process.
 """
 
 import argparse
@@ -15,132 +16,108 @@ import subprocess
 import sys
 import tempfile
 import time
+from functools import partial
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
-import numpy as np
+import torch
 
-ROWS, VALUES, MOVES = 50, 4, 20
-
-
-def nashgossip(players: int) -> tuple[float, float]:
-    """Returns the seconds until the first record of nashgossip, and the moves per second after it."""
-    import networkx as nx
-
-    from nashgossip.games import Game, Gaussian, PlayerSpec
-    from nashgossip.runners import play
-    from nashgossip.topology import attach_alpha
-
-    graph = attach_alpha(nx.connected_watts_strogatz_graph(players, 4, 0.1, seed=1), 0.3)
-    family, rng = Gaussian((VALUES,)), np.random.default_rng(0)
-    specs = {k: PlayerSpec(family, data=rng.normal(size=(ROWS, VALUES)), samples=20) for k in graph}
-    began, first = time.perf_counter(), list[float]()
-    outcome = play(Game(graph, specs), "ray", moves=MOVES, on_record=lambda _: first.append(time.perf_counter()))
-    return first[0] - began, sum(player.moves for player in outcome.players) / outcome.last.seconds
+from .small_vae import VAE, cost_of, move, play_on_ray, private_rows
 
 
-def gossipy(players: int) -> tuple[float, float]:
-    """Returns the start-up seconds and the moves per second of gossipy, which is installed in the other environment."""
-    import torch
-
-    for name in ("torchvision", "torchvision.transforms"):  # only gossipy's image loaders use them
-        sys.modules.setdefault(name, ModuleType(name))
-    from gossipy import simul
-    from gossipy.core import AntiEntropyProtocol, CreateModelMode, StaticP2PNetwork
-    from gossipy.data import DataDispatcher
-    from gossipy.data.handler import ClassificationDataHandler
-    from gossipy.model.handler import PegasosHandler
-    from gossipy.model.nn import AdaLine
-    from gossipy.node import GossipNode
-
-    began, rows = time.perf_counter(), torch.randn(players * ROWS, VALUES)
-    labels = 2 * (rows[:, 0] > 0).float() - 1
-    dispatcher = DataDispatcher(ClassificationDataHandler(rows, labels, test_size=0), n=players, eval_on_user=False)
-    nodes = GossipNode.generate(
-        dispatcher,
-        StaticP2PNetwork(players),
-        PegasosHandler(AdaLine(VALUES), 0.01, CreateModelMode.MERGE_UPDATE),
-        round_len=10,
-        sync=True,
-    )
-    simulator = simul.GossipSimulator(nodes, dispatcher, 10, AntiEntropyProtocol.PUSH)
-    simulator.init_nodes(seed=0)
-    ready = time.perf_counter()
-    simulator.start(n_rounds=MOVES)
-    return ready - began, players * MOVES / (time.perf_counter() - ready)
+def loop(players: int, rounds: int) -> None:
+    """Plays in this process, without any framework."""
+    models = [VAE() for _ in range(players)]
+    optimisers = [torch.optim.Adam(model.parameters(), fused=True) for model in models]
+    rows = [torch.from_numpy(private_rows(k)) for k in range(players)]
+    sent: list[torch.Tensor] = []
+    for _ in range(rounds + 1):
+        sent = [move(models[k], optimisers[k], rows[k], from_neighbours(sent, k)) for k in range(players)]
 
 
-def flower(players: int) -> tuple[float, float]:
-    """Returns the seconds until Flower's simulation calls the first client, and the updates per second."""
-    from flwr.client import ClientApp, NumPyClient
-    from flwr.server import ServerApp, ServerAppComponents, ServerConfig
-    from flwr.server.strategy import FedAvg
+def nashgossip(players: int, rounds: int) -> None:
+    """Plays with `run_data`."""
+    with tempfile.TemporaryDirectory() as folder:
+        play_on_ray(players, rounds, f"{folder}/run", {})
+
+
+def flower(players: int, rounds: int) -> None:
+    """Plays with Flower's message API."""
+    from flwr.app import Array, ArrayRecord, Message, RecordDict
+    from flwr.clientapp import ClientApp
+    from flwr.serverapp import ServerApp
     from flwr.simulation import run_simulation
 
-    mean = np.random.default_rng(0).normal(size=(ROWS, VALUES)).mean(axis=0)
-    asked: list[float] = []
+    client, server = ClientApp(), ServerApp()
 
-    class Client(NumPyClient):  # type: ignore[misc]
-        def fit(self, parameters: Any, config: Any) -> Any:
-            return [mean], ROWS, {}
+    @client.train()
+    def train(message: Any, context: Any) -> Any:
+        model = VAE()
+        optimiser = torch.optim.Adam(model.parameters(), fused=True)
+        if "model" in context.state:
+            model.load_state_dict(context.state["model"].to_torch_state_dict())
+            for name, parameter in model.named_parameters():
+                optimiser.state[parameter] = context.state[name].to_torch_state_dict()
+        own = torch.from_numpy(private_rows(context.node_config["partition-id"]))
+        received = [torch.from_numpy(rows) for rows in message.content["rows"].to_numpy_ndarrays()]
+        sent = move(model, optimiser, own, received)
+        context.state["model"] = ArrayRecord(model.state_dict())
+        for name, parameter in model.named_parameters():
+            context.state[name] = ArrayRecord(optimiser.state[parameter])
+        return Message(RecordDict({"rows": ArrayRecord([sent.numpy()])}), reply_to=message)
 
-    class Strategy(FedAvg):  # type: ignore[misc]
-        def configure_fit(self, *arguments: Any, **options: Any) -> Any:
-            asked.append(time.perf_counter())
-            return super().configure_fit(*arguments, **options)
+    @server.main()
+    def pass_rows_on(grid: Any, context: Any) -> None:
+        while len(nodes := list(grid.get_node_ids())) < players:
+            time.sleep(0.1)
+        sent: list[Array] = []
+        for _ in range(rounds + 1):
+            messages = []
+            for k, node in enumerate(nodes):
+                rows = ArrayRecord({str(j): one for j, one in enumerate(from_neighbours(sent, k))})
+                messages.append(Message(RecordDict({"rows": rows}), node, "train"))
+            replies = {one.metadata.src_node_id: one.content["rows"]["0"] for one in grid.send_and_receive(messages)}
+            sent = [replies[node] for node in nodes]  # The reply of a failed client has no content, and raises.
 
-    def server(context: Any) -> Any:
-        from flwr.common import ndarrays_to_parameters
+    resources = {"init_args": {"num_cpus": 2}, "client_resources": {"num_cpus": 1, "num_gpus": 0}}
+    run_simulation(server, client, num_supernodes=players, backend_config=resources)
 
-        strategy = Strategy(fraction_evaluate=0.0, initial_parameters=ndarrays_to_parameters([np.zeros(VALUES)]))
-        return ServerAppComponents(strategy=strategy, config=ServerConfig(num_rounds=MOVES))
 
-    began = time.perf_counter()
-    clients = ClientApp(client_fn=lambda context: Client().to_client())
-    run_simulation(ServerApp(server_fn=server), clients, num_supernodes=players)
-    return asked[0] - began, players * MOVES / (time.perf_counter() - asked[0])
+def from_neighbours[Rows](sent: list[Rows], player: int) -> list[Rows]:
+    """Returns what a player's neighbours on the ring have sent, which is nothing before the first round."""
+    return [sent[player - 1], sent[(player + 1) % len(sent)]] if sent else []
 
 
 def run_without_telemetry(command: list[str]) -> subprocess.CompletedProcess[str]:
     """Runs a command so that neither Flower nor its Ray contacts another host."""
     with tempfile.TemporaryDirectory() as home:
         Path(home, "ray_bootstrap_config.yaml").write_text("{}")
-        variables = os.environ | {"HOME": home, "FLWR_TELEMETRY_ENABLED": "0", "RAY_USAGE_STATS_ENABLED": "0"}
+        variables = os.environ | {"HOME": home, "OMP_NUM_THREADS": "1", "RAY_USAGE_STATS_ENABLED": "0"}
+        variables |= {"FLWR_TELEMETRY_ENABLED": "0", "FLWR_DISABLE_UPDATE_CHECK": "1"}
         variables["RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"] = "0"  # Ray listens only on loopback.
-        return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+        root = Path(__file__).parents[2]
+        return subprocess.run(command, cwd=root, env=variables, capture_output=True, text=True, check=False)
 
 
 def main() -> None:
     """Runs each program in a separate process, and prints a line for each."""
-    programs = {"nashgossip": nashgossip, "gossipy": gossipy, "flower": flower}
+    programs = {"loop": loop, "nashgossip": nashgossip, "flower": flower}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--peers", help="the Python of an environment with gossipy-dfl and flwr")
-    parser.add_argument("--players", type=int, nargs="+", default=[10, 30, 100, 1000])
-    parser.add_argument("--programs", choices=programs, nargs="+", help="default: all, or nashgossip without --peers")
+    parser.add_argument("--flower", type=os.path.abspath, help="the Python of an environment with flwr")
+    parser.add_argument("--players", type=int, default=100)
+    parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--only", choices=programs, help=argparse.SUPPRESS)
     asked = parser.parse_args()
     if asked.only:
-        ready, speed = programs[asked.only](asked.players[0])
-        print(f"figures: {ready} {speed}")
+        print(f"{asked.only}: {cost_of(partial(programs[asked.only], asked.players, asked.rounds))}")
         return
-    names = asked.programs or list(programs)[: 3 if asked.peers else 1]
-    if not asked.peers and set(names) != {"nashgossip"}:
-        parser.error("gossipy and Flower run in another environment; name its Python with --peers")
-    print(f"{'players':>8s} {'program':12s}{'start-up':>15s}{'whole call':>12s}{'moves per second':>16s}")
-    for players in asked.players:
-        for name in names:
-            python = sys.executable if name == "nashgossip" else asked.peers
-            began = time.perf_counter()
-            command = [python, __file__, "--only", name, "--players", str(players)]
-            ended = run_without_telemetry(command)
-            line = next((line for line in ended.stdout.splitlines() if line.startswith("figures: ")), None)
-            if line is None:
-                print(f"{players:8,} {name:12s}failed: {ended.stderr.strip()[-200:]}", flush=True)
-                continue
-            ready, speed = map(float, line.split()[1:])
-            took = time.perf_counter() - began
-            print(f"{players:8,} {name:12s}{ready:13.1f} s{took:10.1f} s{speed:16,.0f}", flush=True)
+    for name, python in zip(programs, (sys.executable, sys.executable, asked.flower), strict=True):
+        if python is not None:
+            sizes = [f"--players={asked.players}", f"--rounds={asked.rounds}"]
+            ended = run_without_telemetry([python, "-m", "benchmarks.timing.peers", f"--only={name}", *sizes])
+            if ended.returncode:
+                sys.exit(f"{name} failed: {ended.stderr[-2000:]}")
+            print(*(line for line in ended.stdout.splitlines() if line.startswith(f"{name}: ")), flush=True)
 
 
 if __name__ == "__main__":

@@ -30,6 +30,14 @@ def output(name, *arguments):
     return done.stdout
 
 
+def output_of_module(name, *arguments):
+    pytest.importorskip("torch")
+    command = [sys.executable, "-m", f"benchmarks.timing.{name}", *arguments]
+    done = subprocess.run(command, cwd=SCRIPTS.parents[1], capture_output=True, text=True, timeout=900, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
 def count(line, text):
     """Counts the occurrences of `line`, in which # stands for a finite number."""
     return len(re.findall(re.escape(line).replace(r"\#", NUMBER).replace(r"\ ", " +"), text))
@@ -165,9 +173,17 @@ def test_processes():
 
 
 @pytest.mark.exhaustive
-def test_peers(output_here):
-    """Runs nashgossip alone, because gossipy and Flower need their own environment."""
-    assert count("5 nashgossip # s # s #", output_here("peers", "--players=5")) == 1
+def test_peers():
+    """Leaves Flower out, because it needs its own environment."""
+    text = output_of_module("peers", "--players=5", "--rounds=2")
+    assert [count(f"{name}: # s, # CPU s, # GB", text) for name in ("loop", "nashgossip")] == [1, 1]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.kills
+def test_many_players():
+    text = output_of_module("many_players", "--players=32", "--rounds=600")
+    assert count("killed after round #, continued from round #", text) == 1
 
 
 @pytest.mark.exhaustive

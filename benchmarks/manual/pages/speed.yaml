@@ -68,7 +68,7 @@ timings:
   python benchmarks/timing/virtual.py growth: 15.5
   python benchmarks/timing/fleet.py: 160 1.2
   python benchmarks/timing/cluster.py costs: 73 22 0.11 0.55 2.7
-  python benchmarks/timing/peers.py --players 10 100: 6 3 12 4 5 49
+  python -m benchmarks.timing.peers --flower flower/bin/python: 6 0.5 27 1.6 88 2.3
   python benchmarks/timing/default_games.py letters fashion: 20 1.1 26 0.9
   python benchmarks/timing/default_games.py --memory letters fashion --set play.moves=2 --set play.mode=synchronous --set cluster.players_per_actor=20: 1.00 0.92
   python -m benchmarks.timing.modules one-core: 0.99 1.05 1.04 1.05 1.02 1.04
@@ -84,4 +84,4 @@ timings:
   python benchmarks/timing/simulated_time.py hosts: 82 2.8
   python benchmarks/timing/simulated_estimate.py: 13 41 48 49 131
   python benchmarks/timing/processes.py costs: 3.5 5.6 2.3 3.7 30 42 40 60 23 32 9 14
-constants: 5 1.42 29
+constants: 5 1.47 29

@@ -59,13 +59,13 @@ class Adam:
     def saved(self) -> State:
         """Returns the indices of the parameters that have a state, and these states as one flat array."""
         used = [k for k, p in enumerate(self._parameters) if p in self.state]
-        values = [as_array(one) for one in self._tensors(used)]
+        values: list[Any] = [as_array(one) for one in self._tensors(used)]
         return {"used": used, "values": np.concatenate(values or [[]], axis=None)}
 
     def load(self, saved: State) -> None:
         """Restores a result of `saved` in a new optimiser."""
         tensors = self._tensors(saved["used"])
-        parts = torch.tensor(saved["values"]).split([one.numel() for one in tensors])
+        parts = torch.split(torch.tensor(saved["values"]), [one.numel() for one in tensors])
         for one, part in zip(tensors, parts, strict=True):
             one.copy_(part.view_as(one))
 

@@ -106,8 +106,5 @@ def held(distances: Array) -> Array:
 def _weights(shares: csr_array, self_weight: float) -> tuple[Array, csr_array | Array]:
     """Returns the weights of the private rows, `[N, 1]`, and those of the messages, `[N, N]`."""
     own = shares.diagonal()
-    if len(own) <= _MOST_DENSE:
-        others = shares.toarray() - np.diag(own)
-    else:
-        others = shares - diags_array(own)
+    others = shares.toarray() - np.diag(own) if len(own) <= _MOST_DENSE else shares - diags_array(own)
     return (self_weight + (1 - self_weight) * own)[:, None], (1 - self_weight) * others

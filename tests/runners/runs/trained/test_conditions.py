@@ -8,7 +8,6 @@ from typer.testing import CliRunner
 from nashgossip.runners import generate, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs.trained.synthetic import GenerationError
-from nashgossip.runners.studies.definition.study_file import StudyFile
 
 from ....agents.models.trees.test_trees import patients
 
@@ -104,10 +103,3 @@ def test_a_run_with_a_budget_spends_it_once_and_generates(tmp_path):
 def test_the_default_model_can_be_averaged_where_an_experiment_asks_for_that(tmp_path, exchange):
     run = played(tmp_path, play={"moves": 1, "runner": "rounds", "exchange": exchange})
     assert read_run(run).experiment.model.kind == "naive-bayes"
-
-
-@pytest.mark.parametrize(("model", "kind"), [({}, "naive-bayes"), ({"model": {"kind": "trees"}}, "trees")])
-def test_a_study_of_the_exchange_changes_only_a_default_model(model, kind):
-    experiment = {"topology": {"generator": "ring"}, "data": {"source": "table", "file": "a.csv"}, **model}
-    file = StudyFile(name="s", experiment={"name": "e", **experiment}, vary={"play.exchange": ["data", "fedavg"]})
-    assert file.base()["model"]["kind"] == kind

@@ -47,7 +47,9 @@ def sample(data: str, rows: int) -> tuple[Any, Any, Any, Any]:
     if data == "texts":
         table = pd.read_csv(folder / "sib200/sib200.csv").sample(rows, random_state=0)[["text", "category"]]
         table = table.rename(columns={"category": "label"})
-        numbers = HashingVectorizer(n_features=2**12, analyzer="char", ngram_range=(3, 3)).transform(table["text"])
+        numbers = (
+            HashingVectorizer(n_features=2**8, analyzer="char", ngram_range=(3, 3)).transform(table["text"]).toarray()
+        )
     else:
         table = pd.read_csv(folder / "adult/adult.csv.gz").sample(rows, random_state=0)
         table = table.rename(columns={"income": "label"})

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
-from ..topology._support.values.counts import require_count
+from ..topology._support.values.counts import require_count, require_number
 from .exchange.arrays import OpenSpace
 from .exchange.context import NUMBER
 from .learned_weights import LearnedWeights
@@ -139,8 +139,7 @@ class SignFlipper:
     scale: float = 1.0
 
     def __post_init__(self) -> None:
-        if not 0 < self.scale < math.inf:
-            raise AttackError(f"`scale` of a sign flipper is {self.scale}, expected a finite number above 0")
+        require_number("`scale` of a sign flipper is", self.scale, above=0, error=AttackError)
 
     def __call__(self, context: AttackContext) -> AttackOutput:
         """Returns an honest message in which each real array is multiplied by −`scale`, within its bounds."""
@@ -289,10 +288,8 @@ class Screen:
     limit: float = 0.0
 
     def __post_init__(self) -> None:
-        if not 0.001 <= self.level < 1:
-            raise DefenceError(f"level of a screen is {self.level}, expected at least 0.001 and below 1")
-        if not 0 <= self.limit < 1:
-            raise DefenceError(f"limit of a screen is {self.limit}, expected at least 0 and below 1")
+        require_number("level of a screen is", self.level, least=0.001, below=1, error=DefenceError)
+        require_number("limit of a screen is", self.limit, least=0, below=1, error=DefenceError)
 
 
 @dataclass(frozen=True)
@@ -312,10 +309,8 @@ class Trust:
     scale: float = 0.1
 
     def __post_init__(self) -> None:
-        if not 0 < self.rate <= 1:
-            raise DefenceError(f"rate of trust is {self.rate}, expected above 0 and at most 1")
-        if not 0 < self.scale < float("inf"):
-            raise DefenceError(f"scale of trust is {self.scale}, expected above 0 and finite")
+        require_number("rate of trust is", self.rate, above=0, most=1, error=DefenceError)
+        require_number("scale of trust is", self.scale, above=0, error=DefenceError)
 
 
 RULES = {"learned": LearnedWeights, "screen": Screen, "trust": Trust}
@@ -342,8 +337,8 @@ class Defence:
     rows: int = 100
 
     def __post_init__(self) -> None:
-        if self.clip is not None and not 0 < self.clip <= 1:
-            raise DefenceError(f"clip is {self.clip}, expected a share above 0 and at most 1")
+        if self.clip is not None:
+            require_number("clip is", self.clip, above=0, most=1, error=DefenceError)
         require_count("rows of a defence are", self.rows, least=2, error=DefenceError)
 
     @property
@@ -427,8 +422,7 @@ class Verifier:
             return
         if self.least is not None:
             raise ValueError(f"a verifier has keep {self.keep:g} and least {self.least:g}, expected one of them")
-        if not 0 < self.keep <= 1:
-            raise ValueError(f"a verifier is to keep {self.keep} of the rows, expected above 0 and at most 1")
+        require_number("keep of a verifier is", self.keep, above=0, most=1)
 
     @property
     def compares(self) -> bool:
@@ -479,8 +473,7 @@ class Near:
     compares: ClassVar[bool] = False
 
     def __post_init__(self) -> None:
-        if not isinstance(self.point, int | float) or not np.isfinite(self.point):
-            raise ValueError(f"point of a verifier is {self.point!r}, expected a finite number")
+        require_number("point of a verifier is", self.point)
 
     def __call__(self, rows: Batch, model: Any = None) -> NDArray[np.float64]:
         names = [v.name for v in rows.space if v.kind != "categorical"] if self.variable is None else [self.variable]

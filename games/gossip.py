@@ -6,8 +6,9 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import numpy as np
 
+from ..topology._support.names import require_name
 from ..topology._support.plugins import check_reference
-from ..topology._support.values.counts import require_count
+from ..topology._support.values.counts import require_count, require_number
 from .messages.encoding import Encoding, require_encoding
 from .peer_sampling import SAMPLERS
 
@@ -182,18 +183,14 @@ class Gossip:
 
     def __post_init__(self) -> None:
         require_encoding(self.encoding)
-        if self.sampling not in ("independent", "stratified"):
-            raise ValueError(f"gossip sampling is {self.sampling!r}, expected independent or stratified")
+        require_name("gossip style", self.style, ("push", "pull", "push-pull"))
+        require_name("gossip sampling", self.sampling, ("independent", "stratified"))
+        require_name("gossip weights", self.weights, ("alpha", "rows"))
+        require_number("gossip echo is", self.echo, least=0, most=1)
         if not isinstance(self.balanced, bool):
             raise ValueError(f"gossip balanced is {self.balanced!r}, expected true or false")
         if self.balanced and self.sampling == "stratified":
             raise ValueError("gossip is balanced and stratified, but classes are sampled independently; leave one out")
-        if self.weights not in ("alpha", "rows"):
-            raise ValueError(f"gossip weights are {self.weights!r}, expected alpha or rows")
-        if isinstance(self.echo, bool) or not 0 <= self.echo <= 1:
-            raise ValueError(f"gossip echo is {self.echo!r}, expected a share from 0 to 1")
-        if self.style not in ("push", "pull", "push-pull"):
-            raise ValueError(f"gossip style is {self.style!r}, expected push, pull or push-pull")
         check_reference("gossip order", self.order, SAMPLERS)
         for name, function in self._functions.items():
             check_reference(f"gossip.{name}", function)

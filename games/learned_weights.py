@@ -1,9 +1,8 @@
 """The settings of the weighting rule `learned`."""
 
 from dataclasses import dataclass
-from numbers import Real
 
-from ..topology._support.values.counts import require_count
+from ..topology._support.values.counts import require_count, require_number
 
 NOT_PRIVATE = (
     "learned weights depend on the private rows, which a privacy budget does not cover; learn them in a personal model "
@@ -55,6 +54,4 @@ class LearnedWeights:
     def __post_init__(self) -> None:
         if self.neighbours is not None:
             require_count("`neighbours` is", self.neighbours)
-        least = self.min_self_weight
-        if isinstance(least, bool) or not isinstance(least, Real) or not 0 < least <= 1:
-            raise ValueError(f"`min_self_weight` is {least!r}, expected a number above 0 and at most 1")
+        require_number("`min_self_weight` is", self.min_self_weight, above=0, most=1)

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology._support.plugins import Reference, load_plugin
-from ..topology._support.values.counts import require_count
+from ..topology._support.values.counts import require_count, require_number
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .errors import GameError
 from .exchange.settings import Exchange
@@ -234,8 +234,7 @@ class PlayerSpec:
                 f"data of the {self.family.name} family is in {len(self.data)} batches, but an exponential family "
                 "learns from whole rows: give it one batch, or take a model with `complete`"
             )
-        if not 0 <= self.smoothing < np.inf:
-            raise GameError(f"smoothing is {self.smoothing}, expected a pseudo-count of at least 0")
+        require_number("smoothing is", self.smoothing, least=0, error=GameError)
         if self.stream is not None and (self.smoothing or self._has_budget):
             raise GameError("a player with a stream of new rows has smoothing or a privacy budget; leave one out")
 

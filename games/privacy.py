@@ -10,6 +10,7 @@ from numbers import Real
 import numpy as np
 
 from ..topology._support.extras import missing_extra
+from ..topology._support.values.counts import require_number
 from .families.base import Array, ExponentialFamily
 from .releases.queries import Queries, gaussian_mechanism
 from .releases.secret_noise import SecretGenerator
@@ -91,11 +92,10 @@ class Privacy:
             raise PrivacyError(f"seed of the noise is {self.seed}, expected at least 0")
         if not self.epsilon > 0:
             raise PrivacyError(f"epsilon is {self.epsilon}, expected above 0; .inf is no privacy")
-        if not 0 < self.delta < 1:
-            raise PrivacyError(f"delta is {self.delta}, expected above 0 and below 1")
+        require_number("delta is", self.delta, above=0, below=1, error=PrivacyError)
         for name, value in {"clip": self.clip, "noise": self.noise}.items():
-            if value is not None and not 0 < value < float("inf"):
-                raise PrivacyError(f"{name} is {value}, expected above 0 and finite")
+            if value is not None:
+                require_number(f"{name} is", value, above=0, error=PrivacyError)
 
     @property
     def finite(self) -> bool:

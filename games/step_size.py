@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 
+from ..topology._support.values.counts import require_number
 from .errors import GameError
 
 
@@ -25,10 +26,9 @@ class StepSize:
     horizon: float | None = None
 
     def __post_init__(self) -> None:
-        if not 0 < self.size <= 1:
-            raise GameError(f"step size is {self.size}, expected above 0 and at most 1")
-        if self.horizon is not None and not 0 < self.horizon < float("inf"):
-            raise GameError(f"horizon of the step is {self.horizon}, expected above 0 and finite")
+        require_number("step size is", self.size, above=0, most=1, error=GameError)
+        if self.horizon is not None:
+            require_number("horizon of the step is", self.horizon, above=0, error=GameError)
 
     def at(self, move: int) -> float:
         """Returns the step size η for the move with the given index, counted from 0."""

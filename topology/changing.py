@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from ._support.names import UnknownNameError, require_name
 from ._support.reprs import short_repr
+from ._support.values.counts import require_number
 from ._support.values.mappings import by_position
 from .graph import (
     RULES,
@@ -23,7 +24,6 @@ from .graph import (
     GraphError,
     UnanchoredError,
     edge_arrays,
-    is_nonnegative,
     name_some,
     reached_by_data,
     remaining,
@@ -213,9 +213,7 @@ def _takes_part(G: DiGraph, player: Hashable) -> bool:
 
 def _nonnegative(value: float, name: str) -> float:
     """Returns `value` as a float. Raises `SequenceError` unless it is a finite number ≥ 0."""
-    if not is_nonnegative(value):
-        raise SequenceError(f"{name} is {value!r:.60}, expected a finite number >= 0")
-    return float(value)
+    return require_number(f"{name} is", value, least=0, error=SequenceError)
 
 
 @contextmanager
@@ -559,13 +557,10 @@ def rewired(
     >>> changing.changes, {len(graph.edges) for graph in changing.graphs}
     ((5.0, 10.0, 15.0), {60})
     """
-    share = _nonnegative(fraction, "fraction")
-    if share > 1:
-        raise SequenceError(f"fraction is {share:g}, expected at most 1; it is a share of the edges")
     require_simple(G)
-    step, end = _nonnegative(every, "every"), _nonnegative(until, "until")
-    if step == 0:
-        raise SequenceError("every is 0, expected above 0; it is the time between two changes")
+    share = require_number("fraction is", fraction, least=0, most=1, error=SequenceError)
+    step = require_number("every is", every, above=0, error=SequenceError)
+    end = _nonnegative(until, "until")
     most = _MOST_EDGES // max(len(G.edges), 1)
     if end / step > most:
         raise SequenceError(f"the graph would change {end / step:.3g} times, expected at most {most}; raise every")

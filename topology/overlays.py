@@ -14,6 +14,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from ._support.values.counts import require_number
 from .graph import AnyGraph, GeneratorError
 
 _MOST_PLAYERS = 500
@@ -85,8 +86,7 @@ def overlay_optimised(
             error, and the noise floor. The time may be infinite.
         error: the target for the distance to the equilibrium.
     """
-    if not (isinstance(error, int | float) and 0 < error < math.inf):
-        raise GeneratorError(f"overlay_optimised has error={error!r}, expected a number above 0")
+    require_number("error of overlay_optimised is", error, above=0, error=GeneratorError)
     distinct = {(G.is_directed(), frozenset(G.edges)): G for G in _candidates(delays)}
     (time, floor), G = min(((time_to_error(G, error), G) for G in distinct.values()), key=lambda pair: pair[0])
     chosen = (

@@ -13,8 +13,9 @@ import numpy as np
 
 from ._support.names import require_name
 from ._support.phrases import counted
+from ._support.values.counts import require_number
 from .changing import GraphSequence, SequenceError, sequence
-from .graph import AnyGraph, DiGraph, is_nonnegative, name_some
+from .graph import AnyGraph, DiGraph, name_some
 from .matrices import self_weights
 from .schemes import Scheme, attach_alpha, keep_company
 
@@ -261,9 +262,7 @@ def player_names(players: int | Iterable[Hashable]) -> list[Hashable]:
 
 
 def _positive(every: float) -> float:
-    if not is_nonnegative(every) or every == 0:
-        raise SequenceError(f"every is {every!r:.60}, expected a finite time above 0 for which a graph applies")
-    return float(every)
+    return require_number("every is", every, above=0, error=SequenceError)
 
 
 def _times(every: float, until: float, most: int) -> tuple[float, ...]:
@@ -271,8 +270,7 @@ def _times(every: float, until: float, most: int) -> tuple[float, ...]:
 
     A graph that starts exactly at `until` is included, so that a run equals the beginning of any longer run.
     """
-    if not is_nonnegative(until):
-        raise SequenceError(f"until is {until!r:.60}, expected the end of the run, a finite time of at least 0")
+    require_number("until is", until, least=0, error=SequenceError)
     if until / every > most:
         raise SequenceError(
             f"the graph would change {until / every:.3g} times, expected at most {most:,}; play fewer moves, or keep "

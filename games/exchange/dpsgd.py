@@ -3,7 +3,8 @@
 from dataclasses import dataclass
 from typing import final
 
-from .aggregation import aggregate, require_aggregation
+from ...topology._support.names import require_name
+from .aggregation import AGGREGATIONS, aggregate
 from .context import ExchangeContext, Vector
 
 
@@ -25,7 +26,7 @@ class DPSGD:
     aggregation: str = "mean"
 
     def __post_init__(self) -> None:
-        require_aggregation(self.aggregation)
+        require_name("aggregation", self.aggregation, AGGREGATIONS)
 
     def __call__(self, context: ExchangeContext) -> Vector:
         """Aggregates the player's own and the received parameters."""

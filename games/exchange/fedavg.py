@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 from typing import ClassVar, final
 
-from .aggregation import aggregate, require_aggregation
+from ...topology._support.names import require_name
+from ...topology._support.values.counts import require_number
+from .aggregation import AGGREGATIONS, aggregate
 from .context import ExchangeContext, Vector
 
 
@@ -25,9 +27,8 @@ class FedAvg:
     server: ClassVar[bool] = True
 
     def __post_init__(self) -> None:
-        require_aggregation(self.aggregation)
-        if not (isinstance(self.fraction, int | float) and 0 < self.fraction <= 1):
-            raise ValueError(f"fraction is {self.fraction!r}, expected a share of the players above 0 and at most 1")
+        require_name("aggregation", self.aggregation, AGGREGATIONS)
+        require_number("fraction is", self.fraction, above=0, most=1)
 
     def __call__(self, context: ExchangeContext) -> Vector:
         """Aggregates the received parameters. The global model stays unchanged if no sender has rows."""

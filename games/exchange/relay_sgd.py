@@ -5,6 +5,7 @@ from typing import ClassVar, final
 
 import numpy as np
 
+from ...topology._support.values.counts import require_number
 from .aggregation import weighted_mean
 from .context import NUMBER, Arrays, ExchangeContext, Vector
 
@@ -31,9 +32,7 @@ class RelaySGD:
     needs_tree: ClassVar[bool] = True
 
     def __init__(self, outer_momentum: float = 0.0) -> None:
-        if not (isinstance(outer_momentum, int | float) and 0 <= outer_momentum < 1):
-            raise ValueError(f"outer_momentum is {outer_momentum!r}, expected a number of at least 0 and below 1")
-        self.outer_momentum = outer_momentum
+        self.outer_momentum = require_number("outer_momentum is", outer_momentum, least=0, below=1)
         self.players = 1.0  # The largest count so far.
         self.start: Vector | None = None
         self.update: Vector = np.zeros((), np.float32)

@@ -1,13 +1,12 @@
 """The settings of an exchange of parameters: the method, and the local training between two messages."""
 
-import math
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field, fields
 from functools import cached_property
 from typing import Any, Literal
 
 from ...topology._support.plugins import check_reference, load_plugin, plugin_name, split_reference
-from ...topology._support.values.counts import require_count
+from ...topology._support.values.counts import require_count, require_number
 from .context import ExchangeMethod
 
 SERVER = "server"
@@ -15,13 +14,16 @@ SERVER = "server"
 
 _ROLE = "exchange method"
 
-_RANGES: tuple[tuple[str, Callable[[float], bool], str], ...] = (
-    ("horizon epochs", lambda x: 0 < x < math.inf, "a finite number above 0"),
-    ("rate weight_decay proximal", lambda x: 0 <= x < math.inf, "a finite number of at least 0"),
-    ("momentum", lambda x: 0 <= x < 1, "a number of at least 0 and below 1"),
-    ("fine_tune", lambda x: 0 <= x <= 1, "a share from 0 to 1, or auto"),
-)
-"""The names of numeric settings, with a test of their values and its description."""
+_LIMITS: dict[str, dict[str, float]] = {
+    "horizon": {"above": 0},
+    "epochs": {"above": 0},
+    "rate": {"least": 0},
+    "weight_decay": {"least": 0},
+    "proximal": {"least": 0},
+    "momentum": {"least": 0, "below": 1},
+    "fine_tune": {"least": 0, "most": 1},
+}
+"""The limits of the numeric settings; see `require_number`."""
 
 
 class ExchangeError(ValueError):
@@ -101,12 +103,10 @@ class Exchange:
                 raise ExchangeError("the exchange has both steps and epochs; leave one out")
         if self.bits not in (None, 8):
             raise ExchangeError(f"bits of the exchange is {self.bits!r}, expected 8; leave it out for full precision")
-        for names, holds, expected in _RANGES:
-            for name in names.split():
-                value = getattr(self, name)
-                optional = (value is None and getattr(Exchange, name) is None) or (name, value) == ("fine_tune", "auto")
-                if not (optional or (isinstance(value, int | float) and holds(value))):
-                    raise ExchangeError(f"{name} of the exchange is {value!r}, expected {expected}")
+        for name, limits in _LIMITS.items():
+            value = getattr(self, name)
+            if value is not getattr(Exchange, name) and (name, value) != ("fine_tune", "auto"):
+                require_number(f"{name} of the exchange is", value, **limits, error=ExchangeError)
 
     @staticmethod
     def of(given: Any) -> Exchange | None:

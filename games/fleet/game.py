@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
+from ...topology._support.values.counts import require_number
 from ...topology.graph import names_of
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
@@ -275,8 +276,7 @@ def synthetic_fleet(
         GameError: the self-weight is outside (0, 1], or the start is unknown.
         BoundaryError: the statistics of a player lie on the boundary, which can happen without smoothing.
     """
-    if not 0 < self_weight <= 1:
-        raise GameError(f"self_weight is {self_weight}, expected above 0 and at most 1")
+    require_number("self_weight is", self_weight, above=0, most=1, error=GameError)
     if start not in ("data", "reference", "common"):
         raise GameError(f"start is {start!r}, expected 'data', 'reference' or 'common'")
     n = shares.shape[0]

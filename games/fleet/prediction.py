@@ -6,7 +6,8 @@ from typing import Literal
 
 import numpy as np
 
-from ...topology import spectral_radius
+from ...topology import require_name, spectral_radius
+from ...topology._support.values.counts import require_number
 from ...topology.matrices import left_eigenvector
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
@@ -41,14 +42,11 @@ class FleetSchedule:
     fan_out: int | None = None
 
     def __post_init__(self) -> None:
-        if self.clock not in ("rounds", "poisson"):
-            raise ValueError(f"clock is {self.clock!r}, expected rounds or poisson")
-        if not (np.isfinite(self.delay) and self.delay >= 0):
-            raise ValueError(f"delay is {self.delay}, expected a finite time of at least 0")
-        if not 0 <= self.loss < 1:
-            raise ValueError(f"loss is {self.loss}, expected a probability of at least 0 and below 1")
-        if self.fan_out is not None and self.fan_out < 1:
-            raise ValueError(f"fan_out is {self.fan_out}, expected at least 1")
+        require_name("clock", self.clock, ("rounds", "poisson"))
+        require_number("delay is", self.delay, least=0)
+        require_number("loss is", self.loss, least=0, below=1)
+        if self.fan_out is not None:
+            require_number("fan_out is", self.fan_out, least=1)
         if self.clock == "rounds" and (self.delay or self.loss or self.fan_out is not None):
             raise ValueError("delay, loss and fan_out belong to asynchronous play; set mode to asynchronous")
 

@@ -15,12 +15,13 @@ beforehand.
 import struct
 from collections.abc import Mapping
 from operator import attrgetter
-from typing import Any, Literal, get_args
+from typing import Any, Literal
 from zlib import crc32
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.names import require_name
 from ..space import Batch, Space
 from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
@@ -38,12 +39,9 @@ _HEADER = struct.Struct("<BII")
 _GRID = struct.Struct("<dd")
 
 
-def require_encoding(encoding: object) -> None:
+def require_encoding(encoding: str) -> None:
     """Raises a `ValueError` if the encoding is unknown."""
-    if encoding not in get_args(Encoding):
-        raise ValueError(
-            f"gossip encoding is {encoding!r}, expected plain, compact, compact-32, compact-16 or compact-8"
-        )
+    require_name("gossip encoding", encoding, _REAL_BYTES)
 
 
 def is_lossy(space: Space, encoding: Encoding) -> bool:
@@ -66,7 +64,6 @@ def message_bytes(space: Space, rows: int, encoding: Encoding, *, largest_count:
     >>> message_bytes(digits, 50, "plain"), message_bytes(digits, 50, "compact")
     (3400, 459)
     """
-    require_encoding(encoding)
     if encoding == "plain":
         return rows * space.row_bytes
     counts = {v.name: _integer_bytes(largest_count) for v in space if v.kind == "count"}

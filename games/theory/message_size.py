@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from ...topology.graph import is_nonnegative
+from ...topology._support.values.counts import require_number
 from ..checks.balancing import balanced_classes
 from ..game import Game
 from ..player_spec import MAX_ROWS
@@ -108,8 +108,7 @@ def rows_for_error(
 
 def require_target_error(target_error: float) -> None:
     """Raises a `ValueError` unless the target is a finite number above 0."""
-    if not (is_nonnegative(target_error) and target_error > 0):
-        raise ValueError(f"the target is {target_error!r}, expected a finite distance above 0, such as 0.01")
+    require_number("the target is", target_error, above=0)
 
 
 def _require_noise_floor(game: Game) -> None:

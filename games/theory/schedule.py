@@ -4,11 +4,13 @@ This module depends only on numpy, because loading any experiment file imports i
 """
 
 from dataclasses import dataclass, field
-from math import floor, isfinite
-from numbers import Real
-from typing import Any, Literal
+from math import floor
+from typing import Literal
 
 import numpy as np
+
+from ...topology._support.names import require_name
+from ...topology._support.values.counts import require_number
 
 _ROUNDING = 1e-9
 
@@ -48,12 +50,9 @@ class Schedule:
     simulate: bool = field(default=False, kw_only=True, compare=False, repr=False)
 
     def __post_init__(self) -> None:
-        if self.clock not in ("rounds", "poisson"):
-            raise ValueError(f"clock of a schedule is {self.clock!r}, expected rounds or poisson")
-        if not (_is_number(self.delay) and isfinite(self.delay) and self.delay >= 0):
-            raise ValueError(f"delay of a schedule is {self.delay!r}, expected a finite time of at least 0")
-        if not (_is_number(self.delivery) and 0 < self.delivery <= 1):
-            raise ValueError(f"delivery is {self.delivery!r}, expected a probability above 0 and at most 1")
+        require_name("clock", self.clock, ("rounds", "poisson"))
+        require_number("delay of a schedule is", self.delay, least=0)
+        require_number("delivery is", self.delivery, above=0, most=1)
 
     @property
     def lag(self) -> int:
@@ -64,10 +63,6 @@ class Schedule:
     def prompt(self) -> bool:
         """Whether there is no delay or loss, so that every move can use the latest message of every neighbour."""
         return self.known and self.delivery == 1 and (self.lag if self.clock == "rounds" else self.delay) == 0
-
-
-def _is_number(value: Any) -> bool:
-    return isinstance(value, Real) and not isinstance(value, bool)
 
 
 def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:

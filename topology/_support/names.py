@@ -24,7 +24,7 @@ class UnknownNameError(ValueError):
 
     def __init__(self, kind: str, name: str, known: Iterable[str]) -> None:
         options = sorted(known)
-        hint = did_you_mean(name, options, cutoff=0.5) or f"known are: {', '.join(options)}"
+        hint = did_you_mean(str(name), options, cutoff=0.5) or f"known are: {', '.join(options)}"
         super().__init__(f"unknown {kind} {name!r}; {hint}")
 
 

@@ -5,7 +5,7 @@ from bisect import bisect_right
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from itertools import compress, pairwise
+from itertools import compress, groupby, pairwise
 from typing import Any, Literal, NamedTuple, Protocol
 
 import networkx as nx
@@ -24,6 +24,7 @@ from .graph import (
     GraphError,
     UnanchoredError,
     edge_arrays,
+    is_nonnegative,
     name_some,
     reached_by_data,
     remaining,
@@ -126,13 +127,8 @@ class GraphSequence:
         object.__setattr__(self, "times", times)
         if len(times) != len(graphs) or not graphs:
             raise SequenceError(f"got {len(times)} times for {len(graphs)} graphs, expected one each, at least one")
-        if times[0] != 0:
-            raise SequenceError(f"the first graph starts at time {times[0]:g}, expected 0; give a graph for time 0")
-        for earlier, later in pairwise(times):
-            if not earlier < later:
-                raise SequenceError(
-                    f"time {later:g} follows {earlier:g}, expected times that increase; sort the graphs"
-                )
+        if times[0] != 0 or any(earlier >= later for earlier, later in pairwise(times)):
+            raise SequenceError(f"the graphs start at {name_some(times)}, expected times that increase from 0")
         checked: dict[int, DiGraph] = {}
         for time, G in zip(times, graphs, strict=True):
             if id(G) not in checked:
@@ -189,19 +185,12 @@ class GraphSequence:
 
 def _require_players(first: DiGraph, G: DiGraph, time: float) -> None:
     """Raises `SequenceError` unless G has the same players as the first graph, in the same order."""
-    missing = [player for player in first if player not in G]
-    added = [player for player in G if player not in first]
-    if missing or added:
-        what = [f"lacks {name_some(missing)}"] * bool(missing) + [f"adds {name_some(added)}"] * bool(added)
+    if list(G) != list(first):
+        odd = [player for player in (*first, *G) if player not in first or player not in G]
         raise SequenceError(
-            f"graph from time {time:g} {' and '.join(what)}, expected the players of the graph at time 0; keep an "
-            "absent player in the graph with edges of alpha 0"
-        )
-    moved = [player for player, other in zip(G, first, strict=True) if player != other]
-    if moved:
-        raise SequenceError(
-            f"graph from time {time:g} has players {name_some(moved)} in another order than the graph at time 0, "
-            "expected the same; add the nodes in one order before the edges"
+            f"graph from time {time:g} differs in {name_some(odd) or 'the order of its players'}, expected the players "
+            "of the graph at time 0 in their order; add all nodes before the edges, and keep an absent player with "
+            "edges of alpha 0"
         )
 
 
@@ -213,7 +202,9 @@ def _takes_part(G: DiGraph, player: Hashable) -> bool:
 
 def _nonnegative(value: float, name: str) -> float:
     """Returns `value` as a float. Raises `SequenceError` unless it is a finite number ≥ 0."""
-    return require_number(f"{name} is", value, least=0, error=SequenceError)
+    if not is_nonnegative(value):
+        raise SequenceError(f"{name} is {value!r:.60}, expected a finite number >= 0")
+    return float(value)
 
 
 @contextmanager
@@ -250,26 +241,14 @@ def sequence(
     graphs: list[DiGraph] = []
     for time, G in pieces:
         times.append(_nonnegative(time, "a time of the sequence"))
-        with _in_force_from(times[-1]):
+        with _in_force_from(time):
             weighted = attach_alpha(G, self_weight, scheme)
         if graphs:
-            ordered: DiGraph = nx.DiGraph()
-            ordered.add_nodes_from(player for player in graphs[0] if player in weighted)
+            ordered: DiGraph = nx.empty_graph([player for player in graphs[0] if player in weighted], nx.DiGraph)
             ordered.update(weighted)  # players that the first graph lacks come last, and are refused below
             weighted = ordered
         graphs.append(weighted)
     return GraphSequence(tuple(times), tuple(graphs))
-
-
-def _without_edges(G: AnyGraph) -> AnyGraph:
-    """Returns a plain networkx graph with the nodes of G and no edges.
-
-    `nx.create_empty_copy` is avoided, because it would call the constructor of a subclass.
-    """
-    H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
-    H.graph.update(G.graph)
-    H.add_nodes_from(G.nodes(data=True))
-    return H
 
 
 # --- links that fail and recover --------------------------------------------------------------------------------------
@@ -359,12 +338,10 @@ def _links(edges: EdgeArrays, *, one_way: bool) -> tuple[NDArray[np.intp], int]:
     It returns an array with the index of each edge's link, and the number of links. The index is −1 for self-loops and
     for edges with α = 0.
     """
-    j, i = edges.speaker, edges.listener
-    first, second = (j, i) if one_way else (np.minimum(j, i), np.maximum(j, i))
-    travels = (j != i) & (edges.alpha > 0)
-    link_of = np.full(len(j), -1, dtype=np.intp)
-    pairs = first * edges.n_players + second  # one number for each pair of players
-    links, numbers = np.unique(pairs[travels], return_inverse=True)
+    ends = np.column_stack([edges.speaker, edges.listener])
+    travels = (edges.speaker != edges.listener) & (edges.alpha > 0)
+    links, numbers = np.unique((ends if one_way else np.sort(ends))[travels], axis=0, return_inverse=True)
+    link_of = np.full(len(ends), -1, dtype=np.intp)
     link_of[travels] = numbers
     return link_of, len(links)
 
@@ -463,38 +440,34 @@ def _absences(G: DiGraph, events: Iterable[Event]) -> dict[float, frozenset[Hash
 
     The first time is 0. A later time is included only if the set changes then.
     """
-    by_time: dict[float, list[tuple[Hashable, str]]] = {0.0: []}
-    first: dict[Hashable, str] = {}
-    last = 0.0
+    changes: list[Event] = []
     for number, (time, player, what) in enumerate(events, start=1):
         now = _nonnegative(time, f"time of event {number}")
         require_name("event", what, ("join", "leave"))
         if player not in G:
             raise UnknownNameError("player", str(player), map(str, G))
-        if now < last:
+        if changes and now < changes[-1][0]:
             raise SequenceError(
-                f"event {number} is at time {now:g} and follows one at {last:g}, expected times that do not decrease; "
-                "sort the events"
+                f"event {number} is at time {now:g} and follows one at {changes[-1][0]:g}, expected times that do not "
+                "decrease; sort the events"
             )
-        last = now
-        first.setdefault(player, what)
-        by_time.setdefault(now, []).append((player, what))
-    away = {player for player, what in first.items() if what == "join"}
-    absent, before = {}, None
-    for time, group in by_time.items():
-        for player, what in group:
-            if (player in away) != (what == "join"):
-                state = "absent" if player in away else "present"
-                raise SequenceError(
-                    f"player {player!r} is to {what} at time {time:g} but is {state} then; expected joins and leaves "
-                    "to alternate, starting with a join for a player that is absent at first"
-                )
-            away ^= {player}
+        changes.append((now, player, what))
+
+    first = {player: what for _, player, what in reversed(changes)}
+    away = frozenset(player for player, what in first.items() if what == "join")
+    absent = {0.0: away}
+    for time, player, what in changes:
+        if (player in away) != (what == "join"):
+            state = "absent" if player in away else "present"
+            raise SequenceError(
+                f"player {player!r} is to {what} at time {time:g} but is {state} then; expected joins and leaves to "
+                "alternate, starting with a join for a player that is absent at first"
+            )
+        absent[time] = away = away ^ {player}
+    for time, away in absent.items():
         if len(away) == len(G):
             raise SequenceError(f"no player is present from time {time:g} on, expected at least one; let a player stay")
-        if away != before:
-            absent[time] = before = frozenset(away)
-    return absent
+    return {next(times): away for away, times in groupby(absent, absent.__getitem__)}
 
 
 def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str, time: float) -> DiGraph:
@@ -512,7 +485,7 @@ def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str
         raise UnanchoredError(
             f"graph from time {time:g}: while {name_some(compress(G, gone))} is absent, rule {rule!r} makes player "
             f"{name_some(stuck)} learn from its own data, but it has none (alpha_jj = 0); give it a self-weight, or "
-            "keep one of its senders present" + (", or use rule 'proportional'" if rule == "self" else ""),
+            "keep one of its senders present and use rule 'proportional'",
             stuck,
         )
     return _reweighed(G, edges, live, rule)
@@ -577,7 +550,7 @@ def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterato
     position = by_position(G)
     edges = [(j, i) for j, i in G.edges if j != i]
     edges.sort(key=lambda edge: sorted(position[end] for end in edge))  # draws must not depend on how G was built
-    H = _without_edges(G)
+    H: AnyGraph = nx.create_empty_copy(nx.DiGraph(G) if G.is_directed() else nx.Graph(G))  # G may be of a subclass.
     H.add_edges_from(edges)
     swap: Any = nx.directed_edge_swap if G.is_directed() else nx.double_edge_swap
     edges_each = 3 if G.is_directed() else 2

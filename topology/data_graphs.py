@@ -117,12 +117,11 @@ def nearest_neighbours(feature_means: ArrayLike, k: int = 4) -> DiGraph:
 def _table(name: str, values: ArrayLike) -> Array:
     expected = f"expected finite numbers of shape [N, d], with one row for each of 2 to {MOST_PLAYERS:,} players"
     try:
-        table = np.asarray(values, np.float64)
+        table = np.asarray_chkfinite(values, np.float64)
     except TypeError, ValueError:
-        raise GeneratorError(f"{name} are not a table of numbers, {expected}") from None
-    finite = np.isfinite(table).all()
-    if table.ndim != 2 or not table.size or not 2 <= len(table) <= MOST_PLAYERS or not finite:
-        raise GeneratorError(f"{name} have shape {table.shape}{'' if finite else ' and are not finite'}, {expected}")
+        raise GeneratorError(f"{name} are not a table of finite numbers, {expected}") from None
+    if table.ndim != 2 or not table.size or not 2 <= len(table) <= MOST_PLAYERS:
+        raise GeneratorError(f"{name} have shape {table.shape}, {expected}")
     return table
 
 

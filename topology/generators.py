@@ -70,11 +70,9 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
         arguments["create_using"] = nx.Graph if kind == "Graph" else nx.DiGraph
     options = without(parameters, "seed")
     usage = ", ".join(k if p.default is p.empty else f"{k}={p.default!r}" for k, p in options.items()) or "no arguments"
-    unknown = [argument for argument in arguments if argument not in parameters]
-    missing = sorted(key for key, p in options.items() if p.default is p.empty and key not in arguments)
-    if unknown or missing:
-        wrong = [f"got {', '.join(unknown)}"] * bool(unknown) + [f"lacks {', '.join(missing)}"] * bool(missing)
-        raise GeneratorError(f"{name} {' and '.join(wrong)}, expected {usage}; change its arguments")
+    required = {key for key, p in options.items() if p.default is p.empty}
+    if not required <= arguments.keys() <= options.keys():
+        raise GeneratorError(f"{name} got {', '.join(arguments) or 'nothing'}, expected {usage}; change its arguments")
     if name in _generators() and name != "edges" and name not in _FROM_DATA:
         _require_small(name, arguments)
     if "seed" in parameters:
@@ -87,8 +85,9 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
         shown = ", ".join(f"{key}={value!r:.60}" for key, value in arguments.items() if key != "seed") or "to run"
         raise GeneratorError(f"{name} refuses {shown}: {reason}; it takes {usage}") from reason
     if not isinstance(result, nx.Graph) or not len(result):
-        what = "an empty graph" if isinstance(result, nx.Graph) else type(result).__name__
-        raise GeneratorError(f"{name} made {what}, expected a graph of at least one player; change its arguments")
+        raise GeneratorError(
+            f"{name} made {result!s:.60}, expected a graph of at least one player; change its arguments"
+        )
     G: AnyGraph = nx.DiGraph(result) if result.is_directed() else nx.Graph(result)
     G.remove_edges_from(list(nx.selfloop_edges(G)))
     if not all(isinstance(player, int | str) for player in G):
@@ -195,16 +194,14 @@ _PRODUCTS = {
 @cache
 def _generators() -> dict[str, Callable[..., Any]]:
     """Returns the graph generators by name: this package's own, and those of networkx that need no input graph."""
-    generators: dict[str, Callable[..., Any]] = {}
-    for name in dir(nx):
-        make = getattr(nx, name)
-        if not inspect.isroutine(make) and not hasattr(make, "orig_func"):
-            continue
-        if not str(getattr(make, "__module__", "")).startswith("networkx.generators."):
-            continue
-        if name.startswith(("is_", "number_of", "_")) or "G" in parameters_of(make):
-            continue
-        generators[name] = make
+    generators = {
+        name: make
+        for name, make in inspect.getmembers(nx.generators, callable)
+        if make.__module__.startswith("networkx.generators.")
+        and not inspect.isclass(make)
+        and not name.startswith(("is_", "number_of", "_"))
+        and "G" not in parameters_of(make)
+    }
     return generators | _SHAPES | _FROM_DATA
 
 

@@ -184,10 +184,9 @@ def edge_arrays(G: DiGraph) -> EdgeArrays:
             listeners.append(number[i])
             values.append(attributes.get("alpha"))
     if not are_floats(values):
-        values = [plain_number(value) for value in values]
-    numbers = all(issubclass(kind, Real) and not issubclass(kind, bool) for kind in set(map(type, values)))
-    alpha = np.array(values if numbers else [], dtype=float)
-    if not numbers or not (np.isfinite(alpha) & (alpha >= 0)).all():
+        values = [one if is_nonnegative(one) else math.nan for one in map(plain_number, values)]
+    alpha = np.array(values, dtype=float)
+    if not (np.isfinite(alpha) & (alpha >= 0)).all():
         raise _wrong_alpha(G)
     return EdgeArrays(np.array(listeners, dtype=np.intp), np.array(speakers, dtype=np.intp), alpha, len(number))
 
@@ -271,14 +270,12 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     Traceback (most recent call last):
     RowSumError: alpha into player 0 sums to 0.92, expected 1; call topology.normalize(G)
     """
-    _validate(G, edge_arrays(G), anchored=anchored)
+    valid_edges(G, anchored=anchored)
 
 
 def validated(G: DiGraph, *, anchored: bool = True) -> DiGraph:
     """Validates G, and returns it with floats that sum to 1 in double precision. It is copied only if they differ."""
-    edges = edge_arrays(G)
-    _validate(G, edges, anchored=anchored)
-    return in_double_precision(G, edges)
+    return in_double_precision(G, valid_edges(G, anchored=anchored))
 
 
 def in_double_precision(G: DiGraph, edges: EdgeArrays) -> DiGraph:
@@ -289,7 +286,9 @@ def in_double_precision(G: DiGraph, edges: EdgeArrays) -> DiGraph:
     return normalize(G)
 
 
-def _validate(G: DiGraph, edges: EdgeArrays, *, anchored: bool) -> None:
+def valid_edges(G: DiGraph, *, anchored: bool = True) -> EdgeArrays:
+    """Returns the `edge_arrays` of a graph after the checks of `validate`."""
+    edges = edge_arrays(G)
     between = edges.listener != edges.speaker
     alone = np.full(len(G), len(G) > 1)
     alone[edges.listener[between]] = alone[edges.speaker[between]] = False
@@ -303,19 +302,18 @@ def _validate(G: DiGraph, edges: EdgeArrays, *, anchored: bool) -> None:
             "along edges of positive alpha; give one of them a self-weight, topology.attach_alpha(G, self_weight=...)",
             lost,
         )
+    return edges
 
 
 def require_row_sums(G: DiGraph, sums: Array) -> None:
     """Raises `RowSumError` unless all `sums` (the total incoming weight of each player) are 1 within 1e-6."""
     wrong = ~(np.abs(sums - 1) <= TOLERANCE)
-    if not wrong.any():
-        return
-    culprits = list(compress(G, wrong))
-    digits = 10 if len(culprits) == 1 else 7
-    totals = abridged([f"{total:.{digits}g}" for total in sums[wrong]], 10)
-    raise RowSumError(
-        f"alpha into {_counted('player', culprits)} sums to {totals}, expected 1; call topology.normalize(G)", culprits
-    )
+    if players := list(compress(G, wrong)):
+        totals = abridged([f"{total:.7g}" for total in sums[wrong]], 10)
+        raise RowSumError(
+            f"alpha into {_counted('player', players)} sums to {totals}, expected 1; call topology.normalize(G)",
+            players,
+        )
 
 
 def isolated_players(G: AnyGraph) -> list[Any]:
@@ -352,15 +350,9 @@ def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) ->
     return reached
 
 
-def require_directed(G: object) -> None:
+def require_directed(G: AnyGraph) -> None:
     """Raises `GraphError` unless G is a directed graph with at least one player, and without parallel edges."""
-    if not isinstance(G, nx.Graph):
-        raise GraphError(f"expected a networkx.DiGraph, got {type(G).__name__}; see topology.generate_graph")
-    if G.is_multigraph():
-        raise GraphError(
-            f"expected a simple networkx.DiGraph, got a {type(G).__name__} with parallel edges; collapse "
-            "them with networkx.DiGraph(G)"
-        )
+    require_simple(G)
     if not G.is_directed():
         raise GraphError(
             f"expected a networkx.DiGraph, got an undirected {type(G).__name__}; call "
@@ -438,18 +430,15 @@ def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
     """
     own = edges.speaker == edges.listener
     heard = np.where(live & ~own, edges.alpha, 0.0)
-    received: Array = np.bincount(edges.listener, weights=heard, minlength=edges.n_players).astype(np.float64)
-    self_weights = edges.self_weights
-    alone = received == 0
-    kept: Array
-    scale: Array
-    if rule == "self":
-        kept, scale = 1 - received, np.ones_like(received)
-    else:
-        kept = self_weights if rule == "neighbours" else self_weights / np.where(alone, 1.0, self_weights + received)
-        scale = (1 - kept) / np.where(alone, 1.0, received)
-    kept = np.where(alone, 1.0, kept)
-    alpha = np.where(own, kept[edges.listener], heard * np.where(alone, 0.0, scale)[edges.listener])
-    touched = np.zeros(edges.n_players, dtype=bool)
-    touched[edges.listener[~live & (edges.alpha > 0)]] = True
-    return np.where(touched[edges.listener], alpha, edges.alpha)
+    received = np.bincount(edges.listener, heard, edges.n_players)[edges.listener]
+    is_touched = np.isin(edges.listener, edges.listener[~live & (edges.alpha > 0)])
+    kept = edges.self_weights[edges.listener]
+    with np.errstate(divide="ignore", invalid="ignore"):  # Receivers without a sender are set below.
+        if rule == "proportional":
+            kept = kept / (kept + received)
+        alpha = (
+            np.where(own, 1 - received, heard)
+            if rule == "self"
+            else np.where(own, kept, heard * ((1 - kept) / received))
+        )
+    return np.where(is_touched, np.where(received > 0, alpha, own), edges.alpha)

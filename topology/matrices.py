@@ -4,8 +4,9 @@ The mixing matrix A holds the weights α. D is its diagonal part, and W is its o
 computes the influence matrix B = (I − W)⁻¹D and the spectral radius ρ(W).
 """
 
-from collections.abc import Hashable, Iterable
-from typing import Literal, overload
+from collections.abc import Callable, Hashable, Iterable
+from functools import partial
+from typing import Any, Literal, overload
 
 import networkx as nx
 import numpy as np
@@ -14,7 +15,9 @@ from scipy import sparse as sp
 from scipy.sparse import csgraph
 from scipy.sparse import linalg as sla
 
-from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, validate
+from ._support.values.blocks import blocks_of
+from ._support.values.mappings import by_key
+from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, valid_edges, validate
 
 type SparseMatrix = sp.csr_array[np.float64, tuple[int, int]]
 
@@ -79,12 +82,8 @@ def mixing_matrix(G: DiGraph, *, sparse: bool = False) -> Array | SparseMatrix:
     array([[0.25, 0.75],
            [0.75, 0.25]])
     """
-    edges = edge_arrays(G)
-    if sparse:
-        return _csr(edges)
-    A = np.zeros((edges.n_players, edges.n_players))
-    A[edges.listener, edges.speaker] = edges.alpha
-    return A
+    A = _csr(edge_arrays(G))
+    return A if sparse else A.toarray()
 
 
 @overload
@@ -107,11 +106,8 @@ def listening_matrix(G: DiGraph, *, sparse: bool = False) -> Array | SparseMatri
     array([[0.  , 0.75],
            [0.75, 0.  ]])
     """
-    if sparse:
-        return _sparse_listening(edge_arrays(G))
-    W = mixing_matrix(G)
-    np.fill_diagonal(W, 0.0)
-    return W
+    W = _sparse_listening(edge_arrays(G))
+    return W if sparse else W.toarray()
 
 
 def self_weights(G: DiGraph) -> Array:
@@ -179,23 +175,19 @@ def influence(
     array([[0.667, 0.333],
            [0.333, 0.667]])
     """
-    validate(G)
-    edges = edge_arrays(G)
+    edges = valid_edges(G)
     W, d = _sparse_listening(edges), edges.self_weights
     n = edges.n_players
-    rows = None if listeners is None else positions(G, listeners)
-    columns = None if sources is None else positions(G, sources)
-    if rows is None and columns is None and n > _WHOLE:
+    if listeners is None and sources is None and n > _WHOLE:
         raise GraphError(
             f"the influence matrix of {n} players takes {8 * n * n / 1e9:.1f} GB, expected at most {_WHOLE} "
             "players; pass listeners= or sources=, or use topology.blend"
         )
-    if rows is not None and (columns is None or len(rows) <= len(columns)):
-        B = solve_listening(W, _unit(n, rows), transpose=True).T * d
-        return B if columns is None else B[:, columns]
-    wanted = np.arange(n) if columns is None else columns
-    B = solve_listening(W, _unit(n, wanted) * d[wanted])
-    return B if rows is None else B[rows]
+    rows = positions(G, G if listeners is None else listeners)
+    columns = positions(G, G if sources is None else sources)
+    if len(rows) < len(columns):
+        return (solve_listening(W, _unit(n, rows), transpose=True).T * d)[:, columns]
+    return solve_listening(W, _unit(n, columns) * d[columns])[rows]
 
 
 def blend(G: DiGraph, values: ArrayLike) -> Array:
@@ -223,8 +215,7 @@ def blend(G: DiGraph, values: ArrayLike) -> Array:
     >>> blend(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]).round(3)
     array([1., 2.])
     """
-    validate(G)
-    edges = edge_arrays(G)
+    edges = valid_edges(G)
     given = np.asarray(values, dtype=float)
     finite = np.isfinite(given).all()
     if given.ndim not in (1, 2) or given.shape[0] != edges.n_players or not finite:
@@ -265,15 +256,13 @@ def effective_sources(B: DiGraph | ArrayLike) -> Array:
     array([2., 1.])
     """
     if isinstance(B, nx.Graph):
-        players = list(B)
-        starts = range(0, len(players), _ROWS) or range(1)
-        parts = (influence(B, listeners=players[k : k + _ROWS]) for k in starts)
-        return np.concatenate([_exp_entropy(part) for part in parts])
+        validate(B)
+        return np.concatenate([_exp_entropy(influence(B, listeners=block)) for block in blocks_of(list(B), _ROWS)])
     rows = np.asarray(B, dtype=float)
     if rows.ndim != 2 or not ((rows >= 0).all() and np.allclose(rows.sum(axis=1), 1, rtol=0, atol=1e-6)):
         raise GraphError(
-            f"expected rows of an influence matrix, [k, N], each >= 0 with sum 1, got shape {rows.shape}"
-            f"{'' if rows.ndim != 2 else ' with other rows'}; pass topology.influence(G)"
+            f"expected rows of an influence matrix, [k, N], each >= 0 with sum 1, got shape {rows.shape}; "
+            "pass topology.influence(G)"
         )
     return _exp_entropy(rows)
 
@@ -307,18 +296,11 @@ def homogenisation(G: DiGraph, means: ArrayLike) -> float:
     >>> round(homogenisation(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]), 12)
     1.0
     """
-    from scipy.spatial.distance import cdist, pdist  # The import is slow, and most runs do not need it.
+    from scipy.spatial.distance import cdist  # The import is slow, and most runs do not need it.
 
-    models = blend(G, means)
-    n = len(models)
-    if n == 1:
-        return 0.0
-    points = models.reshape(n, -1)
-    total = 0.0
-    for k in range(0, n, _ROWS):
-        block = points[k : k + _ROWS]
-        total += float(pdist(block).sum()) + float(cdist(block, points[k + _ROWS :]).sum())
-    return total / (n * (n - 1) / 2)
+    points = blend(G, means).reshape(len(G), -1)
+    total = sum(cdist(block, points).sum() for block in blocks_of(points, _ROWS))
+    return float(total / max(len(G) * (len(G) - 1), 1))
 
 
 # --- solving (I − W) X = R --------------------------------------------------------------------------------------------
@@ -345,26 +327,31 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
     Source: Saad, *Iterative Methods for Sparse Linear Systems*, 2003; Kemeny & Snell, *Finite Markov Chains*,
         1960.
     """
+    X = _solution(W, rhs, transpose)
+    return np.maximum(X, 0.0) if (rhs >= 0).all() else X  # Negative entries are then rounding errors.
+
+
+def _solution(W: SparseMatrix, rhs: Array, transpose: bool) -> Array:
     n = W.shape[0]
     M = W.T.tocsr() if transpose else W
     if n <= _ALWAYS_DENSE or (n <= _DENSE and _SPARSE_COST * W.nnz * rhs.shape[1] > n**3):
-        direct: Array = np.linalg.solve(np.eye(n) - M.toarray(), rhs).astype(np.float64)
-        return _clipped_like(rhs, direct)
-    scale = _norms(rhs, transpose)
-    steps = _longest_walk(W)
-    if steps is not None:
-        target = _ACCURACY * np.where(scale > 0, scale, 1.0) / steps
+        return np.linalg.solve(np.eye(n) - M.toarray(), rhs).astype(np.float64)
+
+    norm = partial(np.linalg.norm, ord=1 if transpose else np.inf, axis=0)
+    if (steps := _longest_walk(W)) is not None:
+        target = _ACCURACY * norm(rhs) / steps
         X = np.empty_like(rhs)
         if steps <= _FEW_STEPS:
             for k in range(0, rhs.shape[1], _COLUMNS):
                 part = slice(k, k + _COLUMNS)
-                X[:, part] = _iterated(M, rhs[:, part], int(40 * steps), target[part], transpose)
+                X[:, part] = _iterated(M, rhs[:, part], int(40 * steps), target[part], norm)
         else:
             for k in range(rhs.shape[1]):
                 X[:, k] = _krylov(M, rhs[:, k])
-        if (_norms(rhs + M @ X - X, transpose) <= target).all():
-            return _clipped_like(rhs, X)
-    return _clipped_like(rhs, sla.splu((sp.eye_array(n) - M).tocsc()).solve(rhs))
+        if (norm(rhs + M @ X - X) <= target).all():
+            return X
+    solved: Array = sla.splu((sp.eye_array(n) - M).tocsc()).solve(rhs)
+    return solved
 
 
 def _longest_walk(W: SparseMatrix) -> float | None:
@@ -385,11 +372,11 @@ def _longest_walk(W: SparseMatrix) -> float | None:
     return float(h.max()) / least if least >= 0.5 and (h >= 0).all() else None
 
 
-def _iterated(M: SparseMatrix, R: Array, sweeps: int, target: Array, transpose: bool) -> Array:
+def _iterated(M: SparseMatrix, R: Array, sweeps: int, target: Array, norm: Callable[[Array], Any]) -> Array:
     X = R
     for _ in range(sweeps):
         X, previous = M @ X + R, X
-        if (_norms(X - previous, transpose) <= target).all():
+        if (norm(X - previous) <= target).all():
             break
     return X
 
@@ -407,18 +394,6 @@ def _krylov(M: SparseMatrix, r: Array) -> Array:
             break
         x = x + step
     return x
-
-
-def _norms(X: Array, transpose: bool) -> Array:
-    """Returns the norm of each column of X: the 1-norm if `transpose` is true, and otherwise the maximum norm."""
-    size = np.abs(X)
-    norms: Array = size.sum(axis=0) if transpose else size.max(axis=0)
-    return norms
-
-
-def _clipped_like(rhs: Array, X: Array) -> Array:
-    """Clips negative rounding errors in the solution X if the right-hand side is non-negative, which implies X ≥ 0."""
-    return np.maximum(X, 0.0) if (rhs >= 0).all() else X
 
 
 # --- the slowest mode: ρ(W) and its eigenvector -----------------------------------------------------------------------
@@ -456,13 +431,11 @@ def spectral_radius(network: DiGraph | SparseMatrix) -> float:
     low, high = _bounds(W, np.ones(W.shape[0]))
     if high - low <= 1e-14:
         return float(high)
-    n_blocks, label = csgraph.connected_components(W, directed=True, connection="strong")
-    sizes = np.bincount(label, minlength=n_blocks)
-    by_block = np.split(np.argsort(label, kind="stable"), np.cumsum(sizes)[:-1])
-    radii = [_block_radius(W[block][:, block]) for block in by_block if len(block) > 1]
+    _, label = csgraph.connected_components(W, connection="strong")
+    blocks = by_key(zip(label.tolist(), range(len(label)), strict=True)).values()
+    radii = [_block_radius(W[block][:, block]) for block in map(np.array, blocks) if len(block) > 1]
     # A player in no cycle is a block of its own. Its entry is 0 in a graph, but not with damped steps or an echo.
-    radii += W.diagonal()[sizes[label] == 1].tolist()
-    return float(max(radii))
+    return float(max([W.diagonal().max(), *radii]))
 
 
 def _block_radius(W: SparseMatrix) -> float:
@@ -495,9 +468,9 @@ def _noda(W: SparseMatrix, x: Array) -> float:
         try:
             x = sla.splu((upper * identity - W).tocsc()).solve(x)
         except RuntimeError:
-            return upper
+            break
         if not (np.isfinite(x).all() and (x > 0).all()):
-            return upper
+            break
         tighter = _bounds(W, x)[1]
         if upper - tighter <= 1e-13:
             return min(upper, tighter)

@@ -36,9 +36,9 @@ def overlay_star(delays: ArrayLike) -> AnyGraph:
     {0: 1, 1: 2, 2: 1}
     """
     both_ways = _symmetric(delays)
-    centre = int(both_ways.max(axis=1).argmin())
     G: AnyGraph = nx.empty_graph(len(both_ways))
-    G.add_edges_from((centre, i) for i in range(len(both_ways)) if i != centre)
+    centre = int(both_ways.max(axis=1).argmin())
+    G.add_edges_from((centre, i) for i in range(len(G)) if i != centre)
     return G
 
 

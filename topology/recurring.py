@@ -13,9 +13,10 @@ import numpy as np
 
 from ._support.names import require_name
 from ._support.phrases import counted
-from ._support.values.counts import require_number
+from ._support.values.counts import require_count, require_number
+from ._support.values.scalars import plain_number
 from .changing import GraphSequence, SequenceError, sequence
-from .graph import AnyGraph, DiGraph, name_some
+from .graph import AnyGraph, DiGraph
 from .matrices import self_weights
 from .schemes import Scheme, attach_alpha, keep_company
 
@@ -66,14 +67,6 @@ def repeating(
     if isinstance(graphs, nx.Graph):
         raise SequenceError("graphs is one graph, expected a list of graphs; put it in brackets")
     weighted = [attach_alpha(G, self_weight, scheme, isolated="alone") for G in graphs]
-    if not weighted:
-        raise SequenceError("the cycle has no graph, expected at least one")
-    for number, G in enumerate(weighted[1:], 2):
-        if odd := [player for player in (*weighted[0], *G) if player not in G or player not in weighted[0]]:
-            raise SequenceError(
-                f"graphs 1 and {number} of the cycle differ in the players {name_some(odd)}, expected the same in all; "
-                "add those without an edge as nodes"
-            )
     return Cycle(_positive(every), sequence(enumerate(weighted)).graphs).sequence(until)
 
 
@@ -158,8 +151,7 @@ def random_graphs(
         raise SequenceError(
             f"no regular graph of {n} players has the degree {degree}, as both are odd; use an even degree"
         )
-    if not isinstance(seed, Integral) or seed < 0:
-        raise SequenceError(f"seed is {seed!r}, expected a whole number of at least 0")
+    require_count("seed is", plain_number(seed), least=0, error=SequenceError)
     return Draws(_positive(every), kind, int(degree), own, (int(seed),), scheme).sequence(until)
 
 

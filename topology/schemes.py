@@ -29,7 +29,8 @@ from .graph import (
 type _Edge = tuple[Any, Any]
 """An edge (j, i), along which player i learns from player j."""
 
-type Scheme = Callable[[DiGraph], Mapping[_Edge, float]]
+type _Weights = Mapping[_Edge, float]
+type Scheme = Callable[[DiGraph], _Weights]
 """A function that takes a graph without self-loops, and returns a weight ≥ 0 for each edge. See `attach_alpha`."""
 
 
@@ -130,7 +131,7 @@ def keep_company(G: DiGraph, alone: Iterable[Hashable]) -> None:
     G.add_edges_from((next(j for j in G if j != i), i, {"alpha": 0.0}) for i in alone)
 
 
-def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, float]) -> None:
+def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: _Weights) -> None:
     """Normalises the raw edge weights w to aggregation weights α, and stores them in the graph H in place.
 
     Each edge gets α_ij = (1 − a_i) w_ij / Σ_k w_ik, where a_i is the self-weight of player i. A self-loop with α_ii is
@@ -161,29 +162,24 @@ def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, floa
 def _per_player(H: DiGraph, given: float | Mapping[Any, float], name: str, *, high: float) -> dict[Any, float]:
     """Expands one number or a mapping into a value for each player, and checks that each lies in [0, `high`]."""
     values = given if isinstance(given, Mapping) else dict.fromkeys(H, given)
-    missing = [i for i in H if i not in values]
-    if missing:
-        raise AlphaError(f"{name} is missing for player {name_some(missing)}, expected a number for each", missing)
-    unknown = [i for i in values if i not in H]
-    if unknown:
-        raise AlphaError(f"{name} names {name_some(unknown)}, expected players of the graph", unknown)
-    values = {i: plain_number(values[i]) for i in H}
-    for i in H:
-        if not is_nonnegative(values[i]) or values[i] > high:
-            limits = "in [0, 1]" if high == 1 else ">= 0 and finite"
-            raise AlphaError(f"{name} of player {i!r} is {values[i]!r}, expected a number {limits}", [i])
-    return {i: float(values[i]) for i in H}
+    if odd := [i for i in (*H, *values) if i not in values or i not in H]:
+        raise AlphaError(f"{name} and the graph differ in {name_some(odd)}, expected a number for each player", odd)
+    numbers = {i: plain_number(values[i]) for i in H}
+    for i, number in numbers.items():
+        if not is_nonnegative(number) or number > high:
+            raise AlphaError(f"{name} of player {i!r} is {number!r}, expected a finite number in [0, {high:g}]", [i])
+    return {i: float(number) for i, number in numbers.items()}
 
 
-def _uniform(H: DiGraph) -> Mapping[_Edge, float]:
+def _uniform(H: DiGraph) -> _Weights:
     return dict.fromkeys(H.edges, 1.0)
 
 
-def _by_degree(H: DiGraph) -> Mapping[_Edge, float]:
+def _by_degree(H: DiGraph) -> _Weights:
     return {(j, i): float(len(H.succ[j])) for j, i in H.edges}
 
 
-def _by_weight(H: DiGraph) -> Mapping[_Edge, float]:
+def _by_weight(H: DiGraph) -> _Weights:
     weights: dict[_Edge, Any] = {(j, i): data.get("weight") for j, i, data in H.edges(data=True)}
     lacking = [edge for edge, weight in weights.items() if weight is None]
     if lacking:
@@ -193,24 +189,24 @@ def _by_weight(H: DiGraph) -> Mapping[_Edge, float]:
     return weights
 
 
-def _equal(H: DiGraph) -> Mapping[_Edge, float]:
+def _equal(H: DiGraph) -> _Weights:
     return dict.fromkeys([*H.edges, *((i, i) for i in H)], 1.0)
 
 
-def _metropolis(H: DiGraph) -> Mapping[_Edge, float]:
+def _metropolis(H: DiGraph) -> _Weights:
     return _symmetric(H, "metropolis", lambda degree: 1 / (1 + degree))
 
 
-def _local_degree(H: DiGraph) -> Mapping[_Edge, float]:
+def _local_degree(H: DiGraph) -> _Weights:
     return _symmetric(H, "local-degree", lambda degree: 1 / degree)
 
 
-def _max_degree(H: DiGraph) -> Mapping[_Edge, float]:
+def _max_degree(H: DiGraph) -> _Weights:
     largest = max(len(H.pred[i]) for i in H)
     return _symmetric(H, "max-degree", lambda _: 1 / largest)
 
 
-def _symmetric(H: DiGraph, scheme: str, weight_of: Callable[[int], float]) -> Mapping[_Edge, float]:
+def _symmetric(H: DiGraph, scheme: str, weight_of: Callable[[int], float]) -> _Weights:
     """Weights each edge by the larger degree of its two ends, and leaves the rest of the sum 1 to each player."""
     one_way = [(j, i) for j, i in H.edges if j not in H.succ[i]]
     if one_way:
@@ -225,14 +221,14 @@ def _symmetric(H: DiGraph, scheme: str, weight_of: Callable[[int], float]) -> Ma
     return weights
 
 
-def _by_size(H: DiGraph, sizes: Mapping[Any, float] | None = None) -> Mapping[_Edge, float]:
+def _by_size(H: DiGraph, sizes: Mapping[Any, float] | None) -> _Weights:
     if not sizes:
         raise SchemeError("scheme 'size' needs sizes, got none; pass sizes={player: rows of data}")
     rows = _per_player(H, sizes, "sizes", high=math.inf)
     return {(j, i): rows[j] for j, i in H.edges}
 
 
-def _set_explicit(H: DiGraph, alpha: Mapping[_Edge, float] | None = None) -> None:
+def _set_explicit(H: DiGraph, alpha: _Weights | None) -> None:
     H.add_edges_from((i, i, {"alpha": 0.0}) for i in H if not H.has_edge(i, i))
     if alpha is not None:
         unknown = [edge for edge in alpha if not (isinstance(edge, tuple) and H.has_edge(*edge))]
@@ -241,9 +237,7 @@ def _set_explicit(H: DiGraph, alpha: Mapping[_Edge, float] | None = None) -> Non
                 f"alpha names {name_some(unknown)}, expected edges (j, i) of the graph; add the edge first"
             )
         for j, i, attributes in H.edges(data=True):
-            attributes.pop("alpha", None)
-            if (j, i) in alpha or j == i:
-                attributes["alpha"] = alpha.get((j, i), 0.0)
+            attributes["alpha"] = alpha.get((j, i), 0.0 if j == i else None)
     require_row_sums(H, edge_arrays(H).row_sums)
 
 

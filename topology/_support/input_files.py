@@ -7,8 +7,8 @@ import re
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from functools import partial
 from itertools import islice
+from operator import methodcaller
 from pathlib import Path, PurePath
 from typing import IO, Any, Self, final
 
@@ -75,7 +75,7 @@ class Given(str):
     @staticmethod
     def of_bytes(name: str, content: bytes, value: Any = None) -> Given:
         """Returns the object whose file has this content."""
-        return Given(name, value, partial(_write_bytes, content))
+        return Given(name, value, methodcaller("write", content))
 
     def content(self) -> bytes:
         """Returns the content of the file."""
@@ -231,7 +231,3 @@ def _is_utf8(data: bytes) -> bool:
     except UnicodeDecodeError:
         return False
     return True
-
-
-def _write_bytes(content: bytes, stream: IO[bytes]) -> None:
-    stream.write(content)

@@ -32,12 +32,14 @@ def require_number(
 
     >>> require_number("loss is", 1, least=0, below=1)
     Traceback (most recent call last):
-    ValueError: loss is 1, expected a finite number of at least 0 and below 1
+    ValueError: loss is 1, expected at least 0 and below 1
     """
     number: Any = plain_number(value)
     is_number = isinstance(number, Real) and not isinstance(number, bool)
     if is_number and above < number < below and least <= number <= most and abs(number) <= sys.float_info.max:
         return float(number)
-    limits = {"above": above, "of at least": least, "below": below, "at most": most}
-    expected = " and".join(f" {words} {limit:g}" for words, limit in limits.items() if math.isfinite(limit))
-    raise error(f"{subject} {value!r:.60}, expected a finite number{expected}")
+    limits = {"above": above, "at least": least, "below": below, "at most": most}
+    conditions = [f"{words} {limit:g}" for words, limit in limits.items() if math.isfinite(limit)]
+    if min(below, most) == math.inf:
+        conditions.append("finite")
+    raise error(f"{subject} {value!r:.60}, expected {' and '.join(conditions)}")

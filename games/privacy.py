@@ -12,7 +12,7 @@ import numpy as np
 from ..topology._support.extras import missing_extra
 from ..topology._support.values.counts import require_number
 from .families.base import Array, ExponentialFamily
-from .releases.queries import Queries, gaussian_mechanism
+from .releases.queries import Queries, clipped, gaussian_mechanism
 from .releases.secret_noise import SecretGenerator
 from .space import Batch
 
@@ -100,7 +100,7 @@ class Privacy:
     @property
     def finite(self) -> bool:
         """Whether ε is finite. An infinite ε means no privacy."""
-        return self.epsilon < float("inf")
+        return self.epsilon < math.inf
 
 
 @dataclass(frozen=True, slots=True)
@@ -308,28 +308,23 @@ def clipped_mean(family: ExponentialFamily, batch: Batch, clip: float) -> Array:
     """
     if clip >= family.bound(family.reference):
         return family.mean_statistics(batch)
-    total = np.zeros(family.size)
-    for rows in batch._blocks(_BLOCK):
-        with np.errstate(over="ignore", invalid="ignore"):  # x² of a large x is infinite, and ∞ · 0 is NaN
-            away = family.statistics(rows) - family.reference
-        away[~np.isfinite(away).all(axis=1)] = 0.0
-        peak = np.maximum(1.0, np.abs(away).max(axis=1, keepdims=True))
-        away /= peak  # so that no norm is infinite
-        norms = np.linalg.norm(away, axis=1)
-        total += away.T @ (clip / np.maximum(norms, clip / peak[:, 0]))
-    return family.reference + total / len(batch)
+    with np.errstate(over="ignore", invalid="ignore"):  # x² of a large x is infinite, and ∞ · 0 is NaN
+        total = sum(clipped(away, clip).sum(axis=0) for away in _deviations(family, batch))
+    return np.asarray(family.reference + total / len(batch))
 
 
 def clipped_rows(family: ExponentialFamily, batch: Batch, clip: float) -> int:
     """Returns the number of rows whose statistics `clipped_mean` changes. The number is not private."""
     if clip >= family.bound(family.reference):
         return 0
-    within = 0
-    for rows in batch._blocks(_BLOCK):
-        with np.errstate(over="ignore", invalid="ignore"):
-            away = family.statistics(rows) - family.reference
-            within += int((np.linalg.norm(away, axis=1) <= clip).sum())
-    return len(batch) - within
+    with np.errstate(over="ignore", invalid="ignore"):
+        return len(batch) - sum(
+            int((np.linalg.norm(away, axis=1) <= clip).sum()) for away in _deviations(family, batch)
+        )
+
+
+def _deviations(family: ExponentialFamily, batch: Batch) -> Iterator[Array]:
+    return (family.statistics(rows) - family.reference for rows in batch._blocks(_BLOCK))
 
 
 def is_interval(bounds: object) -> bool:

@@ -173,12 +173,11 @@ class FreeRider:
         """Returns a message with the player's first batch or with a received batch, or None to send nothing."""
         if self.how == "constant":
             return context.honest() if context.first is None else AttackOutput(context.first, context.sequence)
-        if isinstance(context.space, OpenSpace) and context.heard:
-            return AttackOutput(context.heard[int(context.rng.integers(len(context.heard)))], context.sequence)
-        whole = [batch for batch in context.heard if all(name in batch.space for name in context.space.names)]
-        if not whole:
-            return None
-        return AttackOutput(whole[int(context.rng.integers(len(whole)))].restrict(context.space), context.sequence)
+        heard = context.heard
+        if not isinstance(context.space, OpenSpace):
+            names = set(context.space.names)
+            heard = [one.restrict(context.space) for one in heard if names.issubset(one.space.names)]
+        return AttackOutput(heard[context.rng.integers(len(heard))], context.sequence) if heard else None
 
 
 @dataclass(frozen=True)

@@ -7,13 +7,14 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .. import topology
 from .adversaries import FreeRider, Poisoner, SignFlipper
 from .checks.balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError, naming_player
 from .exchange.settings import Exchange
-from .families.base import Array, BoundaryError
+from .families.base import Array, BoundaryError, ExponentialFamily
 from .gossip import gossip_degrees
 from .metadata.same_encoders import require_same_encoders
 from .model_traits import Tabulated
@@ -139,7 +140,7 @@ class Game:
 
     def _heard(self, player: Hashable) -> list[Hashable]:
         """Returns the other players that a player receives from, by decreasing weight."""
-        alpha = {j: self.graph.edges[j, player]["alpha"] for j in self.graph.pred[player] if j != player}
+        alpha = {j: edge["alpha"] for j, edge in self.graph.pred[player].items() if j != player}
         return sorted((j for j in alpha if alpha[j] > 0), key=lambda j: -alpha[j])
 
     def _repr_html_(self) -> str:
@@ -172,47 +173,24 @@ class Game:
         mine = self.space(listener)
         if (theirs is mine or theirs == mine) and all(variable.publish for variable in mine):
             return mine
-        shared = self._shared_variables(sender, listener)
+        shared = [v for v in mine if v.name in theirs and theirs[v.name].publish]
+        for variable in shared:
+            if (other := replace(theirs[variable.name], publish=variable.publish)) != variable:
+                raise SpaceError(
+                    f"edge {sender} -> {listener}: variable {variable.name!r} is {_in_words(other)} at player {sender} "
+                    f"and {_in_words(variable)} at player {listener}; rename one of them, or set data.options.classes "
+                    "if a file lacks the highest class"
+                )
         lacking = [v.name for v in mine if v not in shared]
         if not shared or (lacking and not self._completes(listener)):
-            raise self._unusable_edge(sender, listener, lacking)
-        return Space(tuple(shared))
-
-    def _shared_variables(self, sender: Hashable, listener: Hashable) -> list[Variable]:
-        """Returns the receiver's variables that the sender publishes, after checking that both mean the same."""
-        theirs = self.space(sender)
-        shared = [v for v in self.space(listener) if v.name in theirs and theirs[v.name].publish]
-        for variable in shared:
-            other = replace(theirs[variable.name], publish=variable.publish)
-            if other == variable:
-                continue
-            remedy = "rename one of them"
-            if other.kind == variable.kind and other.categories != variable.categories:
-                remedy += ", or set data.options.classes if a file lacks the highest class"
-            raise SpaceError(
-                f"edge {sender} -> {listener}: variable {variable.name!r} is {_in_words(other)} at player {sender} and "
-                f"{_in_words(variable)} at player {listener}; {remedy}"
-            )
-        return shared
-
-    def _unusable_edge(self, sender: Hashable, listener: Hashable, lacking: list[str]) -> GameError:
-        """Returns the error for an edge that does not carry the variables `lacking`, which its receiver needs."""
-        edge = f"edge {sender} -> {listener}"
-        theirs = self.space(sender)
-        mine = self.space(listener)
-        private = [name for name in lacking if name in theirs]
-        kept = f"player {sender} keeps {', '.join(private)} private (publish=False); publish it, or " if private else ""
-        if len(lacking) == len(mine.names):
             published = ", ".join(v.name for v in theirs if v.publish) or "nothing"
-            return GameError(
-                f"no variable is sent along {edge}: player {sender} publishes {published}, and player {listener} has "
-                f"{', '.join(mine.names)}; {kept or 'give them a variable in common, or '}remove the edge"
+            remedy = f"give player {listener} a model with `complete`" if shared else "give them a variable in common"
+            raise GameError(
+                f"edge {sender} -> {listener} does not carry {', '.join(lacking)}, which the model of player "
+                f"{listener} needs, because player {sender} publishes {published}; publish more, {remedy}, or remove "
+                "the edge"
             )
-        return GameError(
-            f"{edge} does not carry {', '.join(lacking)}, which the model of player {listener} needs, as it has no "
-            f"`complete`; {kept or f'let player {sender} publish it, '}give player {listener} a model with "
-            "`complete`, or remove the edge"
-        )
+        return Space(tuple(shared))
 
     @property
     def tables(self) -> dict[Hashable, Tabulated]:
@@ -227,36 +205,35 @@ class Game:
     def _check_data(self, player: Hashable, weight: float) -> None:
         spec = self.specs[player]
         if not spec.rows:
-            if weight == 0:
-                return
-            raise GameError(
-                f"player {player} has a self-weight of {weight:.3g} but has no rows; give it data or a self-weight of 0"
-            )
-        space = self.space(player)
+            if weight > 0:
+                raise GameError(
+                    f"player {player} has a self-weight of {weight:.3g} but has no rows; give it data or a "
+                    "self-weight of 0"
+                )
+            return
+        space = spec.variables
         for part in row_spaces(spec):
-            if part is space:
+            if part is space or part == space:
                 continue
             held = ", ".join(part.names)
+            mismatch = f"player {player} has data over {held}, but its model is over {', '.join(space.names)}"
             if not _is_part(part, space):
+                raise GameError(f"{mismatch} (or their kinds or shapes differ)")
+            if not self._completes(player):
                 raise GameError(
-                    f"player {player} has data over {held}, but its model is over {', '.join(space.names)} (or their "
-                    "kinds or shapes differ)"
-                )
-            if part != space and not self._completes(player):
-                lacking = ", ".join(v.name for v in space if v.name not in part)
-                raise GameError(
-                    f"player {player} has data over {held}, but its model is over {', '.join(space.names)} and has no "
-                    f"`complete`; give it a model with that ability, or rows with {lacking or 'its order of variables'}"
+                    f"{mismatch} and has no `complete`; give it a model with that ability, or rows with its variables "
+                    "in its order"
                 )
         if spec.family is not None and not spec.commons:
             with naming_player(player, BoundaryError):
                 spec.family.require_interior(spec.private_mean())
 
     def _check_gossip(self, player: Hashable) -> None:
-        gossip = self.specs[player].gossip
-        if self.specs[player].balanced:
-            require_balanced_sender(player, self.specs[player])
-        if gossip.weights == "rows" and self.specs[player].weighting is not None:
+        spec = self.specs[player]
+        gossip = spec.gossip
+        if spec.balanced:
+            require_balanced_sender(player, spec)
+        if gossip.weights == "rows" and spec.weighting is not None:
             raise GameError(
                 f"player {player} gives all rows equal weight, but its defence weights messages; leave out gossip "
                 "weights or the defence"
@@ -283,7 +260,8 @@ class Game:
         return any(i != player and edge["alpha"] > 0 for i, edge in self.graph.succ[player].items())
 
     def _check_role(self, player: Hashable) -> None:
-        spec, conduct = self.specs[player], self.specs[player].conduct
+        spec = self.specs[player]
+        conduct = spec.conduct
         if spec.commons and not self._has_receiver(player):
             raise GameError(f"player {player} is a commons, but has no receiver; give it an outgoing edge or a model")
         if isinstance(conduct, Poisoner) and conduct.how == "flip" and not spec.variables.labels:
@@ -304,15 +282,17 @@ class Game:
             )
 
     def _check_edge(self, sender: Hashable, listener: Hashable) -> None:
-        space, spec = self.edge_space(sender, listener), self.specs[listener]  # raises if too few variables are sent
-        if self.specs[sender].balanced:
-            require_balanced_edge(sender, self.specs[sender], listener, spec, space)
-        if spec.neighbour_limit and self.specs[sender].gossip.pushes:
+        space = self.edge_space(sender, listener)  # raises if too few variables are sent
+        sending = self.specs[sender]
+        spec = self.specs[listener]
+        if sending.balanced:
+            require_balanced_edge(sender, sending, listener, spec, space)
+        if spec.neighbour_limit and sending.gossip.pushes:
             raise GameError(
                 f"player {listener} limits its incoming edges, but player {sender} pushes messages to it; give that "
                 "player the gossip style pull"
             )
-        if self.specs[sender].neighbour_limit and not spec.gossip.pulls:
+        if sending.neighbour_limit and not spec.gossip.pulls:
             raise GameError(
                 f"player {sender} chooses its neighbours and so sends only on request, but player {listener} requests "
                 "no messages; give that player the gossip style pull"
@@ -341,6 +321,24 @@ def step_sizes(game: Game) -> Array:
     return np.array([spec.step.size for spec in specs_of(game)])
 
 
+def decreasing_steps(game: Game) -> NDArray[np.bool_]:
+    """Returns whether each player's step size decreases, `[N]`."""
+    return np.array([spec.step.horizon is not None for spec in specs_of(game)])
+
+
+def message_rows(game: Game) -> Array:
+    """Returns the number of rows in each player's messages, `[N]`."""
+    return np.array([spec.samples for spec in specs_of(game)], np.float64)
+
+
+def common_family(game: Game) -> ExponentialFamily | None:
+    """Returns the exponential family of all players, or None if they do not have the same one."""
+    first, *others = (spec.family for spec in specs_of(game))
+    if first is None or not all(one is first or (one is not None and first.same_as(one)) for one in others):
+        return None
+    return first
+
+
 def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
     """Returns a game with the same players on another graph. `topology.validate` must have accepted that graph.
 
@@ -348,7 +346,7 @@ def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
     checked only once, even if it occurs in several graphs.
     """
     if graph.nodes.keys() != game.specs.keys():
-        return Game(graph, game.specs, anchored=game.anchored)  # This raises an error that names the players.
+        return replace(game, graph=graph)  # This raises an error that names the players.
     known, other = game._edge_spaces, copy.copy(game)
     object.__setattr__(other, "graph", graph)
     for player, senders in graph.pred.items():
@@ -370,8 +368,7 @@ def with_exchange(game: Game, exchange: Any) -> Game:
     """Returns a game whose players use an exchange, given as for `PlayerSpec.exchange`. `data` changes nothing."""
     if (settings := Exchange.of(exchange)) is None or settings == game.exchange:
         return game
-    specs = {player: replace(spec, exchange=settings) for player, spec in game.specs.items()}
-    return Game(game.graph, specs, anchored=game.anchored)
+    return replace(game, specs={player: replace(spec, exchange=settings) for player, spec in game.specs.items()})
 
 
 def unused_sampling(game: Game) -> str | None:

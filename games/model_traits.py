@@ -336,7 +336,7 @@ class ModelFactory:
 
         No model is built.
         """
-        return self._device or (self.traits.device if "traits" in vars(self) else None)
+        return self._device or getattr(self.known_traits, "device", None)
 
     @property
     def known_traits(self) -> ModelTraits | None:
@@ -368,7 +368,7 @@ class ModelFactory:
     @property
     def model_class(self) -> type:
         """The class of the models. A model is built only if the class is not known otherwise."""
-        if isinstance(self.source, type) and "traits" not in vars(self):
+        if isinstance(self.source, type) and self.known_traits is None:
             return self.source
         return self.traits.model_class
 

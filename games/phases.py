@@ -16,7 +16,7 @@ from ..topology.graph import DiGraph, isolated_players
 from ..topology.schemes import keep_company
 from .game import Game, game_on
 from .gossip import gossip_degrees
-from .theory.equilibrium import ClosedForm
+from .theory.equilibrium import ClosedForm, root_mean_square
 from .theory.joint_tables import TableClosedForm, closed_form_or_none
 from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
@@ -129,7 +129,7 @@ class Phases:
     def change(self, number: int, error_rms: float | None = None) -> Change:
         """Returns the `Change` at the start of a phase. In phase 0, which starts the run, no player joins or leaves."""
         here = self.present[number]
-        before = self.present[number - 1] if number else here
+        before = self.present[max(number - 1, 0)]
         prediction = self.prediction(number)
         shift, shifted = self._shift(number) if number else (None, None)
         return Change(
@@ -198,7 +198,7 @@ class Phases:
         if new is None or old is None or not stayed.any():
             return None, None
         pairs = zip(compress(new.equilibrium, stayed[here]), compress(old.equilibrium, stayed[before]), strict=True)
-        shifts = [float(np.sqrt(((a - b) ** 2).mean())) for a, b in pairs]
+        shifts = [root_mean_square(a - b) for a, b in pairs]
         most = int(np.argmax(shifts))
         return shifts[most], self.players[np.flatnonzero(stayed)[most]]
 
@@ -221,4 +221,4 @@ def present_game(game: Game, graph: DiGraph, absent: frozenset[Hashable]) -> Gam
         degree = min(gossip_degrees(rest, player, spec.gossip).values())
         if spec.gossip.fan_out is not None and spec.gossip.fan_out > degree:
             specs[player] = replace(spec, gossip=replace(spec.gossip, fan_out=degree or None))
-    return Game(rest, specs, anchored=game.anchored)
+    return replace(game, graph=rest, specs=specs)

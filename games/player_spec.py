@@ -153,8 +153,7 @@ class PlayerSpec:
 
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.
-        traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None
-        known = traits or self.family
+        known = getattr(self.model, "known_traits", None) or self.family
         model = "a model" if known is None else known.name
         owner = "" if self.owner is None else f" of {self.owner}"
         return f"<PlayerSpec: {model} with {self.rows:,} private rows{owner}>"
@@ -163,8 +162,10 @@ class PlayerSpec:
         if isinstance(cast("object", self.gossip), str | Mapping):
             raise GameError(f"gossip is {self.gossip!r}, expected a games.Gossip, such as Gossip(fan_out=2)")
         self._expand_shorthands()
-        self._check_exclusive_settings()
-        self._load_plugins()
+        if self.personal is not None and self.commons:
+            raise GameError("a commons does not train a model, so it cannot have a personal one; leave one out")
+        if self.rule is not None and self.defence is not None:
+            raise GameError("a player has a weighting rule and a defence, which both set its weights; leave one out")
         if isinstance(self.rule, LearnedWeights):
             self._prepare_learned_weights()
         if self.commons:
@@ -174,7 +175,6 @@ class PlayerSpec:
         require_count("samples of a message are", self.samples, error=GameError)
         self._convert_data()
         self._check_training()
-        self._check_class_shares()
         self._check_summary()
         self._set("release", self._own_release())
 
@@ -195,17 +195,9 @@ class PlayerSpec:
             self._set("personal", Personal(self.personal))
         if self.exchange is not None:
             self._set("exchange", Exchange.of(self.exchange))
-
-    def _check_exclusive_settings(self) -> None:
-        if self.personal is not None and self.commons:
-            raise GameError("a commons does not train a model, so it cannot have a personal one; leave one out")
-        if self.rule is not None and self.defence is not None:
-            raise GameError("a player has a weighting rule and a defence, which both set its weights; leave one out")
-
-    def _load_plugins(self) -> None:
-        if self.rule is not None and not isinstance(self.rule, LearnedWeights | Screen | Trust):
+        if not isinstance(self.rule, LearnedWeights | Screen | Trust | None):
             self._set("rule", load_plugin("weighting rule", self.rule, RULES))
-        if self.metrics or not isinstance(self.metrics, dict):
+        if self.metrics != {}:
             self._set("metrics", _loaded_metrics(self.metrics))
 
     def _prepare_commons(self) -> None:
@@ -237,13 +229,8 @@ class PlayerSpec:
         require_number("smoothing is", self.smoothing, least=0, error=GameError)
         if self.stream is not None and (self.smoothing or self._has_budget):
             raise GameError("a player with a stream of new rows has smoothing or a privacy budget; leave one out")
-
-    def _check_class_shares(self) -> None:
         shares = self.class_shares
-        if shares is None:
-            return
-        is_distribution = np.ndim(shares) == 1 and (shares >= 0).all() and abs(shares.sum() - 1) < 1e-6
-        if not is_distribution:
+        if shares is not None and not (np.ndim(shares) == 1 and (shares >= 0).all() and abs(shares.sum() - 1) < 1e-6):
             raise GameError(f"class shares are {shares}, expected numbers of at least 0 that sum to 1")
 
     def _check_summary(self) -> None:
@@ -430,11 +417,10 @@ class PlayerSpec:
             return np.asarray(self.summary.statistics, np.float64)
         if self.private is None:
             return self.family.mean_statistics(self.parts[0])
-        if self.release is None:
-            return released_mean(self.family, self.parts[0], self.private)
-        if self.release.value is None:
-            self.release.value = released_mean(self.family, self.parts[0], self.private)
-        return np.array(self.release.value, np.float64)
+        release = self.release or Release()
+        if release.value is None:
+            release.value = released_mean(self.family, self.parts[0], self.private)
+        return np.array(release.value, np.float64)
 
     def private_mean(self) -> NDArray[np.float64]:
         """Returns μ̂, the smoothed mean statistics of the private rows, `[size]`.

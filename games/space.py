@@ -520,11 +520,11 @@ def _batch(
     return batch
 
 
-def describe_variables(space: Space, most: int = 6) -> str:
+def describe_variables(space: Space) -> str:
     """Returns a short list of the variable names, with the shapes of array-valued variables.
 
     >>> describe_variables(Space((Variable("x", "binary", (8, 8)), Variable("c", "categorical", categories=3))))
     'x (8×8), c'
     """
     named = [f"{v.name} ({'×'.join(map(str, v.shape))})" if v.shape else v.name for v in space]
-    return first_names(named, most)
+    return first_names(named, 6)

@@ -6,12 +6,13 @@ from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from .. import topology
 from .adversaries import Defence, clipped
 from .errors import GameError
 from .families.base import Array, ExponentialFamily
-from .game import Game, specs_of
+from .game import Game, message_rows, specs_of
 from .gossip import rows_held
 from .learned_weights import LearnedWeights
 from .stream_noise import stream_correlations
@@ -45,7 +46,7 @@ def plain_game(game: Game) -> Game:
     for player, spec in game.specs.items():
         gossip = replace(spec.gossip, send=None, receive=None)
         specs[player] = replace(spec, rule=None, defence=None, verifier=None, gossip=gossip)
-    return Game(game.graph, specs, anchored=game.anchored)
+    return replace(game, specs=specs)
 
 
 def clip_bounds(game: Game) -> dict[Hashable, float]:
@@ -99,27 +100,26 @@ def own_rows(game: Game) -> Array:
     return np.array([spec.rows if spec.stream is None else spec.stream.rows for spec in specs], np.float64)
 
 
-def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
+def weights_with_echo(game: Game) -> tuple[Array, Any]:
     """Returns the players' training weights, including the weight e that each gives to its own last message (echo).
 
-    The first result is the weights of the private rows, (1 − e) α_ii, `[N]`. The second result is the matrix of message
-    weights, (1 − e) W + e I, `[N, N]`. Both are then clipped at the `clip_bounds`.
+    The first result is the weights of the private rows, (1 − e) α_ii, `[N]`. The second result is the sparse matrix of
+    message weights, (1 − e) W + e I, `[N, N]`. Both are then clipped at the `clip_bounds`.
     """
-    graph = game.graph
-    own = topology.self_weights(graph)
-    w: Any = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
-    echo = np.array([game.specs[player].gossip.echo for player in graph], np.float64)
+    own = topology.self_weights(game.graph)
+    w: Any = topology.listening_matrix(game.graph, sparse=True)
+    echo = np.array([spec.gossip.echo for spec in specs_of(game)], np.float64)
     if echo.any():
         from scipy.sparse import diags_array  # imported late, as a process that only builds players needs no SciPy
 
         own = (1 - echo) * own
-        w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
-    if bounds := clip_bounds(game):
-        own, w = own.copy(), w.copy()
-        for i, player in enumerate(graph):
-            row = w.data[w.indptr[i] : w.indptr[i + 1]] if sparse else w[i]
-            if player in bounds and (heard := row > 0).any():
-                own[i], row[heard] = clipped(float(own[i]), row[heard], bounds[player])
+        w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr()
+        w.sort_indices()
+    bounds = clip_bounds(game)
+    for i, player in enumerate(game.graph):
+        if player in bounds:
+            row = slice(w.indptr[i], w.indptr[i + 1])
+            own[i], w.data[row] = clipped(float(own[i]), w.data[row], bounds[player])
     return own, w
 
 
@@ -131,7 +131,9 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
             give all rows equal weight. If such a player keeps all messages, the weight of its private rows tends to 0.
         sparse: whether to return the matrix as a `scipy.sparse.csr_array`.
     """
-    own, w = weights_with_echo(game, sparse=sparse)
+    own, w = weights_with_echo(game)
+    if not sparse:
+        w = w.toarray()
     gossip = [spec.gossip for spec in specs_of(game)]
     by_rows = [k for k, one in enumerate(gossip) if one.weights == "rows"]
     if not by_rows:
@@ -139,7 +141,7 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
     if sparse:
         raise GameError("gossip.weights are rows, which the theory supports only for up to 2,000 players")
     private = own_rows(game) * (own > 0)
-    samples = np.array([spec.samples for spec in specs_of(game)], np.float64)
+    samples = message_rows(game)
     for k in by_rows:
         heard = np.asarray(w[k] > 0)
         held = np.zeros(len(w))
@@ -165,12 +167,14 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
     return np.asarray(np.outer(deviation, deviation) * stream_correlations(specs_of(game), family))
 
 
-def unreached_players(game: Game) -> tuple[Hashable, ...]:
-    """Returns the players that no real data reaches because some player trains only on its own output (`echo` is 1)."""
-    if all(spec.gossip.echo < 1 for spec in specs_of(game)):
-        return ()
-    own, w = learned_weights(game)
-    reached = own > 0
-    for _ in range(len(reached)):
-        reached |= w @ reached > 0
-    return tuple(compress(game.players, ~reached))
+def unreached_players(game: Game) -> list[Hashable]:
+    """Returns the players that no real data reaches. A player whose `echo` is 1 passes none on."""
+    return list(compress(game.players, ~reached_from_data(*weights_with_echo(game))))
+
+
+def reached_from_data(self_weights: Array, listening: Any) -> NDArray[np.bool_]:
+    """Returns whether each player learns from real data, directly or through others, given the matrix W."""
+    reached = self_weights > 0
+    while (more := ~reached & (listening @ reached.astype(np.float32) > 0)).any():
+        reached |= more
+    return reached

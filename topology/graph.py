@@ -436,9 +436,8 @@ def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
     with np.errstate(divide="ignore", invalid="ignore"):  # Receivers without a sender are set below.
         if rule == "proportional":
             kept = kept / (kept + received)
-        alpha = (
-            np.where(own, 1 - received, heard)
-            if rule == "self"
-            else np.where(own, kept, heard * ((1 - kept) / received))
-        )
+        if rule == "self":
+            alpha = np.where(own, 1 - received, heard)
+        else:
+            alpha = np.where(own, kept, heard * ((1 - kept) / received))
     return np.where(is_touched, np.where(received > 0, alpha, own), edges.alpha)

@@ -438,6 +438,11 @@ def spectral_radius(network: DiGraph | SparseMatrix) -> float:
     return float(max([W.diagonal().max(), *radii]))
 
 
+def dense_radius(matrix: Array) -> float:
+    """Returns the largest modulus of an eigenvalue of any dense square matrix."""
+    return float(np.abs(np.linalg.eigvals(matrix)).max())
+
+
 def _block_radius(W: SparseMatrix) -> float:
     x = np.ones(W.shape[0])
     for _ in range(_SWEEPS):
@@ -449,7 +454,7 @@ def _block_radius(W: SparseMatrix) -> float:
         if x.min() < 1e-200:
             break
     if W.shape[0] <= _DENSE_SPECTRUM:
-        return float(np.abs(np.linalg.eigvals(W.toarray())).max())
+        return dense_radius(W.toarray())
     return _noda(W, x)
 
 

@@ -7,7 +7,7 @@ import numpy as np
 from ...topology import blend
 from ..errors import GameError
 from ..families.base import Array
-from ..game import Game, specs_of
+from ..game import Game, message_rows, specs_of
 from ..gossip import heard_by
 from ..model_hooks import ExpectsMessageNoise, implements
 from ..player_spec import PlayerSpec
@@ -43,7 +43,7 @@ def expected_linear_game(game: Game, anchors: Array | None = None) -> Game:
         anchors = np.array([mean_features(spec, features) for spec in specs])
     of_one_row = 1 - (blend(game.graph, anchors) ** 2).mean(axis=1)  # The features have the mean square 1.
     factors = _balancing_factors(game) * [_model_factor(game, player) for player in game.players]
-    return linear_game(game, anchors, of_one_row * factors / [spec.samples for spec in specs])
+    return linear_game(game, anchors, of_one_row * factors / message_rows(game))
 
 
 def blind_linear_game(game: Game) -> Game:

@@ -5,9 +5,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from ... import topology
 from ..families.base import Array
-from ..game import Game
+from ..game import Game, common_family
 from ..player_spec import PlayerSpec
 from ..space import Batch, Space
 from ..specs.task import numeric_target
@@ -25,19 +24,14 @@ _SMALLEST_SCALE = 0.5
 
 def needs_embedding(game: Game) -> bool:
     """Returns whether the players seek an equilibrium that their own parameters cannot be compared with."""
-    if game.exchange is not None:
-        return False
-    first, *others = (spec.family for spec in game.specs.values())
-    if first is not None and all(one is first or (one is not None and first.same_as(one)) for one in others):
-        return False
-    return len(game.tables) < len(game.specs)
+    return game.exchange is None and common_family(game) is None and len(game.tables) < len(game.specs)
 
 
 def why_not_embedded(game: Game) -> str | None:
     """Returns a clause that says why a game that `needs_embedding` has no distance to an equilibrium, or None."""
     if reason := not_covered(game, apart_from=FUNCTIONS):
         return reason
-    if not _is_anchored(game):
+    if not game.anchored and unreached_players(game):
         return "real data does not reach all players"
     if not _common_variables(game):
         return "no variable is both observed and published by all players"
@@ -62,8 +56,7 @@ def uncompared_variables(game: Game) -> list[str]:
     if not needs_embedding(game):
         return []
     compared = {variable.name for variable in _common_variables(game)}
-    spaces = {id(spec.variables): spec.variables for spec in game.specs.values()}.values()
-    names = dict.fromkeys(v.name for space in spaces for v in space if v.publish and v.gap_of is None)
+    names = dict.fromkeys(v.name for space in _spaces(game) for v in space if v.publish and v.gap_of is None)
     return [name for name in names if name not in compared]
 
 
@@ -72,14 +65,8 @@ def has_readable_rows(spec: PlayerSpec) -> bool:
     return spec.private is None and bool(spec.parts)
 
 
-def _is_anchored(game: Game) -> bool:
-    if game.anchored:
-        return True
-    try:
-        topology.validate(game.graph)
-    except topology.UnanchoredError:
-        return False
-    return not unreached_players(game)
+def _spaces(game: Game) -> list[Space]:
+    return list({id(spec.variables): spec.variables for spec in game.specs.values()}.values())
 
 
 def _common_variables(game: Game) -> list[Variable]:
@@ -87,7 +74,7 @@ def _common_variables(game: Game) -> list[Variable]:
 
     A best response is linear only on these.
     """
-    spaces = list({id(spec.variables): spec.variables for spec in game.specs.values()}.values())
+    spaces = _spaces(game)
     sent = [replace(variable, publish=True) for variable in spaces[0]]
     for space in spaces:
         sent = [variable for variable in sent if variable.name in space and space[variable.name] == variable]

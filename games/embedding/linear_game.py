@@ -6,7 +6,7 @@ import numpy as np
 
 from ..families.base import Array
 from ..families.real import Gaussian
-from ..game import Game, specs_of
+from ..game import Game, message_rows, specs_of
 from ..player_spec import PlayerSpec
 from ..specs.data_summary import DataSummary
 from ..training_weights import clipped_graph
@@ -29,7 +29,7 @@ def linear_game(game: Game, anchors: Array, variances: Array, start: Array | Non
         start: the mean features from which the players start, `[N, FEATURES]`, if these are not the anchors.
     """
     specs = specs_of(game)
-    samples = np.array([spec.samples for spec in specs], np.float64)
+    samples = message_rows(game)
     pooled = anchors[[spec.rows > 0 for spec in specs]].mean(axis=0)
     of_one_row = max(1 - float((pooled**2).mean()), _LEAST_VARIANCE)  # The features have the mean square 1.
     counts_rows = any(spec.gossip.weights == "rows" or spec.gossip.keeps.budget for spec in specs)

@@ -9,6 +9,7 @@ from typing import Any, final
 import numpy as np
 
 from ...topology._support.ignored import warn_caller
+from ...topology._support.values.blocks import consecutive_slices
 from ...topology._support.values.counts import require_count
 from ...topology._support.values.mappings import without
 from ..messages.encoding import message_bytes
@@ -211,9 +212,6 @@ def _packed(parts: _Parts) -> Arrays:
 
 
 def _unpacked(arrays: Arrays) -> _Parts:
-    parts = {}
-    start = 0
-    for key, label, mass, size in zip(*(arrays[name].tolist() for name in _HEADER), strict=True):
-        parts[key] = Part(label, mass, arrays["data"][start : start + size].tobytes())
-        start += size
-    return parts
+    keys, labels, masses, sizes = (arrays[name].tolist() for name in _HEADER)
+    data = [arrays["data"][place].tobytes() for place in consecutive_slices(sizes)]
+    return dict(zip(keys, map(Part, labels, masses, data, strict=True), strict=True))

@@ -147,7 +147,7 @@ class ExponentialFamily(ABC):
         """
 
     @abstractmethod
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         """Samples the mean statistics of n new rows from their exact distribution, without generating the rows.
 
         Arguments:
@@ -317,6 +317,11 @@ def mean_of_groups(rows: NDArray[Any], groups: int) -> Array:
     parts = rows.reshape(groups, len(rows) // groups, -1)
     mean: Array = np.add.reduce(parts, axis=1, dtype=np.float64) / parts.shape[1]
     return mean
+
+
+def outer(x: Array) -> Array:
+    """Returns x xᵀ for each vector in `x`, `[..., d, d]`."""
+    return x[..., :, None] * x[..., None, :]
 
 
 def relative_entropy(x: Array, y: Array) -> Array:

@@ -6,11 +6,12 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.blocks import consecutive_slices
 from ...topology._support.values.shares import row_shares
 from ..messages.stratified import stratify_by
 from ..space import Batch, Space
 from ..variables.variable import Variable
-from .base import Array, ExponentialFamily, Rows, relative_entropy, row_counts
+from .base import Array, ExponentialFamily, Rows, outer, relative_entropy, row_counts
 from .discrete import Categorical, draw_categories
 from .real import GaussianFull
 from .strata import category_counts
@@ -50,8 +51,7 @@ class Product(ExponentialFamily):
         self.space = Space(tuple(v for block in self.blocks for v in block.space))
         self.size = sum(block.size for block in self.blocks)
         self.reference = np.concatenate([block.reference for block in self.blocks])
-        ends = np.cumsum([block.size for block in self.blocks])
-        self._slices = [slice(int(end) - block.size, int(end)) for end, block in zip(ends, self.blocks, strict=True)]
+        self._slices = consecutive_slices(block.size for block in self.blocks)
 
     def statistics(self, batch: Batch) -> Array:
         return np.concatenate([block.statistics(batch) for block in self.blocks], axis=-1)
@@ -99,7 +99,7 @@ class Product(ExponentialFamily):
             rows |= block.draw(part, n, rng)
         return rows
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         return np.concatenate([block.sample_mean(part, n, rng) for block, part in block_parts(self, mu)], axis=-1)
 
     def stratified_variance(self, mu: Array, n: Rows, spread: Array | float = 0.0) -> Array:
@@ -148,8 +148,7 @@ class ClassConditional(ExponentialFamily):
         return mu[..., : self._k]
 
     def _join(self, shares: Array, means: Array) -> Array:
-        flat = (shares[..., None] * means).reshape(*shares.shape[:-1], -1)
-        return np.concatenate([shares, flat], axis=-1)
+        return by_class(shares, shares[..., None] * means)
 
     def _joint(self, mu: Array) -> tuple[Array, Array]:
         return mu[..., : self._k], mu[..., self._k :].reshape(*mu.shape[:-1], self._k, self.family.size)
@@ -184,15 +183,13 @@ class ClassConditional(ExponentialFamily):
         return row_shares(odds)
 
     def statistics(self, batch: Batch) -> Array:
-        shares = self._label.statistics(batch)
-        joint = shares[:, :, None] * self.family.statistics(batch)[:, None, :]
-        return np.concatenate([shares, joint.reshape(len(batch), -1)], axis=-1)
+        return self._join(self._label.statistics(batch), self.family.statistics(batch)[:, None])
 
     def group_means(self, batch: Batch, groups: int) -> Array:
         rows = len(batch) // groups
         members = self._label.statistics(batch).reshape(groups, rows, -1)
-        sums = self._class_sums(batch, np.swapaxes(members, 1, 2))
-        return np.concatenate([members.sum(axis=1), sums.reshape(groups, -1)], axis=1) / rows
+        sums = self._class_sums(batch, members.mT)
+        return by_class(members.sum(axis=1), sums) / rows
 
     def _class_sums(self, batch: Batch, indicators: Array) -> Array:
         """Sums φ_f by group and class, `[groups, k, size of x]`. `indicators` has the shape `[groups, k, rows]`."""
@@ -211,7 +208,7 @@ class ClassConditional(ExponentialFamily):
         theta = self.family.natural(means)
         with np.errstate(divide="ignore"):
             first = np.log(shares) - self.family.log_partition(theta)
-        return np.concatenate([first, theta.reshape(*first.shape[:-1], -1)], axis=-1)
+        return by_class(first, theta)
 
     def mean(self, theta: Array) -> Array:
         first, natural = self._joint(theta)
@@ -236,20 +233,20 @@ class ClassConditional(ExponentialFamily):
     def variance(self, mu: Array) -> Array:
         shares, means = self.members(mu)
         second = shares[..., None] * (self.family.variance(means) + means**2) - (shares[..., None] * means) ** 2
-        return np.concatenate([shares * (1 - shares), second.reshape(*shares.shape[:-1], -1)], axis=-1)
+        return by_class(shares * (1 - shares), second)
 
     def covariance(self, mu: Array) -> Array:
         shares, means = self.members(mu)
         d = self.family.size
         second = np.zeros((*mu.shape, self.size))
-        within = self.family.covariance(means) + means[..., :, None] * means[..., None, :]
+        within = self.family.covariance(means) + outer(means)
         for c in range(self._k):
             block = slice(self._k + c * d, self._k + (c + 1) * d)
             second[..., c, c] = shares[..., c]
             second[..., c, block] = shares[..., c, None] * means[..., c, :]
             second[..., block, c] = second[..., c, block]
             second[..., block, block] = shares[..., c, None, None] * within[..., c, :, :]
-        return second - mu[..., :, None] * mu[..., None, :]
+        return second - outer(mu)
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
         shares, means = self.members(mu)
@@ -288,11 +285,10 @@ class ClassConditional(ExponentialFamily):
             rows = self.family.draw(members.take(chosen, axis=0), 1, stratify_by(rng, labels))
         return {self.label: labels, **{name: x.squeeze(labels.ndim) for name, x in rows.items()}}
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         shares, means = self.members(mu)
-        total = np.asarray(n, np.int64)
-        drawn = self._label.sample_mean(shares, total, rng)
-        counts = np.rint(drawn * total[..., None]).astype(np.int64)
+        drawn = self._label.sample_mean(shares, n, rng)
+        counts = np.rint(drawn * np.expand_dims(n, -1)).astype(np.int64)
         return self._join(drawn, self.family.sample_mean(means, counts, rng))
 
     def stratified_variance(self, mu: Array, n: Rows, spread: Array | float = 0.0) -> Array:
@@ -308,4 +304,9 @@ class ClassConditional(ExponentialFamily):
         for more, chance in enumerate(((1 - one) * (1 - other), one + other - 2 * one * other, one * other)):
             weight = chance * ((whole + more) * scale) ** 2
             joint += weight[..., None] * self.family.stratified_variance(means, whole + more, of_means)
-        return np.concatenate([labels, joint.reshape(*shares.shape[:-1], -1)], axis=-1)
+        return by_class(labels, joint)
+
+
+def by_class(labels: Array, within: Array) -> Array:
+    """Joins the entries of the k labels, `[..., k]`, and those within each class, `[..., k, d]`, to `[..., size]`."""
+    return np.concatenate([labels, within.reshape(*labels.shape[:-1], -1)], axis=-1)

@@ -2,15 +2,15 @@
 
 from collections.abc import Sequence
 from functools import cached_property
-from itertools import accumulate
 from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.blocks import consecutive_slices
 from ..space import Batch, Space
 from ..variables.variable import SpaceError, Variable
-from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, relative_entropy, row_counts
+from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, outer, relative_entropy, row_counts
 from .strata import category_variance, poisson_variance, threshold_variance
 
 
@@ -62,7 +62,7 @@ class Bernoulli(IndependentValues):
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         return self._rows((rng.random((*mu.shape[:-1], n, self.size)) < mu[..., None, :]).view(np.uint8))
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         count, scale = row_counts(n)
         return rng.binomial(count, np.clip(mu, 0.0, 1.0)) * scale
 
@@ -123,7 +123,7 @@ class Categorical(SingleVariable):
         return mu * (1 - mu)
 
     def covariance(self, mu: Array) -> Array:
-        return mu[..., None] * np.eye(self.size) - mu[..., :, None] * mu[..., None, :]
+        return mu[..., None] * np.eye(self.size) - outer(mu)
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
         return np.asarray((mu > 0).all(axis=-1) & (np.abs(mu.sum(axis=-1) - 1) < 1e-6))
@@ -137,7 +137,7 @@ class Categorical(SingleVariable):
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         return {self._variable.name: draw_categories(mu, n, rng)}
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         _, scale = row_counts(n)
         total = np.maximum(mu.sum(axis=-1, keepdims=True), np.finfo(float).tiny)
         return rng.multinomial(n, np.clip(mu / total, 0.0, 1.0)) * scale
@@ -193,7 +193,7 @@ class Poisson(IndependentValues):
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         return self._rows(rng.poisson(np.broadcast_to(mu[..., None, :], (*mu.shape[:-1], n, self.size))))
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         count, scale = row_counts(n)
         return rng.poisson(count * mu) * scale
 
@@ -300,13 +300,12 @@ class Cells:
 
         The marginal table is over `space`, a subset of the variables.
         """
-        wanted = [axis for name in space.names for axis in self._axes[name]]
-        return _cell_codes(self._numbers[wanted], [self._sizes[axis] for axis in wanted])
+        numbers = np.concatenate([self._numbers[self._axes[name]] for name in space.names])
+        return _cell_codes(numbers, [size for name in space.names for size in self._sizes[self._axes[name]]])
 
     @cached_property
-    def _axes(self) -> dict[str, list[int]]:
-        ends = accumulate(v.size for v in self.space)
-        return {v.name: list(range(end - v.size, end)) for v, end in zip(self.space, ends, strict=True)}
+    def _axes(self) -> dict[str, slice]:
+        return dict(zip(self.space.names, consecutive_slices(v.size for v in self.space), strict=True))
 
     @cached_property
     def _numbers(self) -> NDArray[np.intp]:

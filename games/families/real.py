@@ -8,11 +8,11 @@ from numpy.typing import NDArray
 from ..messages.stratified import Stratified
 from ..space import Batch
 from ..variables.variable import SpaceError, Variable
-from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, mean_of_groups, row_counts
+from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, mean_of_groups, outer, row_counts
 from .strata import exponential_share, normal_shares
 
 
-def _counts(n: int | NDArray[np.int64]) -> Array:
+def _counts(n: Rows) -> Array:
     return np.asarray(n, np.float64)[..., None]
 
 
@@ -76,7 +76,7 @@ class Gaussian(IndependentValues):
         noise = rng.standard_normal((*mu.shape[:-1], n, self.size))
         return self._rows(mu[..., None, :] + self._deviation * noise)
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         count = _counts(n)
         noise = np.sqrt(self._sigma2 / np.maximum(count, 1)) * rng.standard_normal(mu.shape)
         return np.where(count > 0, mu + noise, 0.0)
@@ -135,7 +135,7 @@ class Exponential(IndependentValues):
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         return self._rows(mu[..., None, :] * rng.standard_exponential((*mu.shape[:-1], n, self.size)))
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         count = _counts(n)
         return mu * rng.standard_gamma(np.broadcast_to(count, mu.shape)) / np.maximum(count, 1)
 
@@ -220,8 +220,8 @@ class GaussianDiagonal(_UnknownVariance):
 
     def bound(self, point: Array) -> float:
         low, high = self._variable.bounds
-        if not (np.isfinite(low) and np.isfinite(high)):
-            return float("inf")
+        if np.isinf([low, high]).any():
+            return np.inf
         pairs, counts = np.unique(point.reshape(2, -1), axis=1, return_counts=True)
         return float(np.sqrt(sum(n * _farthest(low, high, p, q) for (p, q), n in zip(pairs.T, counts, strict=True))))
 
@@ -234,7 +234,7 @@ class GaussianDiagonal(_UnknownVariance):
         noise = rng.standard_normal((*mu.shape[:-1], n, self._k))
         return self._rows(m + np.sqrt(np.maximum(v, 0.0)) * noise)
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         m, v = self._moments(mu)
         v = np.maximum(v, 0.0)
         count = np.maximum(_counts(n), 1)
@@ -283,10 +283,10 @@ class GaussianFull(_UnknownVariance):
 
     def _moments(self, mu: Array) -> tuple[Array, Array]:
         m = mu[..., : self._k]
-        return m, self._matrix(mu[..., self._k :]) - m[..., :, None] * m[..., None, :]
+        return m, self._matrix(mu[..., self._k :]) - outer(m)
 
     def _gather(self, m: Array, sigma: Array) -> Array:
-        second = sigma + m[..., :, None] * m[..., None, :]
+        second = sigma + outer(m)
         return np.concatenate([m, second[..., self._a, self._b]], axis=-1)
 
     def statistics(self, batch: Batch) -> Array:
@@ -335,7 +335,7 @@ class GaussianFull(_UnknownVariance):
     def _variance_terms(self, m: Array, sigma: Array) -> tuple[Array, Array, list[Array]]:
         """Returns Var x_a, the variance of x_a x_b if the means were 0, and the terms that the means add to it."""
         a, b = self._a, self._b
-        diagonal = np.diagonal(sigma, axis1=-2, axis2=-1)
+        diagonal = np.linalg.diagonal(sigma)
         cross = sigma[..., a, b]
         of_means = [
             m[..., a] ** 2 * diagonal[..., b],
@@ -353,7 +353,7 @@ class GaussianFull(_UnknownVariance):
         aa, ab = s[..., a[:, None], a], s[..., a[:, None], b]
         ba, bb = s[..., b[:, None], a], s[..., b[:, None], b]
         second = aa * bb + ab * ba + ma * na * bb + ma * nb * ba + mb * na * ab + mb * nb * aa
-        return np.block([[s, cross], [np.swapaxes(cross, -1, -2), second]])
+        return np.block([[s, cross], [cross.mT, second]])
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
         _, sigma = self._moments(mu)
@@ -363,8 +363,8 @@ class GaussianFull(_UnknownVariance):
 
     def bound(self, point: Array) -> float:
         low, high = self._variable.bounds
-        if not (np.isfinite(low) and np.isfinite(high)):
-            return float("inf")
+        if np.isinf([low, high]).any():
+            return np.inf
         ends = [low * low, low * high, high * high]
         least = np.where(self._a == self._b, 0.0 if low <= 0 <= high else min(low * low, high * high), min(ends))
         return box_bound(
@@ -376,7 +376,7 @@ class GaussianFull(_UnknownVariance):
     def project(self, mu: Array) -> Array:
         m, sigma = self._moments(mu)
         values, vectors = np.linalg.eigh(sigma)
-        nearest = (vectors * np.maximum(values, 0.0)[..., None, :]) @ np.swapaxes(vectors, -1, -2)
+        nearest = (vectors * np.maximum(values, 0.0)[..., None, :]) @ vectors.mT
         return np.where((values[..., 0] >= 0)[..., None], mu, self._gather(m, nearest))
 
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
@@ -402,14 +402,14 @@ class GaussianFull(_UnknownVariance):
             x[rows] = m[member] + np.einsum("ab,nb->na", roots[member], noise[rows])
         return self._rows(x.reshape(*chosen.shape, 1, self._k))
 
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+    def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
         m, sigma = self._moments(mu)
         root = _root(sigma)
         counts = np.broadcast_to(np.asarray(n, np.int64), mu.shape[:-1])
         scale = np.maximum(counts, 1)[..., None]
         first = m + np.einsum("...ab,...b->...a", root, rng.standard_normal(m.shape)) / np.sqrt(scale)
         spread = root @ _wishart_root(counts - 1, self._k, rng)
-        scatter = spread @ np.swapaxes(spread, -1, -2) / scale[..., None]
+        scatter = spread @ spread.mT / scale[..., None]
         return np.where(counts[..., None] > 0, self._gather(first, scatter), 0.0)
 
     def stratified_variance(self, mu: Array, n: Rows, spread: Array | float = 0.0) -> Array:
@@ -419,7 +419,7 @@ class GaussianFull(_UnknownVariance):
         linear, square = normal_shares(count)
         diagonal, centred, of_means = self._variance_terms(m, sigma)
         squares = _root(sigma, symmetric=True) ** 2
-        same = 2 * (squares @ np.swapaxes(squares, -1, -2))[..., a, b]
+        same = 2 * (squares @ squares.mT)[..., a, b]
         mixed = centred - same
         second = sum(of_means) * linear + same * square + mixed * (1 + (1 - linear) ** 2 / np.maximum(count - 1, 1))
         return np.asarray(np.maximum(np.concatenate([diagonal * linear, second], axis=-1), 0.0) * scale)
@@ -432,7 +432,7 @@ def _root(sigma: Array, *, symmetric: bool = False) -> Array:
     """
     values, vectors = np.linalg.eigh(sigma)
     root: Array = vectors * np.sqrt(np.maximum(values, 0.0))[..., None, :]
-    return root @ np.swapaxes(vectors, -1, -2) if symmetric else root
+    return root @ vectors.mT if symmetric else root
 
 
 def _wishart_root(freedom: NDArray[np.int64], k: int, rng: np.random.Generator) -> Array:

@@ -58,7 +58,7 @@ class FleetClosedForm:
         """
         game = self.game
         w, anchored = game.listening.astype(np.float64), game.self_weights[:, None] * game.anchors
-        row_sums, column_sums = (np.asarray(w.sum(axis=axis)).reshape(-1) for axis in (1, 0))
+        row_sums, column_sums = (np.ravel(w.sum(axis=axis)) for axis in (1, 0))
         ratio = float(row_sums.max())
         if ratio > _SLOW:
             return solve_listening(w, anchored)

@@ -9,17 +9,18 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
+from ...topology._support.values.blocks import blocks_of
 from ...topology._support.values.counts import require_number
 from ...topology.graph import names_of
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
-from ..game import Game, specs_of, step_sizes
+from ..game import Game, common_family, specs_of, step_sizes
 from ..game_features import FEATURES
 from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encoding
-from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start
-from .blocks import block_rows
+from ..training_weights import reached_from_data
+from .blocks import BLOCK, block_rows
 from .support import AS_ARRAYS, NoShortcutError
 
 _ROW_SUM = 1e-6
@@ -78,15 +79,15 @@ class FleetGame:
         for name, shape in {"self_weights": (n,), "anchors": (n, d), "start": (n, d)}.items():
             if getattr(self, name).shape != shape:
                 raise GameError(f"{name} has shape {getattr(self, name).shape}, expected {shape}")
-        if not np.all(np.asarray(self.samples) >= 1):
+        if not np.min(self.samples) >= 1:
             raise GameError("samples of a message are below 1, expected whole numbers of at least 1")
-        if not np.all((np.asarray(self.step_sizes) > 0) & (np.asarray(self.step_sizes) <= 1)):
+        if not 0 < np.min(self.step_sizes) <= np.max(self.step_sizes) <= 1:
             raise GameError("step sizes are outside (0, 1], expected above 0 and at most 1")
-        if not np.all(np.asarray(self.horizons) > 0):
+        if not np.min(self.horizons) > 0:
             raise GameError("horizons of the step are not above 0")
         if (self.listening.data < 0).any() or (self.self_weights < 0).any():
             raise GameError("alpha is negative, expected at least 0")
-        sums = np.asarray(self.listening.sum(axis=1)).reshape(-1) + self.self_weights
+        sums = np.ravel(self.listening.sum(axis=1)) + self.self_weights
         if not np.abs(sums - 1).max() <= _ROW_SUM:
             worst = int(np.abs(sums - 1).argmax())
             raise GameError(f"alpha into player {worst} sums to {sums[worst]:.4g}, expected 1; rescale the row")
@@ -123,7 +124,7 @@ class FleetGame:
 
         A `FleetGame` generates no rows, so this is the size a row would have.
         """
-        return self.family.sample(self.family.reference, 1, np.random.default_rng(0)).nbytes
+        return self.family.space.row_bytes
 
     @cached_property
     def message_bytes(self) -> float:
@@ -172,30 +173,20 @@ class FleetGame:
         return as_arrays(game)
 
     def _require_anchored(self) -> None:
-        """Raises an error if no real data reaches some player.
-
-        The check is a breadth-first search that starts from the players with real data.
-        """
-        reached = self.self_weights > 0
-        while not reached.all():
-            more = reached | (self.listening @ reached.astype(np.float32) > 0)
-            if (more == reached).all():
-                left = np.flatnonzero(~reached).tolist()
-                raise UnanchoredError(
-                    f"no real data reaches {names_of(left, 10)}; give a self-weight "
-                    "above 0 to a player that they learn from, directly or through others",
-                    left,
-                )
-            reached = more
+        """Raises an error if no real data reaches some player."""
+        if lost := np.flatnonzero(~reached_from_data(self.self_weights, self.listening)).tolist():
+            raise UnanchoredError(
+                f"no real data reaches {names_of(lost, 10)}; give a self-weight above 0 to a player that they learn "
+                "from, directly or through others",
+                lost,
+            )
 
     def _require_interior(self) -> None:
-        used = self.self_weights > 0
-        for rows in block_rows(self.size):
-            anchors = np.asarray(self.anchors[rows], np.float64)
-            if not self.family.interior(anchors[used[rows]]).all():
-                bad = rows.start + int(np.flatnonzero(used[rows] & ~self.family.interior(anchors))[0])
+        used = np.flatnonzero(self.self_weights > 0)
+        for players in blocks_of(used, BLOCK):
+            if outside := players[~self.family.interior(self.anchors[players].astype(np.float64))].tolist():
                 raise BoundaryError(
-                    f"anchor of player {bad} is not in the interior of the mean parameters of the "
+                    f"anchor of player {outside[0]} is not in the interior of the mean parameters of the "
                     f"{self.family.name} family; set smoothing to a pseudo-count above 0"
                 )
 
@@ -203,19 +194,14 @@ class FleetGame:
 def as_arrays(game: Game) -> FleetGame:
     """Converts a game to arrays. The caller must have checked its features against `AS_ARRAYS`."""
     specs = specs_of(game)
-    family = _common_family(game.players, specs)
-    if len({spec.stratified for spec in specs}) > 1:
+    family = _sampled_family(game)
+    if len({(spec.stratified, spec.gossip.encoding) for spec in specs}) > 1:
         raise NoShortcutError(
-            "only some players stratify their messages, but a fleet has one kind of sampling; take the runner "
-            "virtual, or give all players the same gossip.sampling"
-        )
-    if len({spec.gossip.encoding for spec in specs}) > 1:
-        raise NoShortcutError(
-            "players encode their messages differently, but a fleet has one encoding; take the runner "
-            "virtual, or give all players the same gossip.encoding"
+            "players sample or encode their messages differently, but a fleet has one kind of message; take the runner "
+            "virtual, or give all players the same gossip.sampling and gossip.encoding"
         )
     anchors, start = anchors_and_start(specs, family)
-    horizons = np.array([np.inf if s.step.horizon is None else s.step.horizon for s in specs])
+    horizons = np.array([s.step.horizon or np.inf for s in specs])
     return FleetGame(
         family,
         listening_matrix(game.graph, sparse=True),
@@ -303,21 +289,16 @@ def synthetic_fleet(
     )
 
 
-def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
+def _sampled_family(game: Game) -> ExponentialFamily:
     """Returns the family that all players share, provided that their messages can be simulated without rows."""
     remedy = f"a fleet needs all players to fit one of these families: {', '.join(FAMILIES)}; take runner virtual"
-    first = specs[0].family
-    assert first is not None  # black-box models have been refused
-    for player, spec in zip(players, specs, strict=True):
-        if spec.family is not None and not first.same_as(spec.family):
-            raise NoShortcutError(
-                f"player {player} learns another family ({spec.family.name}) than the first ({first.name}); {remedy}"
-            )
+    if (family := common_family(game)) is None:
+        raise NoShortcutError(f"players have different families; {remedy}")
     try:
-        first.sample_mean(first.reference, 1, np.random.default_rng(0))
+        family.sample_mean(family.reference, 1, np.random.default_rng(0))
     except NotImplementedError:
-        raise NoShortcutError(f"family {first.name!r} cannot sample means without generating rows; {remedy}") from None
-    return first
+        raise NoShortcutError(f"family {family.name!r} cannot sample means without generating rows; {remedy}") from None
+    return family
 
 
 def _scalar_if_equal(values: NDArray[Any]) -> Any:

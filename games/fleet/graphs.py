@@ -9,6 +9,7 @@ from scipy import sparse as sp
 
 from ...topology import GeneratorError, named
 from ...topology._support.signatures import parameters_of
+from ...topology._support.values.counts import require_number
 
 _TRIES = 1000
 
@@ -49,7 +50,7 @@ def _k_out(rng: np.random.Generator, n: int, k: int) -> Any:
 
 def _small_world(rng: np.random.Generator, n: int, k: int, p: float = 0.1) -> Any:
     _require(2 <= k < n and k % 2 == 0, f"k is {k} of n = {n} players, expected an even number from 2 to below n")
-    _require(0 <= p <= 1, f"p is {p}, expected a probability in [0, 1]")
+    require_number("p is", p, least=0, most=1, error=GeneratorError)
     steps = np.concatenate([np.arange(-k // 2, 0), np.arange(1, k // 2 + 1)])
     heard = (np.arange(n)[:, None] + steps) % n
     moved = rng.random(heard.shape) < p

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from ..families.base import Array, ExponentialFamily, stratified_means
+from ..families.base import ExponentialFamily, stratified_means
 from ..families.discrete import Bernoulli, Poisson
 from ..families.real import Exponential, Gaussian
 from ..families.strata import exponential_share, normal_shares
@@ -93,17 +93,9 @@ def edge_noise(
     if not isinstance(family, Gaussian):
         return None
     shares = np.broadcast_to((normal_shares(samples)[0] if stratified else 1.0) / np.asarray(samples), (w.shape[0],))
-    spread = np.sqrt(fresh_variances(w, shares))
+    spread = np.sqrt(w.multiply(w) @ shares)
     sigma = np.sqrt(family.variance(family.reference))
     return np.asarray(spread[:, None] * sigma, dtype)
-
-
-def fresh_variances(w: Any, noise: Array) -> Array:
-    """Returns the variance of each receiver's weighted sum of independent messages, Σ_j w_ij² v_j, `[N]`.
-
-    `noise` contains the variance v_j of each sender's message, `[N]`.
-    """
-    return np.asarray(w.multiply(w) @ noise).reshape(-1)
 
 
 def _as_column(n: Any, kind: Any) -> Any:

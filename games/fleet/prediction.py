@@ -1,7 +1,7 @@
 """Predicts the convergence rate and the noise floor of a `FleetGame`. The floor is a Monte Carlo estimate."""
 
 from collections.abc import Collection
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Literal
 
 import numpy as np
@@ -9,14 +9,12 @@ import numpy as np
 from ...topology import require_name, spectral_radius
 from ...topology._support.values.counts import require_number
 from ...topology.matrices import left_eigenvector
-from ..families.base import Array
-from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
+from ..theory.error_process import ErrorProcess
+from ..theory.prediction import Mode, Prediction, is_measurable
 from ..theory.sampled_floor import Floor, probed_floor, sign_probes, walked_floor
 from ..theory.schedule import Schedule, mode_rates, settling_time
-from .blocks import Blocks
 from .closed_form import FleetClosedForm
 from .game import FleetGame
-from .message_noise import fresh_variances
 
 
 @dataclass(frozen=True)
@@ -66,7 +64,7 @@ class FleetSchedule:
 
 
 def predict_fleet(
-    game: FleetGame, schedule: FleetSchedule, *, closed_form: FleetClosedForm | None = None, seed: int = 0
+    game: FleetGame, schedule: FleetSchedule, *, closed_form: FleetClosedForm | None = None
 ) -> tuple[Prediction, Floor | None]:
     """Predicts the convergence rate and the noise floor of a `FleetGame`. Values without a formula are None.
 
@@ -87,7 +85,6 @@ def predict_fleet(
 
     Arguments:
         closed_form: the closed form of the game, if it has been computed already.
-        seed: the random seed of the estimate.
 
     Source: Hutchinson, *A stochastic estimator of the trace of the influence matrix*, 1989; the walkers are the dual of
     the voter model, Holley & Liggett, *Ergodic theorems for weakly interacting infinite systems*, 1975.
@@ -99,72 +96,23 @@ def predict_fleet(
     if not uniform or np.isfinite(game.horizons).any():
         decreasing = bool(np.isfinite(game.horizons).all())
         return Prediction(played, rho, noise_floor_rms=0.0 if decreasing else None), None
-    eta, rng = float(game.step_sizes), np.random.default_rng(seed)
-    noise = closed_form.variances()
+    eta, rng = float(game.step_sizes), np.random.default_rng(0)
+    steps = np.full(game.size, eta)
+    process = ErrorProcess(
+        steps, closed_form.variances(), game.listening.astype(np.float64), played, 1 - eta + eta * rho
+    )
     floor = None
     if schedule.clock == "rounds":
-        floor = _rounds_floor(game, eta, noise, schedule.fresh, rng, closed_form.threads)
+        floor = probed_floor(process.loadings @ sign_probes(game.size, rng), process.update.dot)
     elif eta == 1 and schedule == FleetSchedule("poisson"):
-        floor = walked_floor(game.listening, noise, rng)
+        floor = walked_floor(game.listening, process.noise, rng)
+
     slope = next(iter(mode_rates(rho, eta, played)), None)
-    mode = None if slope is None else _slowest_mode(game, closed_form, noise, rho, slope, schedule)
-    mode = mode and replace(mode, after=settling_time(rho, eta, played))
+    mode = None
+    if slope is not None and (vector := left_eigenvector(game.listening, rho)) is not None:
+        noise = float(np.sqrt(process.mode_variance(vector, process.radius) * game.family.size))
+        mode = Mode(vector, slope, noise, settling_time(rho, eta, played))
+        if not is_measurable(mode, closed_form.start - closed_form.equilibrium):
+            mode = None
     rms, error = (floor.rms, floor.standard_error) if floor else (None, 0.0)
     return Prediction(played, rho, slope, slope, noise_floor_rms=rms, mode=mode, floor_error=error), floor
-
-
-def _rounds_floor(
-    game: FleetGame, eta: float, noise: Array, fresh: bool, rng: np.random.Generator, threads: int | None
-) -> Floor:
-    """Estimates the noise floor in rounds by `probed_floor`, with the matrix products divided among threads."""
-    n, w = game.size, game.listening.astype(np.float64)
-    signs = sign_probes(n, rng)
-    if fresh:
-        x = eta * np.sqrt(fresh_variances(w, noise))[:, None] * signs
-    else:
-        x = eta * (w @ (np.sqrt(noise)[:, None] * signs))
-    spare = [np.empty_like(x)]  # Two arrays take turns, which saves memory.
-
-    def step(now: Array) -> Array:
-        following, spare[0] = spare[0], now
-
-        def sweep(_: int, rows: slice) -> None:
-            following[rows] = w[rows] @ now
-            if eta != 1:
-                following[rows] *= eta
-                following[rows] += (1 - eta) * now[rows]
-
-        blocks.run(n, sweep)
-        return following
-
-    with Blocks(threads) as blocks:
-        return probed_floor(x, step)
-
-
-def _slowest_mode(
-    game: FleetGame, closed_form: FleetClosedForm, noise: Array, rho: float, slope: float, schedule: FleetSchedule
-) -> Mode | None:
-    """Returns the slowest mode, which is the component of the players' error that decays most slowly.
-
-    The result is None if the mode's initial amplitude is too close to the noise to be measured.
-
-    The mode is vᵀ(μ − μ*), where μ − μ* is the deviation from the equilibrium, and v is the left eigenvector of the
-    weight matrix W for its largest eigenvalue `rho`. The noise of the mode can be computed without the full covariance.
-    Each step multiplies the mode by `kept` and adds noise of variance `drive`, so the stationary variance is
-    `drive / (1 − kept²)`.
-    """
-    vector = left_eigenvector(game.listening, rho)
-    if vector is None:
-        return None
-    error, eta = closed_form.start - closed_form.equilibrium, float(game.step_sizes)
-    kept = 1 - eta + eta * rho
-    if schedule.clock == "poisson":  # an upper estimate from the published values, whose noise is independent
-        drive, kept = noise * eta, np.sqrt(kept)
-    elif schedule.fresh:
-        drive = fresh_variances(game.listening, noise) * eta**2
-    else:
-        drive = noise * (eta * rho) ** 2
-    sigma = float(np.sqrt((vector**2 @ drive) / (1 - kept**2) * game.family.size))
-    mode = Mode(vector, slope, sigma)
-    span = mode.amplitude(error) / max(ABOVE_NOISE * sigma, np.finfo(float).tiny)
-    return mode if lasts(span, slope) else None

@@ -188,7 +188,7 @@ def _dtype(variable: Variable, real: int, counts: Mapping[str, int]) -> np.dtype
 
 
 def _integer_bytes(largest: float) -> int:
-    return 1 if largest < 2**8 else 2 if largest < 2**16 else 4 if largest < 2**32 else 8
+    return np.min_scalar_type(int(largest)).itemsize
 
 
 def _count_bytes(batch: Batch) -> dict[str, int]:

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from ..families.base import Array, ExponentialFamily
-from ..families.composite import ClassConditional, Product, block_parts
+from ..families.composite import ClassConditional, Product, block_parts, by_class
 from ..families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
 from ..space import Batch
 from ..variables.variable import BatchError, Variable
@@ -117,7 +117,10 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     mu = np.asarray(mu, np.float64)
     if not is_lossy(family.space, encoding):
         return np.zeros(mu.shape)
-    if encoding == "compact-8":  # the grid depends on the values of all classes
+    has_formula = isinstance(
+        family, Product | ClassConditional | Exponential | Gaussian | GaussianDiagonal | GaussianFull
+    )
+    if encoding == "compact-8" or not has_formula:  # the grid of bytes depends on the values of all classes
         return np.apply_along_axis(lambda member: _simulated(family, member, encoding), -1, mu)
     if isinstance(family, Product):
         blocks = block_parts(family, mu)
@@ -125,12 +128,10 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     if isinstance(family, ClassConditional):
         shares, means = family.members(mu)
         within = shares[..., None] * rounding_variance(family.family, means, encoding)
-        return np.concatenate([np.zeros(shares.shape), within.reshape(*shares.shape[:-1], -1)], axis=-1)
+        return by_class(np.zeros(shares.shape), within)
     if isinstance(family, Exponential):
         scale = np.maximum(mu, 1e-200)
         return _mean_squared_spacing(20 * scale, lambda t: -np.expm1(-t / scale), encoding) / 6
-    if not isinstance(family, Gaussian | GaussianDiagonal | GaussianFull):
-        return np.apply_along_axis(lambda member: _simulated(family, member, encoding), -1, mu)
     k = family.space.variables[0].size
     mean, variance = mu[..., :k], np.maximum(family.variance(mu)[..., :k], 0.0)
     deviation = np.maximum(np.sqrt(variance), 1e-100)

@@ -24,9 +24,6 @@ class DataSummary:
             rows.
         labelled: the number and the moments of the labelled rows. It is None unless the player exchanges parameters
             without a privacy budget.
-
-    Raises:
-        ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
     """
 
     rows: int
@@ -35,14 +32,3 @@ class DataSummary:
     label: str | None
     variables: tuple[Space, ...]
     labelled: LabelledRows | None = None
-
-    def __post_init__(self) -> None:
-        if self.rows < 1 or not self.variables:
-            raise ValueError(
-                f"a summary of {self.rows} rows over {len(self.variables)} spaces, expected at least 1 of each; "
-                "a player without rows has no summary"
-            )
-        for name in ("statistics", "class_shares"):
-            value = getattr(self, name)
-            if value is not None and (np.ndim(value) != 1 or not np.isfinite(value).all()):
-                raise ValueError(f"{name} of a summary are {value}, expected a vector of finite numbers")

@@ -11,7 +11,7 @@ from ...topology import blend, influence
 from ...topology._support.reprs import short_repr
 from ..adversaries import Attack, Defence, Flooder, FreeRider, Liar, Mute, Near, Poisoner, clipped
 from ..families.base import Array, ExponentialFamily
-from ..game import Game, specs_of
+from ..game import Game, common_family, specs_of
 from ..player_spec import PlayerSpec
 from ..privacy import clipped_mean, release_noise, row_bound
 from .equilibrium import ClosedForm, NoClosedFormError, rms, root_mean_square, row_rms
@@ -75,7 +75,7 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
     closed_form = ClosedForm.of(game)
     w = closed_form.listening if isinstance(closed_form.listening, np.ndarray) else closed_form.listening.toarray()
     players = game.players
-    conducts = [game.specs[player].conduct for player in players]
+    conducts = [spec.conduct for spec in specs_of(game)]
     if shares is None:
         listening, own = _effective_weights(game, w, closed_form.self_weights)
     else:
@@ -233,14 +233,11 @@ def _poison_map(conduct: Poisoner, family: ExponentialFamily) -> tuple[float, Ar
         row = {v.name: np.full((1, *v.shape), e, v.dtype) for v, e in zip(variables, end, strict=True)}
         return 1.0 - share, share * family.mean_statistics(family.space.batch(row))
     by = float(round(conduct.by)) if kinds == {"count"} else conduct.by
-    bounded = any(v.kind == "count" or v.low is not None for v in variables)
-    if family.name not in ("gaussian", "poisson", "exponential") or (bounded and by < 0):
+    bound = variables[0].low if by < 0 else variables[0].high
+    is_cut = bound is not None or (kinds == {"count"} and by < 0)
+    if family.name not in ("gaussian", "poisson", "exponential") or is_cut:
         raise NoClosedFormError(f"a shift by {by} of family {family.name} is not a constant bias of the messages")
-    near, far = (
-        family.mean_statistics(family.space.batch({v.name: np.full((1, *v.shape), c, v.dtype) for v in variables}))
-        for c in (1, 1 + abs(by))
-    )
-    return 1.0, (far - near) * np.sign(by)
+    return 1.0, np.full(family.size, by, np.float64)
 
 
 def _with_copiers(
@@ -335,8 +332,7 @@ def predict_privacy(game: Game) -> PrivacyCost:
     closed_form, shares = ClosedForm.of(game), influence(game.graph)
     noise = np.zeros(len(shares))
     bias, shift = np.zeros((2, *closed_form.anchors.shape))  # of each player's own release; NaN where not known
-    for j, player in enumerate(game.players):
-        spec = game.specs[player]
+    for j, spec in enumerate(specs_of(game)):
         family, privacy = spec.family, spec.private
         if family is None or privacy is None:
             continue
@@ -414,7 +410,7 @@ def predict_curation(game: Game) -> Curation:
 def equilibrium_with(game: Game, judging: Collection[Hashable]) -> Array:
     """Returns the equilibrium μ*, `[N, d]`, that results if only the players in `judging` use their verifiers."""
     specs = {p: spec if p in judging else replace(spec, verifier=None) for p, spec in game.specs.items()}
-    return ClosedForm.of(Game(game.graph, specs, anchored=game.anchored)).equilibrium
+    return ClosedForm.of(replace(game, specs=specs)).equilibrium
 
 
 def wanted_distances(game: Game, means: Array) -> Array:
@@ -430,7 +426,7 @@ def wanted_distances(game: Game, means: Array) -> Array:
     """
     verifiers = [spec.verifier for spec in specs_of(game)]
     points = [v.score.point if v is not None and isinstance(v.score, Near) else np.nan for v in verifiers]
-    family = game.specs[game.players[0]].family
+    family = common_family(game)
     if family is None or np.isnan(points).all():
         raise NoClosedFormError("no player has a verifier that prefers rows near a point")
     return row_rms(means[:, : location_statistics(family)] - np.array(points)[:, None])

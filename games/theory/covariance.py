@@ -7,8 +7,8 @@ import numpy as np
 
 from ..families.base import Array
 from ..game import Game, specs_of, step_sizes
-from ..gossip import Memory
 from .equilibrium import ClosedForm, NoClosedFormError
+from .error_process import dense_update
 from .message_noise import effective_rows, message_covariances, message_variances, row_variances
 from .schedule import Schedule
 
@@ -71,7 +71,7 @@ def _rounds(eta: Array, noise: Array, w: Array, drawn: Array, *, fresh: bool) ->
     from scipy.linalg import solve_discrete_lyapunov
 
     heard = drawn + (np.diag(w**2 @ noise) if fresh else (w * noise) @ w.T)
-    step, covariance = np.diag(1 - eta) + eta[:, None] * w, eta[:, None] * heard * eta
+    step, covariance = dense_update(eta, w), eta[:, None] * heard * eta
     if len(eta) <= _MOST_DECOMPOSED:
         return np.asarray(solve_discrete_lyapunov(step, covariance), np.float64)
     return lyapunov_series(step, covariance, tol=1e-16)
@@ -103,7 +103,6 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
 
     w: Any = dense if len(eta) <= _SPARSE else csr_array(dense)
     heard = _heard_noise(dense, eta, noise, fresh=fresh)
-    diagonal = np.diag_indices(len(eta))
     rates = eta[:, None] + eta
 
     def pull(ws: Array, own: Array) -> Array:
@@ -112,7 +111,7 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
         `ws` is the matrix WS or the matrix G. `own` contains the diagonal terms that are quadratic in W.
         """
         s: Array = (eta[:, None] * ws + (eta[:, None] * ws).T) / rates
-        s[diagonal] = (2 * (1 - eta) * np.diag(ws) + eta * own) / (2 - eta)
+        np.fill_diagonal(s, (2 * (1 - eta) * np.diag(ws) + eta * own) / (2 - eta))
         return s
 
     def linear(s: Array) -> Array:
@@ -198,9 +197,9 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
     """
     closed_form, schedule = ClosedForm.of(game), schedule or Schedule("rounds")
     specs = specs_of(game)
-    plain = all(s.step.horizon is None and s.gossip.keeps == Memory.of("replace") and not s.commons for s in specs)
-    steady = all(s.gossip.weights == "alpha" and s.stream is None and s.weighting is None for s in specs)
-    if len(specs) > _MOST_SENDERS or not (plain and steady) or not schedule.prompt or closed_form.verifiers:
+    plain = all(s.gossip.keeps.window == 1 and s.gossip.weights == "alpha" for s in specs)
+    varying = any(s.step.horizon or s.commons or s.stream or s.verifier or s.weighting is not None for s in specs)
+    if len(specs) > _MOST_SENDERS or varying or not (plain and schedule.prompt):
         return None
     w = closed_form.listening  # dense, of so few players
     eye, eta = np.eye(len(specs)), step_sizes(game)
@@ -232,9 +231,7 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
         without a closed form, decreasing step sizes, an echo or streams of new rows.
     """
     specs = specs_of(game)
-    if len(specs) > _MOST_LIMITED or any(
-        spec.step.horizon is not None or spec.stream is not None or spec.gossip.echo for spec in specs
-    ):
+    if len(specs) > _MOST_LIMITED or any(spec.step.horizon or spec.stream or spec.gossip.echo for spec in specs):
         return None
     try:
         closed_form = ClosedForm.of(game)
@@ -250,5 +247,5 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
     while np.abs(upper - last).max() > _TOLERANCE * upper.max():
         last, heard = upper, w @ upper
         upper = np.maximum(heard, heard.T)
-        upper[np.diag_indices_from(upper)] = np.diag(heard) + noise
+        np.fill_diagonal(upper, np.diag(heard) + noise)
     return float(np.sqrt(lower.mean())), float(np.sqrt(np.diag(w @ upper).mean()))

@@ -7,12 +7,13 @@ from typing import Any
 
 import numpy as np
 
-from ...topology import UnanchoredError, self_weights, solve_listening, validate
+from ...topology import self_weights, solve_listening
 from ...topology._support.reprs import short_repr
+from ...topology.graph import names_of
 from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
-from ..game import Game, specs_of
+from ..game import Game, common_family, message_rows, specs_of
 from ..gossip import Memory
 from ..player_spec import PlayerSpec
 from ..training_weights import drawing_noise, lacks_fixed_equilibrium, learned_weights, own_rows, unreached_players
@@ -119,23 +120,16 @@ class ClosedForm:
                 weighting rule changes the weights, or a verifier's score is not known before play.
         """
         require_fixed_weights(game)
-        if not game.anchored:
-            try:
-                validate(game.graph)
-            except UnanchoredError as error:
-                raise NoClosedFormError(f"there is no unique equilibrium: {error}") from None
-            if unreached_players(game):
-                raise NoClosedFormError("there is no unique equilibrium: a player learns from its own output alone")
+        if not game.anchored and (lost := unreached_players(game)):
+            raise NoClosedFormError(f"there is no unique equilibrium: no real data reaches {names_of(lost)}")
         specs = specs_of(game)
-        families = [s.family for s in specs if s.family is not None and s.model is None]
-        if len(families) < len(specs):
+        if any(spec.model is not None for spec in specs):
             raise NoClosedFormError("a player is not an exponential family: the equilibrium has no closed form")
-        first = families[0]
-        if not all(family is first or first.same_as(family) for family in families):
+        if (family := common_family(game)) is None:
             raise NoClosedFormError("players have different families: the equilibrium has no closed form")
-        anchors, start = anchors_and_start(specs, first)
+        anchors, start = anchors_and_start(specs, family)
         own, listening = learned_weights(game, sparse=len(specs) > _DENSE)
-        noise = drawing_noise(game, first, anchors)
+        noise = drawing_noise(game, family, anchors)
         drawn = None if noise is None else noise * np.outer(own, own)
         verifiers = tuple(s.verifier for s in specs)
         if any(v is not None and not isinstance(v.score, Near) for v in verifiers):
@@ -144,7 +138,7 @@ class ClosedForm:
         limit = None
         if any(spec.gossip.weights == "rows" for spec in specs) and not (own > 0).all():
             limit = _pooled_limit(game, listening, anchors)
-        return ClosedForm(first, listening, own, anchors, start, verifiers, drawn, limit)
+        return ClosedForm(family, listening, own, anchors, start, verifiers, drawn, limit)
 
     def _require_equilibrium(self) -> None:
         """Raises `NoClosedFormError` if the iteration that seeks the equilibrium with verifiers does not converge."""
@@ -267,7 +261,7 @@ def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) ->
     return anchors, start
 
 
-def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
+def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = _ROWS) -> Array:
     """Estimates the mean statistics, `[size]`, of the rows that a verifier keeps. The rows are sampled from p_μ.
 
     The estimate is for the limit of long messages. It is computed from n rows that are sampled with a fixed seed.
@@ -321,11 +315,11 @@ def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
         NoClosedFormError: not all players pool their rows, or consensus is not guaranteed.
     """
     specs = specs_of(game)
+    weights = left_eigenvector(listening, 1.0)
     pools = all(s.gossip.weights == "rows" and s.gossip.keeps == Memory() for s in specs)
-    weights = left_eigenvector(listening, 1.0) if pools else np.zeros(1)
-    if not pools or not (weights > 0).all() or not np.allclose(weights @ listening, weights):
+    if not (pools and (weights > 0).all() and np.allclose(weights @ listening, weights)):
         raise NoClosedFormError("the weight of some players' private rows tends to 0, and the limit has no closed form")
-    heard = (listening > 0) @ np.array([spec.samples for spec in specs], np.float64)
+    heard = (listening > 0) @ message_rows(game)
     share = (own_rows(game) * (self_weights(game.graph) > 0) / heard)[:, None]
     mu, total = anchors, np.zeros_like(anchors)
     for t in range(1, _POOLED + 1):

@@ -121,3 +121,8 @@ def update_matrix(eta: Array, w: Any) -> Any:
     from scipy.sparse import csr_array, diags_array
 
     return csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w))
+
+
+def dense_update(eta: Array, w: Array) -> Array:
+    """Returns the `update_matrix` for a dense W, as a dense array."""
+    return np.diag(1 - eta) + eta[:, None] * w

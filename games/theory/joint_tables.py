@@ -2,19 +2,22 @@
 
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import islice
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology import self_weights
+from ...topology._support.values.blocks import consecutive_slices
 from ...topology._support.values.mappings import by_position
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..families.strata import category_covariance
 from ..game import Game, specs_of
+from ..gossip import heard_by
 from ..step_size import StepSize
 from ..training_weights import clipped_graph
-from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
+from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights, root_mean_square
+from .error_process import dense_update
 
 _MOST_LINEARISED = 1500
 """The update map is linearised only if all players together have at most this many cells."""
@@ -70,20 +73,20 @@ class TableGame:
         steps: the step sizes η_t of each player.
         samples: the number of rows in a message of each player.
         openings: the private rows on which each player trains before its first message, even if α_ii is 0.
-        stratified: the indices of the players whose messages are stratified.
+        stratified: whether the messages of each player are stratified.
 
     Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025.
     """
 
-    players: tuple[Hashable, ...]
-    cells: tuple[Cells, ...]
-    sources: tuple[tuple[TableSource, ...], ...]
-    start: tuple[Array, ...]
-    knows: tuple[bool, ...]
-    steps: tuple[StepSize, ...]
-    samples: tuple[int, ...]
-    openings: tuple[tuple[TableSource, ...], ...]
-    stratified: frozenset[int] = frozenset()
+    players: Sequence[Hashable]
+    cells: Sequence[Cells]
+    sources: Sequence[Sequence[TableSource]]
+    start: Sequence[Array]
+    knows: Sequence[bool]
+    steps: Sequence[StepSize]
+    samples: Sequence[int]
+    openings: Sequence[Sequence[TableSource]]
+    stratified: Sequence[bool]
 
     @staticmethod
     def of(game: Game) -> TableGame:
@@ -101,29 +104,30 @@ class TableGame:
             raise NoClosedFormError(
                 "the exact map of tables covers only the weights α, not gossip.echo or gossip.weights=rows"
             )
+        specs = specs_of(game)
         cells = {player: Cells(models[player].space) for player in game.players}
         position = by_position(game.players)
         graph, sources, openings = clipped_graph(game), [], []
-        for player, weight in zip(game.players, self_weights(graph), strict=True):
-            inputs = _private_sources(game, player, float(weight), cells[player], models[player].smoothing)
-            for sender, edge in graph.pred[player].items():
-                if sender != player and edge["alpha"] > 0:
-                    space = game.edge_space(sender, player)
-                    index, theirs = cells[player].part(space), cells[sender].part(space)
-                    inputs.append(TableSource(float(edge["alpha"]), index, sender=position[sender], theirs=theirs))
-            sources.append(tuple(inputs))
-            opening = 1.0 if game.specs[player].start == "data" else 0.0
-            openings.append(tuple(_private_sources(game, player, opening, cells[player], models[player].smoothing)))
+        for player, spec in zip(game.players, specs, strict=True):
+            weight, heard = heard_by(graph, player, spec.gossip)
+            inputs = _private_sources(game, player, weight, cells[player], models[player].smoothing)
+            for sender, alpha in heard.items():
+                space = game.edge_space(sender, player)
+                index, theirs = cells[player].part(space), cells[sender].part(space)
+                inputs.append(TableSource(alpha, index, sender=position[sender], theirs=theirs))
+            sources.append(inputs)
+            opening = float(spec.start == "data")
+            openings.append(_private_sources(game, player, opening, cells[player], models[player].smoothing))
         return TableGame(
-            players=tuple(game.players),
-            cells=tuple(cells.values()),
-            sources=tuple(sources),
-            start=tuple(np.array(models[p].probabilities) for p in game.players),
-            knows=tuple(spec.start == "reference" for spec in specs_of(game)),
-            steps=tuple(models[p].step for p in game.players),
-            samples=tuple(spec.samples for spec in specs_of(game)),
-            openings=tuple(openings),
-            stratified=frozenset(k for k, p in enumerate(game.players) if game.specs[p].stratified),
+            players=game.players,
+            cells=list(cells.values()),
+            sources=sources,
+            start=[np.array(models[p].probabilities) for p in game.players],
+            knows=[spec.start == "reference" for spec in specs],
+            steps=[models[p].step for p in game.players],
+            samples=[spec.samples for spec in specs],
+            openings=openings,
+            stratified=[spec.stratified for spec in specs],
         )
 
     def response(self, tables: Sequence[Array]) -> list[Array]:
@@ -254,12 +258,10 @@ def table_equilibrium(game: Game | TableGame, *, tol: float = 1e-12, most: int =
     """
     played = game if isinstance(game, TableGame) else TableGame.of(game)
     residual = np.inf
-    for iteration, tables in enumerate(played.rounds(full=True)):
+    for iteration, tables in enumerate(islice(played.rounds(full=True), most + 1)):
         residual = played.residual(tables)
         if residual <= tol:
             return TableEquilibrium(tuple(tables), residual, iteration)
-        if iteration >= most:
-            break
     raise TableConvergenceError(residual, most, tol)
 
 
@@ -300,7 +302,7 @@ class TableClosedForm:
 
     def errors(self, tables: Sequence[Array]) -> Array:
         """Returns each player's error, the root mean square difference between its table and the fixed point, `[N]`."""
-        return np.array([np.sqrt(((p - q) ** 2).mean()) for p, q in zip(tables, self.equilibrium, strict=True)])
+        return np.array([root_mean_square(p - q) for p, q in zip(tables, self.equilibrium, strict=True)])
 
     def deviation(self, tables: Sequence[Array]) -> Array:
         """Returns the difference p − p* between the players' tables and the fixed point, as one vector, `[D]`.
@@ -308,7 +310,7 @@ class TableClosedForm:
         The vector contains only the D cells whose probability at the fixed point is above 0, as in `Linearised`.
         """
         star = np.concatenate(self.equilibrium)
-        return np.asarray((np.concatenate(list(tables)) - star)[star > 0])
+        return np.asarray((np.concatenate(tables) - star)[star > 0])
 
 
 def _divergence(p: Array, q: Array) -> float:
@@ -389,11 +391,11 @@ class Linearised:
         own, heard = _derivatives(game, tables)
         noise = block_diag(
             *(
-                category_covariance(p, n) / n**2 if k in game.stratified else (np.diag(p) - np.outer(p, p)) / n
-                for k, (p, n) in enumerate(zip(tables, game.samples, strict=True))
+                category_covariance(p, n) / n**2 if stratified else (np.diag(p) - np.outer(p, p)) / n
+                for p, n, stratified in zip(tables, game.samples, game.stratified, strict=True)
             )
         )
-        step, gain = np.diag(1 - eta) + eta[:, None] * (own + heard), eta[:, None] * heard
+        step, gain = dense_update(eta, own + heard), eta[:, None] * heard
         possible = np.concatenate(tables) > 0  # noise cannot reach cells of probability 0
         kept = np.ix_(possible, possible)
         owner = np.repeat(np.arange(len(sizes)), sizes)[possible]
@@ -426,9 +428,8 @@ def _derivatives(game: TableGame, tables: Sequence[Array]) -> tuple[Array, Array
     the derivative through the messages that the player receives.
     """
     sizes = [c.count for c in game.cells]
-    ends = np.cumsum(sizes)
-    place = [slice(end - size, end) for size, end in zip(sizes, ends, strict=True)]
-    own, heard = np.zeros((2, ends[-1], ends[-1]))
+    place = consecutive_slices(sizes)
+    own, heard = np.zeros((2, sum(sizes), sum(sizes)))
     for i, sources in enumerate(game.sources):
         total = sum(s.weight for s in sources)
         for s in sources:

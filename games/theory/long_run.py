@@ -17,13 +17,15 @@ import numpy as np
 
 from ...topology import listening_matrix, self_weights
 from ...topology.changing import Recurrence
+from ...topology.matrices import dense_radius
 from ...topology.recurring import Cycle, Draws
 from ..families.base import Array
-from ..game import Game, specs_of, step_sizes
+from ..game import Game, decreasing_steps, specs_of, step_sizes
 from .covariance import lyapunov_series, solve_affine
 from .equilibrium import ClosedForm, is_of_bits, rms
+from .error_process import dense_update
 from .message_noise import effective_rows
-from .prediction import ABOVE_NOISE, Mode, Prediction, lasts
+from .prediction import Mode, Prediction, is_measurable
 from .schedule import Schedule
 
 MOST_PLAYERS = 1000
@@ -77,13 +79,10 @@ def long_run_in_rounds(
     """
     specs = specs_of(game)
     plain = all(
-        s.stream is None and not s.gossip.echo and s.gossip.fan_out is None and s.gossip.weights == "alpha"
-        for s in specs
+        not (s.stream or s.commons or s.gossip.echo or s.gossip.fan_out) and s.gossip.weights == "alpha" for s in specs
     )
-    decreasing = {spec.step.horizon is not None for spec in specs}
-    if not (plain and schedule.clock == "rounds" and schedule.prompt) or len(decreasing) > 1:
-        return None
-    if any(spec.commons for spec in specs):
+    decreasing = decreasing_steps(game)
+    if not (plain and schedule.clock == "rounds" and schedule.prompt) or decreasing.any() != decreasing.all():
         return None
     if isinstance(recurrence, Cycle):
         if rounds * len(recurrence.graphs) * len(specs) ** 2 > _MOST_ENTRIES:
@@ -95,7 +94,7 @@ def long_run_in_rounds(
         draws = recurrence
     else:
         return None
-    if decreasing == {True}:  # Ever smaller steps average over all graphs, and over the noise.
+    if decreasing.all():  # Ever smaller steps average over all graphs, and over the noise.
         return long_run_of(closed_form, closed_form.equilibrium, np.zeros(len(specs)), None, schedule, "formula")
 
     eta = step_sizes(game)
@@ -103,14 +102,14 @@ def long_run_in_rounds(
         if (orbit := _periodic(game, closed_form, weights, eta, fresh=schedule.fresh)) is None:
             return None
         mean, moments, rate = orbit
-        steps = [_step(w, eta) for _, w in weights]
+        steps = [dense_update(eta, w) for _, w in weights]
     else:
-        mean, step = closed_form.equilibrium, _step(closed_form.listening, eta)
+        mean, step = closed_form.equilibrium, dense_update(eta, closed_form.listening)
         if (solved := _independent(game, closed_form, draws, eta, fresh=schedule.fresh)) is None:
             return None
         moments, rate = solved, _log_radius(step)
         # If the sums of the columns are the same in the mean graph and in one of the draws, they are so in all.
-        steps = [step, _step(listening_matrix(recurrence.sequence(0).graphs[0]), eta)]
+        steps = [step, dense_update(eta, listening_matrix(recurrence.sequence(0).graphs[0]))]
     result = long_run_of(closed_form, mean, np.diag(moments), rate, schedule, "formula")
     mode = _average_mode(steps, closed_form.start - mean, moments)
     return replace(result, prediction=replace(result.prediction, mode=mode))
@@ -125,7 +124,7 @@ def long_run_of(
     method: Literal["formula", "simulation"],
 ) -> LongRun:
     """Builds a `LongRun` from the long-run mean, `[N, d]`, and the mean square error of each player, `[N]`."""
-    floors, radius = np.sqrt(np.maximum(squares, 0.0)), float(np.abs(np.linalg.eigvals(closed_form.listening)).max())
+    floors, radius = np.sqrt(np.maximum(squares, 0.0)), dense_radius(closed_form.listening)
     prediction = Prediction(replace(schedule, known=False), radius, rate, rate, floors, rms(floors), long_run=method)
     return LongRun(replace(closed_form, limit=mean), prediction)
 
@@ -143,12 +142,8 @@ def round_weights(graphs: Sequence[Any]) -> list[tuple[Array, Array]]:
     return [matrices[id(G)] for G in (graphs[-1], *graphs[:-1])]
 
 
-def _step(w: Array, eta: Array) -> Array:
-    return np.asarray(np.diag(1 - eta) + eta[:, None] * w, np.float64)
-
-
 def _log_radius(step: Array) -> float | None:
-    radius = float(np.abs(np.linalg.eigvals(step)).max())
+    radius = dense_radius(step)
     return float(np.log(radius)) if radius > _ROUNDING else None
 
 
@@ -173,7 +168,7 @@ def _periodic(
     moments of μ − m for each pair of players. The third is the convergence rate per round. Returns None if the equation
     for the covariance cannot be solved.
     """
-    n, steps = len(eta), [_step(w, eta) for _, w in weights]
+    n, steps = len(eta), [dense_update(eta, w) for _, w in weights]
     inputs = [(eta * own)[:, None] * closed_form.anchors for own, _ in weights]
     period, gained, log_scale = np.eye(n), np.zeros_like(closed_form.anchors), 0.0
     for step, added in zip(steps, inputs, strict=True):
@@ -224,7 +219,7 @@ def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, 
     """
     n, mean = len(eta), closed_form.equilibrium
     gain = eta * (1 - np.array(list(draws.self_weights.values()))) / draws.shares
-    step, heard = _step(closed_form.listening, eta), eta[:, None] * closed_form.listening
+    step, heard = dense_update(eta, closed_form.listening), eta[:, None] * closed_form.listening
     p, *covariances = _edge_moments(n, draws.degree)
     inverse, feedback = _message_noise(game, closed_form)
 
@@ -299,5 +294,4 @@ def _average_mode(steps: Sequence[Array], error: Array, moments: Array) -> Mode 
         return None
     noise = float(np.sqrt(max(vector @ moments @ vector, 0.0) * error.shape[1]))
     mode = Mode(vector, float(np.log(sums.mean())), noise)
-    least = max(ABOVE_NOISE * noise, _ROUNDING * float(np.linalg.norm(error)), np.finfo(float).tiny)
-    return mode if lasts(mode.amplitude(error) / least, mode.rate) else None
+    return mode if is_measurable(mode, error) else None

@@ -21,8 +21,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily, IndependentValues, stratified_means
-from ..families.composite import ClassConditional
-from ..game import Game, specs_of
+from ..families.composite import ClassConditional, by_class
+from ..game import Game, message_rows, specs_of
 from ..messages.balanced import balanced_counts
 from ..messages.rounding import rounding_variance
 from ..player_spec import PlayerSpec
@@ -65,8 +65,7 @@ def effective_rows(game: Game, closed_form: ClosedForm) -> Array:
     accuracy is evaluated at the equilibrium and averaged over the statistics. The size is infinite for a message
     without noise.
     """
-    specs = specs_of(game)
-    rows = np.array([spec.samples for spec in specs], np.float64)
+    rows = message_rows(game)
     if has_plain_noise(game):
         return rows
     variance = row_variances(closed_form)
@@ -115,10 +114,10 @@ def balanced_variance(family: ExponentialFamily, mu: Array, rows: int) -> Array:
     >>> balanced_variance(ClassConditional(2, Gaussian()), np.array([0.9, 0.1, 0.0, 0.0]), 20)
     array([0.   , 0.   , 0.081, 0.001])
     """
-    shares, means = cast("ClassConditional", family).members(mu)
+    assert isinstance(family, ClassConditional)
+    shares, means = family.members(mu)
     factors = shares**2 / np.maximum(balanced_counts(shares, rows), 1)
-    within = factors[:, None] * cast("ClassConditional", family).family.variance(means)
-    return np.concatenate([np.zeros(len(shares)), within.ravel()])
+    return by_class(np.zeros(len(shares)), factors[:, None] * family.family.variance(means))
 
 
 def rounding_variances(family: ExponentialFamily, at: Array, specs: Sequence[PlayerSpec]) -> Array:
@@ -144,8 +143,8 @@ def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
     """
     family, at = closed_form.family, closed_form.equilibrium
     covariances = np.array(family.covariance(at))
-    for k, player in enumerate(game.players):
-        if (spec := game.specs[player]).stratified and not isinstance(family, IndependentValues):
+    for k, spec in enumerate(specs_of(game)):
+        if spec.stratified and not isinstance(family, IndependentValues):
             rows = min(spec.samples, _MOST_CORRELATED)  # the correlations of moments depend on it
             count = min(max(SIMULATED * _MOST_SIMULATED // rows, _FEWEST_SIMULATED), SIMULATED)
             copies = np.broadcast_to(at[k], (count, family.size))
@@ -156,7 +155,7 @@ def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
 
             within = family.family.covariance(family.members(at[k])[1])
             covariances[k] = block_diag(np.zeros((family.classes, family.classes)), *within)
-    before, after = np.diagonal(covariances, axis1=1, axis2=2), message_variances(game, closed_form)
+    before, after = np.linalg.diagonal(covariances), message_variances(game, closed_form)
     scale = np.sqrt(np.divide(after, before, out=np.zeros_like(after), where=before > 0))
     return np.asarray(covariances * scale[:, :, None] * scale[:, None, :], np.float64)
 
@@ -172,7 +171,7 @@ def simulated_errors(family: ExponentialFamily, mu: Array, rows: int | None = No
     if balanced and isinstance(family, ClassConditional):
         shares, means = family.members(mu)
         within = family.family.sample_mean(np.broadcast_to(means, (SIMULATED, *means.shape)), 1, rng)
-        drawn = np.hstack([np.tile(shares, (SIMULATED, 1)), (shares[:, None] * within).reshape(SIMULATED, -1)])
+        drawn = by_class(np.tile(shares, (SIMULATED, 1)), shares[:, None] * within)
     elif rows is None:
         drawn = family.statistics(family.sample(mu, SIMULATED, rng))
     else:

@@ -7,7 +7,7 @@ from typing import Literal
 
 from ...topology._support.values.counts import require_number
 from ..checks.balancing import balanced_classes
-from ..game import Game
+from ..game import Game, decreasing_steps
 from ..player_spec import MAX_ROWS
 from .equilibrium import NoClosedFormError
 from .joint_tables import closed_form_of
@@ -94,7 +94,7 @@ def rows_for_error(
         return None
 
     def floor(rows: int) -> float:
-        sized = Game(game.graph, {p: replace(spec, samples=rows) for p, spec in specs.items()}, anchored=game.anchored)
+        sized = replace(game, specs={p: replace(spec, samples=rows) for p, spec in specs.items()})
         found = schedule(sized) if callable(schedule) else predict(sized, schedule).noise_floor_rms
         if found is None:
             raise NoClosedFormError(
@@ -119,7 +119,7 @@ def _require_noise_floor(game: Game) -> None:
             f"no message size follows from a target error, because {error}; play the game with several sizes and "
             "compare the results"
         ) from None
-    if any(spec.step.horizon is not None for spec in game.specs.values()):
+    if decreasing_steps(game).any():
         raise ValueError(
             "a decreasing step size averages the noise away, so there is no noise floor to compare with a target "
             "error; use a constant step size, or play more moves for a smaller error"

@@ -1,7 +1,8 @@
 """The class proportions that each player generates at equilibrium, as predicted by the influence matrix."""
 
 import contextlib
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -81,11 +82,7 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
         raise GameError(
             f"every player lacks {carrier} or is reached by an edge without it, so no class shares are predicted"
         )
-    sizes = {len(h) for h in histograms if h is not None}
-    if len(sizes) != 1:
-        raise GameError(f"players have {sorted(sizes)} classes, expected one number; give each its class shares")
-    filled = np.stack([np.zeros(max(sizes)) if h is None else h for h in histograms])
-    return np.where(reached[:, None], filled, np.nan)
+    return np.where(reached[:, None], _stacked(histograms, 0.0), np.nan)
 
 
 def expected_mixtures(
@@ -129,10 +126,15 @@ def _table_shares(closed_form: TableClosedForm, label: str) -> Array:
         np.bincount(cells.part(Space((cells.space[label],))), weights=table) if label in cells.space else None
         for cells, table in zip(closed_form.game.cells, closed_form.equilibrium, strict=True)
     ]
-    sizes = {len(s) for s in shares if s is not None}
+    return _stacked(shares, np.nan)
+
+
+def _stacked(shares: Sequence[NDArray[Any] | None], missing: float) -> Array:
+    """Returns the players' class proportions as one array, with the value `missing` for players without any."""
+    sizes = {len(one) for one in shares if one is not None}
     if len(sizes) != 1:
-        raise GameError(f"players have {sorted(sizes)} classes, expected one number")
-    return np.stack([np.full(max(sizes), np.nan) if s is None else s for s in shares])
+        raise GameError(f"players have {sorted(sizes)} classes, expected one number; give each its class shares")
+    return np.stack([np.full(max(sizes), missing) if one is None else one for one in shares])
 
 
 def _reached_by(game: Game, carrier: str) -> NDArray[np.bool_]:

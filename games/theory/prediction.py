@@ -7,7 +7,7 @@ errors or, if no formula applies, from a replay of simulated moves. docs/explana
 import contextlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from itertools import islice, pairwise
+from itertools import islice
 from typing import Any, Literal
 
 import numpy as np
@@ -16,7 +16,7 @@ from ...topology import named, spectral_radius
 from ...topology._support.reprs import short_repr
 from ..families.base import Array
 from ..families.discrete import TableSizeError
-from ..game import Game, specs_of, step_sizes
+from ..game import Game, decreasing_steps, step_sizes
 from ..training_weights import weights_with_echo
 from .covariance import MOST_SOLVED, stationary_covariance
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
@@ -155,14 +155,14 @@ def predict(
         return Prediction(schedule, game_radius(game))
     if isinstance(closed_form, TableClosedForm):
         return predict_tables(game, schedule, closed_form)
-    specs = specs_of(game)
     if not _is_linear(game, closed_form):
         return Prediction(schedule, game_radius(game))
     w = csr_array(closed_form.listening)
     radius = spectral_radius(w)
-    if all(spec.step.horizon is not None for spec in specs):
-        return Prediction(schedule, radius, floors=np.zeros(len(specs)), noise_floor_rms=0.0)
-    if any(spec.step.horizon is not None for spec in specs):
+    decreasing = decreasing_steps(game)
+    if decreasing.all():
+        return Prediction(schedule, radius, floors=np.zeros(len(decreasing)), noise_floor_rms=0.0)
+    if decreasing.any():
         return Prediction(schedule, radius)
     eta = step_sizes(game)
     slowest = radius if (eta == 1).all() else spectral_radius(update_matrix(eta, w))
@@ -188,10 +188,9 @@ def predict(
 
 def prompt_rate(game: Game, closed_form: ClosedForm, schedule: Schedule) -> float | None:
     """Returns only the `asymptotic_rate` that `predict` gives on the clock of a schedule, without delay or loss."""
-    if not _is_linear(game, closed_form) or any(spec.step.horizon is not None for spec in specs_of(game)):
+    if not _is_linear(game, closed_form) or decreasing_steps(game).any():
         return None
-    eta = step_sizes(game)
-    return _prompt_slope(spectral_radius(update_matrix(eta, closed_form.listening)), schedule)
+    return _prompt_slope(spectral_radius(update_matrix(step_sizes(game), closed_form.listening)), schedule)
 
 
 def _is_linear(game: Game, closed_form: ClosedForm) -> bool:
@@ -207,7 +206,7 @@ def schedule_of(schedule: Schedule | str) -> Schedule:
 
 def game_radius(game: Game) -> float:
     """Returns the spectral radius ρ(W) of a game's message weights, including echo weights, for any kind of model."""
-    return spectral_radius(weights_with_echo(game, sparse=True)[1])
+    return spectral_radius(weights_with_echo(game)[1])
 
 
 # --- speed ------------------------------------------------------------------------------------------------------------
@@ -255,23 +254,21 @@ def _measurable_mode(
     if len(process.eta) > MOST_SOLVED:
         return None, 0.0, None
     error = closed_form.start - closed_form.equilibrium
-    scale, statistics = float(np.linalg.norm(error)), error.shape[1]
     factors = list[float]()
     for values, vectors in _eigenvectors(process.update.T, schedule):
         rates, factors, noises = [_prompt_slope(value, schedule) for value in values], [], []
         for rate, k in sorted(((rate, k) for k, rate in enumerate(rates) if rate is not None), reverse=True):
             vector, noise = vectors[:, k].conj(), None
             if covariance is not None:
-                noise = float(np.sqrt(max((vector.conj() @ covariance @ vector).real, 0.0) * statistics))
+                noise = float(np.sqrt(max((vector.conj() @ covariance @ vector).real, 0.0) * error.shape[1]))
             elif closed_form.drawn is None:
-                noise = float(np.sqrt(process.mode_variance(vector, values[k]) * statistics))
+                noise = float(np.sqrt(process.mode_variance(vector, values[k]) * error.shape[1]))
             noises.append(noise or 0.0)
             mode = Mode(vector, rate, noise)
-            span = mode.amplitude(error) / max(ABOVE_NOISE * (noise or 0.0), _ROUNDING * scale, np.finfo(float).tiny)
-            if lasts(span, rate):
+            if (shortfall := _shortfall(mode, error)) < 1:
                 return mode, complex(values[k]), None
-            if noise and mode.amplitude(error) > _ROUNDING * scale:
-                factors.append((np.exp(-rate * _SHORTEST) / span) ** 2)
+            if noise and shortfall < np.inf:
+                factors.append(shortfall**2)
         # One move fewer allows for the smaller noise of faster modes.
         if (
             factors
@@ -282,12 +279,18 @@ def _measurable_mode(
     return None, 0.0, min(factors, default=None)
 
 
-def lasts(span: float, rate: float) -> bool:
-    """Returns whether a decaying mode stays above its detection threshold long enough for its rate to be measured.
+def is_measurable(mode: Mode, error: Array) -> bool:
+    """Returns whether a mode of the initial `error` stays above its noise long enough for its rate to be measured."""
+    return _shortfall(mode, error) < 1
 
-    `span` is the initial amplitude divided by the threshold, and `rate` is the slope of the logarithm of the amplitude.
-    """
-    return span > 1 and bool(np.log(span) > -rate * _SHORTEST)
+
+def _shortfall(mode: Mode, error: Array) -> float:
+    """Returns the factor by which the amplitude of a mode must grow to be measurable. It is infinite without one."""
+    amplitude = mode.amplitude(error)
+    rounding = _ROUNDING * float(np.linalg.norm(error))
+    if amplitude <= rounding:
+        return np.inf
+    return float(max(ABOVE_NOISE * (mode.noise or 0.0), rounding) / amplitude * np.exp(-min(mode.rate, 0) * _SHORTEST))
 
 
 def _eigenvectors(matrix: Any, schedule: Schedule) -> Iterator[tuple[Any, Any]]:
@@ -297,12 +300,11 @@ def _eigenvectors(matrix: Any, schedule: Schedule) -> Iterator[tuple[Any, Any]]:
     all modes.
     """
     if matrix.shape[0] > _SMALL:
-        from scipy.sparse import csr_array
         from scipy.sparse.linalg import ArpackError, eigs
 
         first = np.random.default_rng(0).standard_normal(matrix.shape[0])  # ARPACK's own start is not reproducible
         with contextlib.suppress(ArpackError):
-            yield eigs(csr_array(matrix), k=_FEW, which="LM" if schedule.clock == "rounds" else "LR", v0=first)
+            yield eigs(matrix.tocsr(), k=_FEW, which="LM" if schedule.clock == "rounds" else "LR", v0=first)
     yield np.linalg.eig(matrix.toarray())
 
 
@@ -450,9 +452,8 @@ def _table_mode(
     needed = ABOVE_NOISE * noise * np.exp(-rate * _SHORTEST)
     for least in (noise, 0.0):  # ignore a bend below the noise if the path above it is long enough
         above = [amplitude for amplitude in path if amplitude > least]
-        slopes = np.array([np.log(b / a) for a, b in pairwise(above)])
-        bent = np.flatnonzero(np.abs(slopes - rate) > _STRAIGHT * abs(rate))
-        after = 0 if not len(bent) else int(bent[-1]) + 1
+        bent = np.flatnonzero(np.abs(np.diff(np.log(above)) - rate) > _STRAIGHT * abs(rate))
+        after = int(bent.max(initial=-1)) + 1
         if after < len(above) and above[after] > needed:
             return Mode(left, rate, noise, float(after)), None
     return None, float((needed / above[after]) ** 2) if after < len(above) else None

@@ -9,17 +9,15 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 from scipy.sparse.csgraph import connected_components, shortest_path
 
-from ....topology import attach_alpha, listening_matrix, require_name, self_weights
+from ....topology import attach_alpha, mixing_matrix
 from ....topology.graph import AnyGraph
 from ....topology.matrices import left_eigenvector
-from ....topology.schemes import SCHEMES
 from ...errors import GameError
 from ...families.base import Array, ExponentialFamily
 from ...families.discrete import Bernoulli, Categorical, Poisson
 from ...families.real import Gaussian, GaussianDiagonal, GaussianFull
-from ...game import Game, specs_of, step_sizes
+from ...game import Game, common_family, message_rows, specs_of, step_sizes
 from ...gossip import Gossip
-from ...messages.encoding import is_lossy
 from ...player_spec import PlayerSpec
 from ...training_weights import drawing_noise, learned_weights
 from ..covariance import lyapunov_series
@@ -128,7 +126,7 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     True
     """
     specs = specs_of(game)
-    family = closing_family(specs)
+    family = closing_family(game)
     real, w = learned_weights(game)
     samples, step = np.array([spec.samples for spec in specs]), step_sizes(game)
     stratified = np.array([spec.stratified and spec.samples > 1 for spec in specs])  # one row has a single stratum
@@ -137,8 +135,8 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     anchor, anchor_moment, _ = _moment_statistics(family, anchors)
     weights, n = consensus_weights(w), len(w)
     redrawn = drawing_noise(game, family, anchors)
-    memories = _Memories(game, w, step, samples.astype(float))
-    mean, moment = (np.concatenate([x, np.zeros((memories.size - n, x.shape[1]))]) for x in (mean, moment))
+    memories = _Memories(game, w)
+    mean, moment = (np.pad(x, ((0, memories.size - n), (0, 0))) for x in (mean, moment))
     covariance = np.zeros((mean.shape[1], memories.size, memories.size))
     effective, lattice = samples.astype(float), None
     if stratified.any():
@@ -192,18 +190,19 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     )
 
 
-def closing_family(specs: list[PlayerSpec]) -> ExponentialFamily:
+def closing_family(game: Game) -> ExponentialFamily:
     """Returns the exponential family that all players share, after checking that their collapse can be predicted.
 
     Raises `NoClosedFormError` if the means and covariances of the players' parameters in one round cannot be computed
     from those of the previous round, that is, if the moment equations are not closed.
     """
-    family = specs[0].family
-    if family is None or any(s.model is not None or s.family is None or not s.family.same_as(family) for s in specs):
+    specs = specs_of(game)
+    family = common_family(game)
+    if family is None or any(s.model is not None for s in specs):
         raise NoClosedFormError("players are not all of one exponential family: their moments do not close")
     if any(s.step.horizon is not None or replace(s.gossip, **_COVERED) != Gossip() for s in specs):
         raise NoClosedFormError("the moments are not known for a decreasing step size or this gossip policy")
-    if any(is_lossy(family.space, s.gossip.encoding) for s in specs):
+    if any(s.rounded for s in specs):
         raise NoClosedFormError("the encoding rounds real values, and the moments of that noise do not close")
     if any(s.verifier is not None for s in specs):
         raise NoClosedFormError("a verifier filters rows by their values, so the moments do not close")
@@ -230,11 +229,10 @@ def _moment_statistics(family: ExponentialFamily, mu: Array) -> tuple[Array, Arr
     """
     if isinstance(family, Bernoulli | Categorical):
         return mu, mu, 1.0
+    k = location_statistics(family)
     if isinstance(family, GaussianDiagonal):
-        k = location_statistics(family)
         return mu[:, :k], mu[:, k:], 1.0
     if isinstance(family, GaussianFull):
-        k = location_statistics(family)
         return mu[:, :k], mu[:, k:][:, np.equal(*np.triu_indices(k))], 1.0
     if isinstance(family, Gaussian):
         return mu, np.array(family.variance(mu)), 0.0
@@ -263,19 +261,19 @@ class _Memories:
 
     Arguments:
         w: the matrix W of message weights, `[N, N]`.
-        step: the step size η of each player, `[N]`.
-        samples: the number of rows in a message of each player, `[N]`.
 
     Attributes:
         size: the number of rows of the extended state. The first N rows are the players' mean parameters.
     """
 
-    def __init__(self, game: Game, w: Array, step: Array, samples: Array) -> None:
-        self._game, self._step, self._samples = game, step, samples
+    def __init__(self, game: Game, w: Array) -> None:
+        self._game = game
+        self._step = step_sizes(game)
+        self._samples = message_rows(game)
         by_rows = any(spec.gossip.weights == "rows" for spec in specs_of(game))
         self._constant = None if by_rows else learned_weights(game)
         self._keeps = [spec.gossip.keeps for spec in specs_of(game)]
-        self._edges = [(int(i), int(j)) for i, j in zip(*np.nonzero(w), strict=True)]
+        self._edges = np.argwhere(w).tolist()
         self._places: dict[_Place, int] = {}
         for i, j in self._edges:
             for place in self._needed(i, j):
@@ -506,13 +504,12 @@ def best_real_share(G: AnyGraph, *, shared: bool = False, rows: float = 1.0, sch
     """
     from scipy.optimize import minimize_scalar
 
-    require_name("alpha scheme", scheme, SCHEMES)
     if len(G) > _MOST_PLAYERS or not rows > 0:
         raise GameError(
             f"there are {len(G)} players and rows is {rows}, expected at most {_MOST_PLAYERS} players and rows > 0"
         )
     heard = attach_alpha(G, 0.0, scheme, isolated="alone")
-    mixing = listening_matrix(heard) + np.diag(self_weights(heard))
+    mixing = mixing_matrix(heard)
     fresh = np.ones_like(mixing) if shared else np.eye(len(mixing))
 
     def error(weight: float) -> float:

@@ -28,10 +28,7 @@ def log_volume(family: ExponentialFamily, mu: Array) -> Array:
     if isinstance(family, GaussianDiagonal):
         variances = family.variance(mu)[..., :k]
     elif isinstance(family, GaussianFull):
-        a, b = np.triu_indices(k)
-        covariance = np.zeros((*mu.shape[:-1], k, k))
-        covariance[..., b, a] = mu[..., k:] - mu[..., a] * mu[..., b]
-        variances = np.linalg.eigvalsh(covariance, "L")
+        variances = np.linalg.eigvalsh(family._moments(mu)[1])
     else:
         raise NoClosedFormError(f"the family is {family.name}, expected gaussian-diagonal or gaussian-full")
     return np.asarray(np.log(np.maximum(variances, _SMALLEST)).mean(axis=-1))
@@ -54,7 +51,7 @@ def predict_log_volume(game: Game, rounds: int) -> Array:
             is also raised if players use real data, keep older messages, or have a step size below 1.
     """
     specs = specs_of(game)
-    family = closing_family(specs)
+    family = closing_family(game)
     own, w = learned_weights(game)
     if own.any() or not is_one_group(w) or any(s.step.size != 1 or s.gossip.keeps.window != 1 for s in specs):
         raise NoClosedFormError("the volume is predicted for connected players without real data, memory or damping")

@@ -15,7 +15,7 @@ from ....topology._support.values.mappings import by_position
 from ....topology.graph import DiGraph
 from ...families.base import Array
 from ...former_edges import message_scale
-from ...game import Game, specs_of
+from ...game import Game, message_rows, specs_of
 from ...gossip import Gossip, rows_held
 from ...player_spec import PlayerSpec
 from ...training_weights import own_rows
@@ -82,7 +82,7 @@ class MoveInputs:
         self._specs, self._graphs, self._absent = specs, graphs, absent
         self._names = game.players
         self._position = by_position(self._names)
-        self._samples = np.array([spec.samples for spec in specs], np.float64)
+        self._samples = message_rows(game)
         self._private = own_rows(game) * [spec.rows > 0 for spec in specs]
         counts, columns = log.shapes
         self.first = np.concatenate([[0], counts]).cumsum()

@@ -9,6 +9,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.blocks import consecutive_slices
 from ....topology.graph import DiGraph
 from ...former_edges import IncomingWeights, former_peers, previous_weights
 from ...gossip import Gossip, heard_by
@@ -158,10 +159,8 @@ def stack_moves(parts: Sequence[NDArray[np.int32]]) -> NDArray[np.int32]:
     """Concatenates several logs of one player into one array, and pads shorter rows with -1."""
     width = max((part.shape[1] for part in parts), default=3)
     stacked = np.full((sum(map(len, parts)), width), -1, np.int32)
-    end = 0
-    for part in parts:
-        begin, end = end, end + len(part)
-        stacked[begin:end, : part.shape[1]] = part
+    for part, rows in zip(parts, consecutive_slices(map(len, parts)), strict=True):
+        stacked[rows, : part.shape[1]] = part
     return stacked
 
 

@@ -59,14 +59,14 @@ class RecordErrors:
         self._independent, _ = _independent_statistics(rows)
         rng = np.random.default_rng(0)
         self._directions = (
-            rows.T @ rng.standard_normal((SIMULATED, self._states.drawn)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
+            rows.T @ rng.standard_normal((SIMULATED, states.drawn)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
         )
         # at each record, of each player
         self._squares, self._variances, self._deviations = np.zeros((3, *shape))
         # at each record, of all players together: ‖ν‖², 2uᵀν, and u and ν along the mode
-        self._noise, self._crossed = np.zeros((2, shape[0], self._states.drawn))
+        self._noise, self._crossed = np.zeros((2, shape[0], states.drawn))
         self._path = np.zeros((shape[0], self._fixed.shape[1]), np.complex128)
-        self._along = np.zeros((shape[0], self._states.drawn), np.complex128)
+        self._along = np.zeros((shape[0], states.drawn), np.complex128)
         # over all late records, of each player
         self._level = np.zeros_like(self._fixed)
         self._initial = np.zeros(len(self._fixed))

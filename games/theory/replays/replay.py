@@ -45,7 +45,6 @@ def replay(
     vector: NDArray[Any] | None = None,
     point: Array | None = None,
     since: int = 0,
-    seed: int = 0,
 ) -> Replay:
     """Propagates the mean and variance of every player's error through the logged moves of a run.
 
@@ -67,7 +66,6 @@ def replay(
         vector: the vector of a mode, `[N]`, along which the error is also tracked; see `prediction.Mode`.
         point: a point, `[d]`, from which the mean squares are also measured, such as the mean of the pooled data.
         since: the index of the first record that is included in the averages `Replay.level` and `Replay.covariance`.
-        seed: the seed of the simulated histories.
 
     Raises:
         NoClosedFormError: see `ClosedForm.of`.
@@ -77,7 +75,7 @@ def replay(
     if any(spec.commons for spec in game.specs.values()) and not is_of_bits(closed_form):
         raise ReplayError("the variance of a shared data pool (commons) does not follow from its mean")
     moves = MoveInputs(game, graphs or (game.graph,), log, absent)
-    states = ReplayStates(game, closed_form, moves, np.random.default_rng(seed))
+    states = ReplayStates(game, closed_form, moves, np.random.default_rng(0))
     errors = RecordErrors(states, records.shape, equilibrium, vector, since, point)
     for players, at in states.follow(records):
         errors.add(players, at)

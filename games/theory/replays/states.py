@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...families.base import Array
-from ...game import Game, specs_of
+from ...game import Game, message_rows, specs_of
 from ...training_weights import drawing_noise
 from ..equilibrium import ClosedForm, is_of_bits
 from ..message_noise import effective_rows
@@ -59,7 +59,7 @@ class ReplayStates:
     def __init__(self, game: Game, closed_form: ClosedForm, moves: MoveInputs, rng: np.random.Generator | None) -> None:
         self._moves, self.closed_form, self._rng = moves, closed_form, rng
         specs = specs_of(game)
-        self._samples = np.array([spec.samples for spec in specs], np.float64)
+        self._samples = message_rows(game)
         self._effective = self._samples if rng is None else effective_rows(game, closed_form)
         self._independent = np.array([not (spec.stratified or spec.balanced) for spec in specs])
         self.stratified_rows = int(np.median(self._samples)) if all(spec.stratified for spec in specs) else None

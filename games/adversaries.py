@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
+from ..topology._support.values.arrays import Array, Mask
 from ..topology._support.values.counts import require_count, require_number
 from .exchange.arrays import OpenSpace
 from .exchange.context import NUMBER
@@ -346,7 +347,7 @@ class Defence:
         return self.screen is not None or self.trust is not None
 
 
-def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float, NDArray[np.float64]]:
+def clipped(own: float, shares: Array, most: float) -> tuple[float, Array]:
     """Clips the weights of the neighbours at `most`, and redistributes the excess.
 
     The excess goes to the private rows, or evenly to the other neighbours if the private rows have no weight.
@@ -386,7 +387,7 @@ def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float
 class Score(Protocol):
     """A quality score for rows. Any function of the rows and a model can be used."""
 
-    def __call__(self, rows: Batch, model: Any) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any) -> Array:
         """Returns a score for each row, `[n]`, where higher is better.
 
         Arguments:
@@ -432,7 +433,7 @@ class Verifier:
         """
         return bool(getattr(self.score, "compares", True))
 
-    def passes(self, rows: Batch, model: Any = None, weights: ClassWeights | None = None) -> NDArray[np.bool_]:
+    def passes(self, rows: Batch, model: Any = None, weights: ClassWeights | None = None) -> Mask:
         """Returns a mask of the rows that are kept, `[n]`.
 
         With the `weights` of a class-balanced message, `keep` is a share of the weight instead of the rows.
@@ -450,7 +451,7 @@ class Verifier:
             return weights.best_rows(rows, scores, share)
         count = int(np.ceil(round(share * len(rows), 9)))  # in floats 0.07 × 100 is above 7
         lowest = np.partition(scores, -count)[-count] if count else np.inf
-        kept: NDArray[np.bool_] = scores > lowest
+        kept: Mask = scores > lowest
         kept[np.flatnonzero(scores == lowest)[: count - int(kept.sum())]] = True  # earlier rows win ties
         return kept
 
@@ -474,7 +475,7 @@ class Near:
     def __post_init__(self) -> None:
         require_number("point of a verifier is", self.point)
 
-    def __call__(self, rows: Batch, model: Any = None) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any = None) -> Array:
         names = [v.name for v in rows.space if v.kind != "categorical"] if self.variable is None else [self.variable]
         score = np.zeros(len(rows))
         for name in names:
@@ -495,7 +496,7 @@ class ByClassifier:
     label: str | None = None
     compares: ClassVar[bool] = False
 
-    def __call__(self, rows: Batch, model: Any) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any) -> Array:
         labels = [self.label] if self.label is not None else rows.space.labels
         if len(labels) != 1 or labels[0] not in rows.space or not callable(getattr(model, "class_probabilities", None)):
             raise ValueError(
@@ -524,7 +525,7 @@ class ByJudge:
     variable: str
     label: str | None = None
 
-    def __call__(self, rows: Batch, model: Any = None) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any = None) -> Array:
         shares = np.asarray(self.judge.probabilities(rows[self.variable]), np.float64)
         if self.label is None or self.label not in rows.space:
             return np.asarray(shares.max(axis=1), np.float64)

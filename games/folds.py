@@ -6,15 +6,15 @@ A step that has too few groups for its folds uses its defaults, as it does with 
 from collections.abc import Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ..topology._support.values.arrays import Integers
 from .space import Batch, Groups, groups_of
 
-type Folds = NDArray[np.int64]
+type Folds = Integers
 """The fold of each row, `[n]`."""
 
 
-def deal(ranks: NDArray[np.int64], groups: Groups | None, count: int) -> Folds:
+def deal(ranks: Integers, groups: Groups | None, count: int) -> Folds:
     """Deals rows to `count` folds in turn, in the order of their `ranks`. A group is dealt once, by its first row.
 
     >>> deal(np.arange(5), None, 2).tolist(), deal(np.arange(5), np.array([7, 7, 0, 0, 7]), 2).tolist()
@@ -38,7 +38,7 @@ def independent_rows(rows: int, groups: Groups | None) -> int:
     return rows if groups is None else len(np.unique(first_rows(groups)))
 
 
-def first_rows(groups: Groups) -> NDArray[np.int64]:
+def first_rows(groups: Groups) -> Integers:
     """Returns the position of the first row of each row's group, `[n]`."""
     _, first, members = np.unique(groups, return_index=True, return_inverse=True)
     return np.where(groups == 0, np.arange(len(groups)), first[members])

@@ -7,9 +7,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .. import topology
+from ..topology._support.values.arrays import Mask
 from .adversaries import FreeRider, Poisoner, SignFlipper
 from .checks.balancing import require_balanced_edge, require_balanced_sender
 from .errors import GameError, naming_player
@@ -321,7 +321,7 @@ def step_sizes(game: Game) -> Array:
     return np.array([spec.step.size for spec in specs_of(game)])
 
 
-def decreasing_steps(game: Game) -> NDArray[np.bool_]:
+def decreasing_steps(game: Game) -> Mask:
     """Returns whether each player's step size decreases, `[N]`."""
     return np.array([spec.step.horizon is not None for spec in specs_of(game)])
 

@@ -10,8 +10,8 @@ from inspect import get_annotations, getmembers, isfunction
 from typing import Any, Protocol, TypeGuard
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ..topology._support.values.arrays import Array, Integers
 from .space import Batch
 
 
@@ -59,20 +59,20 @@ class NamesLabel(Protocol):
 class HasLimits(Protocol):
     """A model that clips the values that it predicts to these two limits, unless they are None."""
 
-    _limits: NDArray[np.float64] | None
+    _limits: Array | None
 
 
 class HasDecisionRule(Protocol):
     """A classifier that does not always predict the most probable class."""
 
-    def _predicted_classes(self, batch: Batch) -> NDArray[np.int64]:
+    def _predicted_classes(self, batch: Batch) -> Integers:
         """Returns the predicted class of each row, `[n]`."""
 
 
 class HasClassifierPrior(Protocol):
     """A generator that may classify with another prior than the class shares that it generates."""
 
-    def _classifier_prior(self) -> NDArray[np.float64] | None:
+    def _classifier_prior(self) -> Array | None:
         """Returns the prior of `class_probabilities` up to a factor, `[classes]`, or None if it is unknown."""
 
 

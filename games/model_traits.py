@@ -11,10 +11,8 @@ from functools import cached_property, partial
 from inspect import isfunction
 from typing import Any, Literal, Protocol, final, runtime_checkable
 
-import numpy as np
-from numpy.typing import NDArray
-
 from ..topology._support.extras import is_instance
+from ..topology._support.values.arrays import Array
 from .errors import GameError
 from .model_hooks import CountsSteps, HidesRows, RequestsDevice, implements
 from .privacy import Privacy
@@ -61,7 +59,7 @@ class Tabulated(Protocol):
         ...
 
     @property
-    def probabilities(self) -> NDArray[np.float64]:
+    def probabilities(self) -> Array:
         """The probability of each cell of the table, `[cells]`. A cell is one combination of the variables' values."""
         ...
 

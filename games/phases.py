@@ -9,9 +9,9 @@ from typing import Any, final
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 
 from ..topology import GraphSequence
+from ..topology._support.values.arrays import Array
 from ..topology.graph import DiGraph, isolated_players
 from ..topology.schemes import keep_company
 from .game import Game, game_on
@@ -149,7 +149,7 @@ class Phases:
         """Returns one `Change` for each phase, including the first, that says who joins and leaves at its start."""
         return [self.change(number) for number in range(len(self))]
 
-    def all_floors(self, number: int) -> NDArray[np.float64] | None:
+    def all_floors(self, number: int) -> Array | None:
         """Returns each player's predicted noise floor in a phase, `[N]`, or None if the floors are unknown.
 
         The floor of an absent player is NaN.
@@ -157,7 +157,7 @@ class Phases:
         floors = self.prediction(number).floors
         return None if floors is None else self.spread(floors, number)
 
-    def spread(self, values: NDArray[np.float64], number: int) -> NDArray[np.float64]:
+    def spread(self, values: Array, number: int) -> Array:
         """Expands values of the present players, `[n, …]`, to all players, `[N, …]`, with NaN for absent ones."""
         spread = np.full((len(self.players), *values.shape[1:]), np.nan, values.dtype)
         spread[self.present[number]] = values

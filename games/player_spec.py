@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology._support.plugins import Reference, load_plugin
+from ..topology._support.values.arrays import Array
 from ..topology._support.values.counts import require_count, require_number
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .errors import GameError
@@ -127,7 +128,7 @@ class PlayerSpec:
     start: Literal["data", "reference"] = "data"
     samples: int = 100
     gossip: Gossip = field(default_factory=Gossip)
-    class_shares: NDArray[np.float64] | None = None
+    class_shares: Array | None = None
     label: str | None = None
     summary: DataSummary | None = None
     conduct: Attack | None = None
@@ -149,7 +150,7 @@ class PlayerSpec:
     release: Release | None = field(default=None, kw_only=True)
     groups: RowGroups | None = field(default=None, kw_only=True)
     pixels: tuple[str, ...] = field(default=(), kw_only=True)
-    _initial: NDArray[np.float64] | None = field(default=None, kw_only=True)  # The start of a branch, for theory.
+    _initial: Array | None = field(default=None, kw_only=True)  # The start of a branch, for theory.
 
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.
@@ -402,7 +403,7 @@ class PlayerSpec:
         """The privacy budget if it is finite and the player has rows, and otherwise None."""
         return self.privacy if self._has_budget and self.rows else None
 
-    def mean_statistics(self) -> NDArray[np.float64]:
+    def mean_statistics(self) -> Array:
         """Returns the mean statistics of the private rows before smoothing, `[size]`.
 
         For a player with a privacy budget, it returns the differentially private release of these statistics.
@@ -422,7 +423,7 @@ class PlayerSpec:
             release.value = released_mean(self.family, self.parts[0], self.private)
         return np.array(release.value, np.float64)
 
-    def private_mean(self) -> NDArray[np.float64]:
+    def private_mean(self) -> Array:
         """Returns μ̂, the smoothed mean statistics of the private rows, `[size]`.
 
         For a player without rows, it returns the mean parameters of the family's reference distribution.
@@ -433,7 +434,7 @@ class PlayerSpec:
             return self.family.reference
         return self.family.smooth(self.mean_statistics(), self.rows, self.smoothing)
 
-    def initial_mean(self) -> NDArray[np.float64] | None:
+    def initial_mean(self) -> Array | None:
         """Returns the mean parameters μ before the first move, `[size]`, or None if they depend on the private rows."""
         if self._initial is None and self.family is not None and (self.start == "reference" or not self.rows):
             return self.family.reference

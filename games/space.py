@@ -15,11 +15,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology._support.phrases import first_names
+from ..topology._support.values.arrays import Array, Integers
 from .metadata.texts import decode_texts, encode_texts
 from .variables.pixels import WHITE, Pixels
 from .variables.variable import BatchError, SpaceError, Variable, is_immutable, is_text
 
-Groups = NDArray[np.int64]
+Groups = Integers
 """A number for the patient or other group of each row, `[n]`. A row with 0 is a group of its own."""
 
 CODEBOOK: ContextVar[Any] = ContextVar("codebook", default=None)
@@ -235,7 +236,7 @@ class Batch:
         """The size of the values in bytes, without any overhead."""
         return self._rows * self.space.row_bytes
 
-    def matrix(self, names: Sequence[str] | None = None) -> NDArray[np.float64]:
+    def matrix(self, names: Sequence[str] | None = None) -> Array:
         """Returns the rows as a matrix `[n, d]`, with the variables flattened and concatenated.
 
         Arguments:

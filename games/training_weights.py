@@ -6,9 +6,9 @@ from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .. import topology
+from ..topology._support.values.arrays import Mask
 from .adversaries import Defence, clipped
 from .errors import GameError
 from .families.base import Array, ExponentialFamily
@@ -172,7 +172,7 @@ def unreached_players(game: Game) -> list[Hashable]:
     return list(compress(game.players, ~reached_from_data(*weights_with_echo(game))))
 
 
-def reached_from_data(self_weights: Array, listening: Any) -> NDArray[np.bool_]:
+def reached_from_data(self_weights: Array, listening: Any) -> Mask:
     """Returns whether each player learns from real data, directly or through others, given the matrix W."""
     reached = self_weights > 0
     while (more := ~reached & (listening @ reached.astype(np.float32) > 0)).any():

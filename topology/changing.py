@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from ._support.names import UnknownNameError, require_name
 from ._support.reprs import short_repr
+from ._support.values.arrays import Mask
 from ._support.values.counts import require_number
 from ._support.values.mappings import by_position
 from .graph import (
@@ -346,7 +347,7 @@ def _links(edges: EdgeArrays, *, one_way: bool) -> tuple[NDArray[np.intp], int]:
     return link_of, len(links)
 
 
-def _jumps(up: NDArray[np.bool_], fail: float, repair: float, end: float, rng: np.random.Generator) -> dict[float, int]:
+def _jumps(up: Mask, fail: float, repair: float, end: float, rng: np.random.Generator) -> dict[float, int]:
     """Draws the times at which links fail or recover.
 
     It returns a mapping that is sorted by time. Each key is a time, and its value is the index of the link that changes
@@ -366,7 +367,7 @@ def _jumps(up: NDArray[np.bool_], fail: float, repair: float, end: float, rng: n
     return dict(sorted(jumps.items()))
 
 
-def _reweighed(G: DiGraph, edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> DiGraph:
+def _reweighed(G: DiGraph, edges: EdgeArrays, live: Mask, rule: str) -> DiGraph:
     """Returns a copy of G in which the weights of lost edges are redistributed over the edges in the mask `live`."""
     alpha = remaining(edges, live, rule)
     players: list[Any] = list(G)

@@ -17,10 +17,11 @@ from numpy.typing import NDArray
 
 from ._support.phrases import abridged
 from ._support.phrases import first_names as first_names
+from ._support.values.arrays import Array as Array
+from ._support.values.arrays import Mask
 from ._support.values.mappings import by_key, by_position
 from ._support.values.scalars import plain_number
 
-Array = NDArray[np.float64]
 type DiGraph = "nx.DiGraph[Any]"  # networkx cannot evaluate these.
 type AnyGraph = "nx.Graph[Any]"
 
@@ -330,7 +331,7 @@ def isolated_error(alone: list[Any]) -> IsolatedPlayerError:
     )
 
 
-def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) -> NDArray[np.bool_]:
+def reached_by_data(edges: EdgeArrays, live: Mask | bool = True) -> Mask:
     """Returns a boolean for each player that says whether it learns from real data, directly or through others.
 
     A player has real data of its own if its self-weight is positive. Data travels along an edge only if the edge has
@@ -407,7 +408,7 @@ RULES = ("proportional", "neighbours", "self")
 """The names of the rules by which a receiver redistributes the weight of lost edges; see `membership`."""
 
 
-def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
+def remaining(edges: EdgeArrays, live: Mask, rule: str) -> Array:
     """Redistributes the weights of lost edges over the remaining edges, so that each receiver's weights sum to 1.
 
     If a receiver lost no edge, its weights are unchanged. Let ℓ_i be the sum of the weights α_ij that receiver i lost.

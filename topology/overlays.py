@@ -12,8 +12,9 @@ from itertools import combinations, pairwise, product
 
 import networkx as nx
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import ArrayLike
 
+from ._support.values.arrays import Array
 from ._support.values.counts import require_number
 from .graph import AnyGraph, GeneratorError
 
@@ -115,7 +116,7 @@ def _candidates(delays: ArrayLike) -> Iterator[AnyGraph]:
         yield G
 
 
-def _symmetric(delays: ArrayLike) -> NDArray[np.float64]:
+def _symmetric(delays: ArrayLike) -> Array:
     """Returns the matrix of delays between players, averaged over both directions and with a diagonal of 0."""
     matrix = np.asarray(delays, np.float64)
     if matrix.ndim != 2 or not 2 <= len(matrix) == matrix.shape[1] <= _MOST_PLAYERS:

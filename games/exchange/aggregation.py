@@ -3,8 +3,8 @@
 from collections.abc import Callable, Mapping, Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Mask
 from .context import Vector
 
 _ITERATIONS, _TOLERANCE = 100, 1e-6
@@ -53,7 +53,7 @@ def _weighted_median(values: Vector, weights: Vector) -> Vector:
     return np.asarray(lower / 2 + upper / 2)
 
 
-def _weiszfeld_step(x: Vector, w: Vector, distances: Vector, reached: NDArray[np.bool_]) -> Vector:
+def _weiszfeld_step(x: Vector, w: Vector, distances: Vector, reached: Mask) -> Vector:
     """Returns the next estimate. It leaves the points that it has `reached` only if the others pull harder."""
     if not reached.any():
         pull = w / distances
@@ -75,7 +75,7 @@ AGGREGATIONS: Mapping[str, Callable[[Sequence[Vector], Sequence[float]], Vector]
 """The aggregation rules by name."""
 
 
-def aggregate(name: str, points: Sequence[Vector], weights: Sequence[float], buffers: NDArray[np.bool_]) -> Vector:
+def aggregate(name: str, points: Sequence[Vector], weights: Sequence[float], buffers: Mask) -> Vector:
     """Applies the aggregation rule `name` separately to the trainable parameters and to the `buffers`, a mask `[d]`.
 
     Batch statistics have the units of the data. They could otherwise dominate the distances between the points, and

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.reprs import short_repr
+from ...topology._support.values.arrays import Mask
 
 type Vector = NDArray[np.floating[Any]]
 """All parameters of a model in one array, `[d]`."""
@@ -49,7 +50,7 @@ class ExchangeContext:
     numbers: Mapping[Hashable, float]
     rng: np.random.Generator
     arrays: Mapping[Hashable, Arrays] = field(default_factory=dict)
-    buffers: NDArray[np.bool_] = field(default_factory=lambda: np.zeros((), bool))
+    buffers: Mask = field(default_factory=lambda: np.zeros((), bool))
 
     __repr__ = short_repr
 

@@ -10,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
 from ...topology._support.values.mappings import by_key
 from ..space import Batch
 from ..variables.variable import Variable, is_numeric_scalar
@@ -19,8 +20,8 @@ class Moments(NamedTuple):
     """The `mean` and `variance`, `[width]`, of one variable in the `rows` that have it. Categories are one-hot."""
 
     rows: int
-    mean: NDArray[np.float64]
-    variance: NDArray[np.float64]
+    mean: Array
+    variance: Array
 
 
 @dataclass(frozen=True, eq=False)

@@ -8,6 +8,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array, Mask
 from ...topology._support.values.counts import require_count
 from ..messages.row_columns import RowCodec
 from ..space import Batch
@@ -53,7 +54,7 @@ class Relay(ForwardingMethod):
         self._capacity = buffer
         self._rows: TaggedRows | None = None  # They are sorted by their keys.
         self._known: dict[int, Integers] = {}  # The keys of the buffered rows that each neighbour has had.
-        self._grids: NDArray[np.float64] | None = None
+        self._grids: Array | None = None
         self._serial = 0
 
     def __call__(self, context: ForwardingContext) -> None:
@@ -163,7 +164,7 @@ def _new_rows(context: ForwardingContext) -> dict[int, TaggedRows]:
 
 def _fair_share(
     streams: Integers, labels: Integers, masses: NDArray[np.float32], count: int, rng: np.random.Generator
-) -> NDArray[np.bool_]:
+) -> Mask:
     """Returns a mask of at most `count` rows. The rows of a stream must be adjacent, with the newest first."""
     if len(streams) <= count:
         return np.ones(len(streams), bool)
@@ -173,7 +174,7 @@ def _fair_share(
     return chosen
 
 
-def _marked(keys: Integers, wanted: Integers) -> NDArray[np.bool_]:
+def _marked(keys: Integers, wanted: Integers) -> Mask:
     """Returns which of the sorted keys are wanted, faster than `np.isin` does."""
     positions = keys[:-1].searchsorted(wanted)
     marked = np.zeros(len(keys), bool)

@@ -8,6 +8,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
 from ..messages.balanced import ClassWeights
 from ..messages.encoding import Encoding
 from ..messages.row_columns import Columns, RowCodec, require_array
@@ -34,7 +35,7 @@ class TaggedRows:
     keys: Integers
     labels: Integers
     masses: NDArray[np.float32]
-    grids: NDArray[np.float64]
+    grids: Array
     columns: Columns
 
     def __len__(self) -> int:

@@ -6,13 +6,15 @@ from typing import Any, ClassVar
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array as Array
+from ...topology._support.values.arrays import Integers, Mask
 from ..messages.stratified import Stratified
 from ..space import Batch, Space
 from ..variables.variable import Kind, SpaceError, Variable
 
-Array = NDArray[np.float64]
-
-type Rows = int | NDArray[np.int64]
+type Drawn = dict[str, NDArray[Any]]
+"""The sampled values of each variable, `[..., n, *shape]`."""
+type Rows = int | Integers
 """The number of rows in a message, either as one integer or as an array with one entry per distribution."""
 
 _SIMULATED = 400
@@ -121,7 +123,7 @@ class ExponentialFamily(ABC):
         """Returns the covariance of the statistics under p_μ, V(μ) = Cov φ(x), `[..., size, size]`."""
 
     @abstractmethod
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         """Returns whether μ lies in the interior of the mean-parameter set, `[...]`."""
 
     @abstractmethod
@@ -139,7 +141,7 @@ class ExponentialFamily(ABC):
         """
 
     @abstractmethod
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         """Samples n rows from each distribution in `mu`, `[..., size]`, as one array `[..., n, *shape]` per variable.
 
         Each distribution consumes random numbers in the same order as if it were sampled separately. The rows are
@@ -252,7 +254,7 @@ class SingleVariable(ExponentialFamily):
             raise SpaceError(f"variable {variable.name!r} is {variable.kind}, expected {self.kind}")
         self.name, self._variable, self.space = name, variable, Space((variable,))
 
-    def _rows(self, x: NDArray[Any]) -> dict[str, NDArray[Any]]:
+    def _rows(self, x: NDArray[Any]) -> Drawn:
         """Reshapes flat values `[..., n, variable.size]` to the variable's shape, and returns them under its name."""
         return {self._variable.name: x.reshape(*x.shape[:-1], *self._variable.shape)}
 
@@ -281,7 +283,7 @@ class IndependentValues(SingleVariable):
 
 
 def stratified_means(family: ExponentialFamily, mu: Array, n: int, rng: np.random.Generator) -> Array:
-    """Draws a stratified sample of n rows from each distribution in `mu`, and returns each sample's mean statistics.
+    """Drawn a stratified sample of n rows from each distribution in `mu`, and returns each sample's mean statistics.
 
     `mu` holds the mean parameters of m distributions. Both `mu` and the result have the shape `[m, size]`.
     """
@@ -294,7 +296,7 @@ def stratified_means(family: ExponentialFamily, mu: Array, n: int, rng: np.rando
     return means
 
 
-def row_counts(n: Rows) -> tuple[NDArray[np.int64], Array]:
+def row_counts(n: Rows) -> tuple[Integers, Array]:
     """Returns the row counts n and the factors 1/n that turn sums over rows into means. The factor is 0 where n is 0.
 
     Both arrays get a last axis of length 1, so that they broadcast against arrays of statistics.

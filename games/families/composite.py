@@ -6,12 +6,13 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Mask
 from ...topology._support.values.blocks import consecutive_slices
 from ...topology._support.values.shares import row_shares
 from ..messages.stratified import stratify_by
 from ..space import Batch, Space
 from ..variables.variable import Variable
-from .base import Array, ExponentialFamily, Rows, outer, relative_entropy, row_counts
+from .base import Array, Drawn, ExponentialFamily, Rows, outer, relative_entropy, row_counts
 from .discrete import Categorical, draw_categories
 from .real import GaussianFull
 from .strata import category_counts
@@ -84,7 +85,7 @@ class Product(ExponentialFamily):
             full[..., place, place] = block.covariance(part)
         return full
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         return np.asarray(np.all([block.interior(part) for block, part in block_parts(self, mu)], axis=0))
 
     def bound(self, point: Array) -> float:
@@ -93,8 +94,8 @@ class Product(ExponentialFamily):
     def project(self, mu: Array) -> Array:
         return np.concatenate([block.project(part) for block, part in block_parts(self, mu)], axis=-1)
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-        rows: dict[str, NDArray[Any]] = {}
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
+        rows: Drawn = {}
         for block, part in block_parts(self, mu):
             rows |= block.draw(part, n, rng)
         return rows
@@ -248,7 +249,7 @@ class ClassConditional(ExponentialFamily):
             second[..., block, block] = shares[..., c, None, None] * within[..., c, :, :]
         return second - outer(mu)
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         shares, means = self.members(mu)
         return self._label.interior(shares) & self.family.interior(means).all(axis=-1)
 
@@ -270,11 +271,11 @@ class ClassConditional(ExponentialFamily):
         _, means = self.members(np.concatenate([shares, mu[..., self._k :]], axis=-1))
         return self._join(shares, self.family.project(means))
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         return self.draw_classes(mu, draw_categories(self.class_shares(mu), n, rng), rng)
 
-    def draw_classes(self, mu: Array, labels: NDArray[Any], rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-        """Draws one row from p_μ(x | c) for each class c in `labels`, `[..., n]`."""
+    def draw_classes(self, mu: Array, labels: NDArray[Any], rng: np.random.Generator) -> Drawn:
+        """Drawn one row from p_μ(x | c) for each class c in `labels`, `[..., n]`."""
         shares, means = self.members(mu)
         first = self._k * np.arange(shares[..., 0].size).reshape(shares.shape[:-1])
         members = means.reshape(-1, self.family.size)

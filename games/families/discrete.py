@@ -2,15 +2,16 @@
 
 from collections.abc import Sequence
 from functools import cached_property
-from typing import Any, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Integers, Mask
 from ...topology._support.values.blocks import consecutive_slices
 from ..space import Batch, Space
 from ..variables.variable import SpaceError, Variable
-from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, outer, relative_entropy, row_counts
+from .base import Array, Drawn, IndependentValues, Rows, SingleVariable, box_bound, outer, relative_entropy, row_counts
 from .strata import category_variance, poisson_variance, threshold_variance
 
 
@@ -50,7 +51,7 @@ class Bernoulli(IndependentValues):
     def variance(self, mu: Array) -> Array:
         return mu * (1 - mu)
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         return np.asarray(((mu > 0) & (mu < 1)).all(axis=-1))
 
     def bound(self, point: Array) -> float:
@@ -59,7 +60,7 @@ class Bernoulli(IndependentValues):
     def project(self, mu: Array) -> Array:
         return np.clip(mu, 0.0, 1.0)
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         return self._rows((rng.random((*mu.shape[:-1], n, self.size)) < mu[..., None, :]).view(np.uint8))
 
     def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
@@ -125,7 +126,7 @@ class Categorical(SingleVariable):
     def covariance(self, mu: Array) -> Array:
         return mu[..., None] * np.eye(self.size) - outer(mu)
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         return np.asarray((mu > 0).all(axis=-1) & (np.abs(mu.sum(axis=-1) - 1) < 1e-6))
 
     def bound(self, point: Array) -> float:
@@ -134,7 +135,7 @@ class Categorical(SingleVariable):
     def project(self, mu: Array) -> Array:
         return onto_simplex(mu)
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         return {self._variable.name: draw_categories(mu, n, rng)}
 
     def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
@@ -181,7 +182,7 @@ class Poisson(IndependentValues):
     def variance(self, mu: Array) -> Array:
         return mu
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         return np.asarray(((mu > 0) & np.isfinite(mu)).all(axis=-1))
 
     def bound(self, point: Array) -> float:
@@ -190,7 +191,7 @@ class Poisson(IndependentValues):
     def project(self, mu: Array) -> Array:
         return np.maximum(mu, 0.0)
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         return self._rows(rng.poisson(np.broadcast_to(mu[..., None, :], (*mu.shape[:-1], n, self.size))))
 
     def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
@@ -202,7 +203,7 @@ class Poisson(IndependentValues):
         return poisson_variance(mu, count) * scale**2
 
 
-def draw_categories(probabilities: Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def draw_categories(probabilities: Array, n: int, rng: np.random.Generator) -> Integers:
     """Samples n categories from each distribution in `probabilities`, `[..., k]`, by inverse transform sampling.
 
     The result has the shape `[..., n]`.
@@ -210,7 +211,7 @@ def draw_categories(probabilities: Array, n: int, rng: np.random.Generator) -> N
     # With the categories on the first axis, NumPy compares and adds long rows.
     cumulative = np.moveaxis(np.cumsum(probabilities, axis=-1), -1, 0)[..., None]
     u = rng.random((*probabilities.shape[:-1], n, 1))[..., 0] * cumulative[-1]
-    drawn: NDArray[np.int64] = np.greater_equal(u, cumulative[:-1], order="C").sum(axis=0)
+    drawn: Integers = np.greater_equal(u, cumulative[:-1], order="C").sum(axis=0)
     return drawn
 
 

@@ -5,10 +5,11 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Integers, Mask
 from ..messages.stratified import Stratified
 from ..space import Batch
 from ..variables.variable import SpaceError, Variable
-from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, mean_of_groups, outer, row_counts
+from .base import Array, Drawn, IndependentValues, Rows, SingleVariable, box_bound, mean_of_groups, outer, row_counts
 from .strata import exponential_share, normal_shares
 
 
@@ -63,7 +64,7 @@ class Gaussian(IndependentValues):
     def variance(self, mu: Array) -> Array:
         return np.broadcast_to(self._sigma2, mu.shape)
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         return np.asarray(np.isfinite(mu).all(axis=-1))
 
     def bound(self, point: Array) -> float:
@@ -72,7 +73,7 @@ class Gaussian(IndependentValues):
     def project(self, mu: Array) -> Array:
         return mu
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         noise = rng.standard_normal((*mu.shape[:-1], n, self.size))
         return self._rows(mu[..., None, :] + self._deviation * noise)
 
@@ -123,7 +124,7 @@ class Exponential(IndependentValues):
     def variance(self, mu: Array) -> Array:
         return mu**2
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         return np.asarray(((mu > 0) & np.isfinite(mu)).all(axis=-1))
 
     def bound(self, point: Array) -> float:
@@ -132,7 +133,7 @@ class Exponential(IndependentValues):
     def project(self, mu: Array) -> Array:
         return np.maximum(mu, 0.0)
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         return self._rows(mu[..., None, :] * rng.standard_exponential((*mu.shape[:-1], n, self.size)))
 
     def sample_mean(self, mu: Array, n: Rows, rng: np.random.Generator) -> Array:
@@ -214,7 +215,7 @@ class GaussianDiagonal(_UnknownVariance):
         first, second, cross = (diagonal[..., None] * np.eye(self._k) for diagonal in blocks)
         return np.block([[first, cross], [cross, second]])
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         _, v = self._moments(mu)
         return np.asarray((v > 0).all(axis=-1) & np.isfinite(mu).all(axis=-1))
 
@@ -229,7 +230,7 @@ class GaussianDiagonal(_UnknownVariance):
         m = mu[..., : self._k]
         return np.concatenate([m, np.maximum(mu[..., self._k :], m**2)], axis=-1)
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         m, v = self._moments(mu[..., None, :])
         noise = rng.standard_normal((*mu.shape[:-1], n, self._k))
         return self._rows(m + np.sqrt(np.maximum(v, 0.0)) * noise)
@@ -355,7 +356,7 @@ class GaussianFull(_UnknownVariance):
         second = aa * bb + ab * ba + ma * na * bb + ma * nb * ba + mb * na * ab + mb * nb * aa
         return np.block([[s, cross], [cross.mT, second]])
 
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
+    def interior(self, mu: Array) -> Mask:
         _, sigma = self._moments(mu)
         finite = np.asarray(np.isfinite(mu).all(axis=-1))
         smallest = np.linalg.eigvalsh(np.where(finite[..., None, None], sigma, 0.0))[..., 0]
@@ -379,13 +380,13 @@ class GaussianFull(_UnknownVariance):
         nearest = (vectors * np.maximum(values, 0.0)[..., None, :]) @ vectors.mT
         return np.where((values[..., 0] >= 0)[..., None], mu, self._gather(m, nearest))
 
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> Drawn:
         m, sigma = self._moments(mu[..., None, :])
         noise = rng.standard_normal((*mu.shape[:-1], n, self._k))
         root = _root(sigma, symmetric=isinstance(rng, Stratified))
         return self._rows(m + np.einsum("...ab,...b->...a", root, noise))
 
-    def draw_members(self, mu: Array, chosen: NDArray[Any], rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+    def draw_members(self, mu: Array, chosen: NDArray[Any], rng: np.random.Generator) -> Drawn:
         """Returns the same rows as `draw(mu[chosen], 1, rng)`, but factorises each covariance matrix only once.
 
         Arguments:
@@ -435,7 +436,7 @@ def _root(sigma: Array, *, symmetric: bool = False) -> Array:
     return root @ vectors.mT if symmetric else root
 
 
-def _wishart_root(freedom: NDArray[np.int64], k: int, rng: np.random.Generator) -> Array:
+def _wishart_root(freedom: Integers, k: int, rng: np.random.Generator) -> Array:
     """Samples a matrix L, `[..., k, k]`, such that LLᵀ is standard Wishart with `freedom` degrees of freedom.
 
     The function uses Bartlett's decomposition. With fewer than k degrees of freedom, only that many columns of the

@@ -10,10 +10,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array, Integers
 from ...topology._support.values.blocks import blocks_of
 from ..messages.stratified import poisson_table
-
-Array = NDArray[np.float64]
 
 _HARMONICS = np.append(np.arange(1.0, 17.0), 32.0)
 _WEIGHTS = np.append(1 / _HARMONICS[:-1] ** 2, np.pi**2 / 6 - (1 / _HARMONICS[:-1] ** 2).sum()) / np.pi**2
@@ -63,7 +62,7 @@ def threshold_variance(p: Array, n: Any, spread: Any = 0.0) -> Array:
     return variance
 
 
-def category_counts(probabilities: Array, n: Any) -> tuple[NDArray[np.int64], Array, Array]:
+def category_counts(probabilities: Array, n: Any) -> tuple[Integers, Array, Array]:
     """Returns the distribution of the number of times that each category occurs among n stratified rows.
 
     Each count is a fixed number plus two independent Bernoulli variables. A category occupies an interval of the

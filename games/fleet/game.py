@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
+from ...topology._support.values.arrays import Integers
 from ...topology._support.values.blocks import blocks_of
 from ...topology._support.values.counts import require_number
 from ...topology.graph import names_of
@@ -64,7 +65,7 @@ class FleetGame:
     self_weights: Array
     anchors: NDArray[Any]
     start: NDArray[Any]
-    samples: int | NDArray[np.int64] = 100
+    samples: int | Integers = 100
     step_sizes: float | Array = 1.0
     horizons: float | Array = np.inf
     anchored: bool = True
@@ -146,7 +147,7 @@ class FleetGame:
         each = [[message_bytes(space, int(n), self.encoding, largest_count=most) for most in typical] for n in sizes]
         return float(np.average(np.mean(each, axis=1), weights=players))
 
-    def step(self, moves: NDArray[np.int64] | int, rows: Any = slice(None)) -> float | Array:
+    def step(self, moves: Integers | int, rows: Any = slice(None)) -> float | Array:
         """Returns the step size η of the players after `moves` moves.
 
         `rows` is an index or a slice that selects players; the default selects all. The result is a scalar if all

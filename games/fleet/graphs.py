@@ -4,11 +4,11 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import GeneratorError, named
 from ...topology._support.signatures import parameters_of
+from ...topology._support.values.arrays import Integers
 from ...topology._support.values.counts import require_number
 
 _TRIES = 1000
@@ -72,13 +72,13 @@ def _regular(rng: np.random.Generator, n: int, d: int) -> Any:
     return shares
 
 
-def _others(rng: np.random.Generator, n: int, listeners: NDArray[np.int64], k: int) -> NDArray[np.int64]:
+def _others(rng: np.random.Generator, n: int, listeners: Integers, k: int) -> Integers:
     """Samples k of the n − 1 other players for each receiver, with replacement."""
     drawn = rng.integers(0, n - 1, size=(len(listeners), k))
     return drawn + (drawn >= listeners[:, None])
 
 
-def _equal_shares(rng: np.random.Generator, heard: NDArray[np.int64]) -> Any:
+def _equal_shares(rng: np.random.Generator, heard: Integers) -> Any:
     """Returns a sparse weight matrix in which each receiver gives equal weight to its k senders.
 
     Row i of `heard`, `[n, k]`, lists the senders of receiver i. Duplicate senders are resampled.

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array, Integers, Mask
 from ..space import Batch
 from ..variables.variable import BatchError
 
@@ -34,7 +34,7 @@ class ClassWeights:
     """
 
     label: str
-    shares: NDArray[np.float64]
+    shares: Array
 
     def checked(self, batch: Batch) -> ClassWeights:
         """Validates untrusted weights against their rows, and returns a read-only copy.
@@ -62,12 +62,12 @@ class ClassWeights:
         shares = self.shares / self.shares.sum()
         return [(batch.select(slice(ends[c], ends[c + 1])), float(shares[c])) for c in np.flatnonzero(shares)]
 
-    def of_rows(self, batch: Batch) -> NDArray[np.float64]:
+    def of_rows(self, batch: Batch) -> Array:
         """Returns the weight of each row, `[n]`."""
         labels = batch[self.label]
         return np.asarray(self.shares[labels] / np.bincount(labels)[labels])
 
-    def of_kept(self, batch: Batch, kept: NDArray[np.bool_]) -> ClassWeights | None:
+    def of_kept(self, batch: Batch, kept: Mask) -> ClassWeights | None:
         """Returns the weights of the rows that the mask `kept`, `[n]`, selects, or None if it selects none."""
         if kept.all():
             return self
@@ -88,7 +88,7 @@ class ClassWeights:
         order = np.argsort(changed[self.label], kind="stable")
         return changed.select(order), ClassWeights(self.label, shares / shares.sum())
 
-    def best_rows(self, batch: Batch, scores: NDArray[np.float64], share: float) -> NDArray[np.bool_]:
+    def best_rows(self, batch: Batch, scores: Array, share: float) -> Mask:
         """Returns the mask, `[n]`, of the rows with the highest scores that together have this share of the weight."""
         labels = batch[self.label]
         place_in_class = np.arange(len(labels)) - np.searchsorted(labels, labels)  # Ties must not favour a class.
@@ -99,7 +99,7 @@ class ClassWeights:
         return kept
 
 
-def checked_shares(shares: Any, classes: int) -> NDArray[np.float64]:
+def checked_shares(shares: Any, classes: int) -> Array:
     """Validates an untrusted distribution over `classes` classes, and returns a read-only copy.
 
     Raises:
@@ -117,7 +117,7 @@ def checked_shares(shares: Any, classes: int) -> NDArray[np.float64]:
     return copied
 
 
-def balanced_counts(shares: NDArray[np.float64], rows: int) -> NDArray[np.int64]:
+def balanced_counts(shares: Array, rows: int) -> Integers:
     """Divides `rows` rows equally among the classes with a positive share. The first classes get the remainder.
 
     >>> balanced_counts(np.array([0.9, 0.0, 0.09, 0.01]), 10).tolist()

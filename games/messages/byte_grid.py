@@ -12,6 +12,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
 from ..variables.variable import BatchError, Variable
 
 _BLOCK = 2**15
@@ -42,12 +43,12 @@ class ByteGrid:
             self.levels = self.levels.clip(*variable.bounds)
 
     @staticmethod
-    def of(variable: Variable, values: NDArray[np.float64]) -> ByteGrid:
+    def of(variable: Variable, values: Array) -> ByteGrid:
         """Returns the grid for the values that a message has of a variable."""
         low, high = (float(values.min()), float(values.max())) if values.size else (0.0, 1.0)
         return ByteGrid(variable, 0.0, 1.0) if low >= 0 and high <= 1 else ByteGrid(variable, low, high)
 
-    def rounded(self, values: NDArray[np.float64], rng: np.random.Generator) -> NDArray[np.float64]:
+    def rounded(self, values: Array, rng: np.random.Generator) -> Array:
         """Rounds each value stochastically to one of the two levels around it, without bias.
 
         The result is `values` itself if all of them are levels, and a new array otherwise.
@@ -64,7 +65,7 @@ class ByteGrid:
             result.reshape(-1)[block] = np.where(rng.random(len(part)) * (upper - lower) < part - lower, upper, lower)
         return result
 
-    def codes(self, values: NDArray[np.float64]) -> NDArray[np.uint8]:
+    def codes(self, values: Array) -> NDArray[np.uint8]:
         """Returns the index of the level of each value, as a vector.
 
         Raises:
@@ -81,13 +82,13 @@ class ByteGrid:
             result[block] = codes
         return result
 
-    def values(self, codes: NDArray[np.uint8]) -> NDArray[np.float64]:
+    def values(self, codes: NDArray[np.uint8]) -> Array:
         """Returns the levels with these indices, as a read-only array."""
         values = self.levels[codes]
         values.flags.writeable = False  # spares the batch a copy
         return values
 
-    def _blocks(self, values: NDArray[np.float64]) -> Iterator[tuple[slice, NDArray[np.float64], NDArray[np.intp]]]:
+    def _blocks(self, values: Array) -> Iterator[tuple[slice, Array, NDArray[np.intp]]]:
         """Yields the position of each block of the flattened values, its values, and their nearest levels."""
         flat, width = values.reshape(-1), (self.high - self.low) or 1.0
         for start in range(0, len(flat), _BLOCK):

@@ -22,6 +22,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.names import require_name
+from ...topology._support.values.arrays import Array
 from ..space import Batch, Space
 from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
@@ -217,7 +218,7 @@ def _sent_bounds(variable: Variable, dtype: np.dtype[Any]) -> tuple[Any, Any]:
         )
 
 
-def _shortened(variable: Variable, values: NDArray[np.float64], dtype: np.dtype[Any]) -> NDArray[Any]:
+def _shortened(variable: Variable, values: Array, dtype: np.dtype[Any]) -> NDArray[Any]:
     with np.errstate(over="ignore", under="ignore"):
         short = values.astype(dtype)
     exact = short == values
@@ -230,7 +231,7 @@ def _shortened(variable: Variable, values: NDArray[np.float64], dtype: np.dtype[
     return short
 
 
-def _widened(variable: Variable, short: NDArray[Any]) -> NDArray[np.float64]:
+def _widened(variable: Variable, short: NDArray[Any]) -> Array:
     if not np.isfinite(short).all():  # before the conversion, which warns of signalling NaNs
         raise BatchError("finite", f"variable {variable.name!r} holds NaN or an infinity")
     values = short.astype(np.float64)

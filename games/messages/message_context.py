@@ -6,8 +6,8 @@ from functools import cached_property
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
 from ..named.rows import Rows
 from .balanced import ClassWeights
 
@@ -45,7 +45,7 @@ class MessageContext:
         return Rows.concatenate(self._private) if self._private else None
 
     @property
-    def weights(self) -> NDArray[np.float64]:
+    def weights(self) -> Array:
         """The weight of each of the `rows`, `[n]`. They sum to 1, and are equal unless the message is class-balanced.
 
         A row that the function returns keeps the weight of its class, relative to the other rows.

@@ -10,6 +10,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
 from ..space import Batch, Space
 from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
@@ -43,11 +44,11 @@ class RowCodec:
         """Returns the name of the column that holds a variable which is not binary."""
         return f"values.{self._space.names.index(name)}"
 
-    def grids_for(self, sample: Batch) -> NDArray[np.float64]:
+    def grids_for(self, sample: Batch) -> Array:
         """Returns grids for rows like those of a sample. Values beyond them will be clipped."""
         return np.array([_grid_ends(v, sample[v.name]) for v in self.gridded]).reshape(-1, 2)
 
-    def encode(self, rows: Batch, grids: NDArray[np.float64], rng: np.random.Generator) -> Columns:
+    def encode(self, rows: Batch, grids: Array, rng: np.random.Generator) -> Columns:
         """Rounds rows stochastically, and returns their columns."""
         if not self.gridded:
             rows = round_rows(rows, self._encoding, rng)
@@ -61,7 +62,7 @@ class RowCodec:
             columns["bits"] = np.packbits(np.hstack([values[v.name] for v in self._binary]), axis=1)
         return columns
 
-    def decode(self, columns: Columns, grids: NDArray[np.float64]) -> Batch:
+    def decode(self, columns: Columns, grids: Array) -> Batch:
         """Returns the rows of valid columns, given the grids of each row, `[n, g, 2]`."""
         values = {v.name: columns[key] for key, v in self._numeric.items()}
         for k, variable in enumerate(self.gridded):
@@ -107,7 +108,7 @@ def require_array(values: NDArray[Any], dtype: Any, shape: tuple[int, ...]) -> N
     return values
 
 
-def _grid_ends(variable: Variable, sample: NDArray[np.float64]) -> tuple[float, float]:
+def _grid_ends(variable: Variable, sample: Array) -> tuple[float, float]:
     grid = ByteGrid.of(variable, sample)
     if (grid.low, grid.high) in ((0, 1), (0, 255)):  # Pixels arrive exactly.
         return grid.low, grid.high

@@ -17,6 +17,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from ...topology._support.values.arrays import Array, Integers
+
 _BELOW_ONE = 1.0 - 2.0**-51
 """The total width of the strata. It is slightly below 1, so that rounding never produces the number 1."""
 
@@ -159,7 +161,7 @@ class Stratified(np.random.Generator):
         """Creates `n_children` ordinary NumPy generators, whose numbers are not stratified."""
         return self.independent.spawn(n_children)
 
-    def _uniform(self, shape: tuple[int, ...]) -> NDArray[np.float64]:
+    def _uniform(self, shape: tuple[int, ...]) -> Array:
         """Draws a Latin hypercube for each message, or for each group of its rows."""
         axis, groups = self._axis, self._groups
         if len(shape) <= axis or 0 in shape:
@@ -184,7 +186,7 @@ class Stratified(np.random.Generator):
         rows = uniform.swapaxes(1, 2)
         return np.ascontiguousarray(rows if groups is None else rows[groups.places]).reshape(shape)
 
-    def _independent(self, shape: tuple[int, int, int]) -> NDArray[np.float64]:
+    def _independent(self, shape: tuple[int, int, int]) -> Array:
         """Draws independent uniform numbers.
 
         If there are several source generators, each message uses its own source.
@@ -221,7 +223,7 @@ class _Groups:
         self.widths = (_BELOW_ONE / np.bincount(group.reshape(-1)))[group][:, None]
         self.places, self._sorted = (message, order.argsort()), group
 
-    def numbers(self) -> NDArray[np.int64]:
+    def numbers(self) -> Integers:
         """Returns the index of each row's group, in an array with the shape of the group labels.
 
         The groups of all messages are numbered together, so that two messages never share an index.
@@ -229,7 +231,7 @@ class _Groups:
         return np.asarray(self._sorted[self.places], np.int64).reshape(self.shape)
 
 
-def poisson_table(means: NDArray[np.float64]) -> tuple[NDArray[np.int64], NDArray[np.float64]] | None:
+def poisson_table(means: Array) -> tuple[Integers, Array] | None:
     """Tabulates the Poisson distribution functions of `means`, `[m]`, without the tails that a float cannot resolve.
 
     Returns:
@@ -247,7 +249,7 @@ def poisson_table(means: NDArray[np.float64]) -> tuple[NDArray[np.int64], NDArra
     return first, cumulative / cumulative[:, -1:]
 
 
-def _poisson_quantiles(uniform: NDArray[np.float64], lam: NDArray[np.float64]) -> NDArray[np.int64]:
+def _poisson_quantiles(uniform: Array, lam: Array) -> Integers:
     """Returns the Poisson quantiles at the probabilities `uniform`, for the means `lam`.
 
     The distribution function is tabulated once for each distinct mean.
@@ -264,7 +266,7 @@ def _poisson_quantiles(uniform: NDArray[np.float64], lam: NDArray[np.float64]) -
     return np.asarray(first[which] + np.minimum(found - width * which, width - 1), np.int64)
 
 
-def _poisson_by_bisection(uniform: NDArray[np.float64], lam: NDArray[np.float64]) -> NDArray[np.int64]:
+def _poisson_by_bisection(uniform: Array, lam: Array) -> Integers:
     """Returns the Poisson quantiles at the probabilities `uniform`, for the means `lam`, by bisection.
 
     SciPy's own quantile function is not used, because it fails for large means.
@@ -279,7 +281,7 @@ def _poisson_by_bisection(uniform: NDArray[np.float64], lam: NDArray[np.float64]
     return low
 
 
-def _poisson_range(means: NDArray[np.float64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+def _poisson_range(means: Array) -> tuple[Integers, Integers]:
     """Returns the lower and the upper limit of the plausible counts for each Poisson mean.
 
     The probability of a count outside these limits is below 2⁻⁵³.
@@ -297,7 +299,7 @@ def _shape(size: Any, *parameters: Any) -> tuple[int, ...]:
     return size if type(size) is tuple else tuple(np.atleast_1d(size).tolist())
 
 
-def _not_negative(name: str, values: Any) -> NDArray[np.float64]:
+def _not_negative(name: str, values: Any) -> Array:
     array = np.asarray(values, np.float64)
     if not (array >= 0).all():
         raise ValueError(f"{name} is negative or not a number, expected at least 0")

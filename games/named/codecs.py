@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._support.phrases import first_names
+from ...topology._support.values.arrays import Array
 from ..metadata.columns import Column, on_scale, resolution, zone_of
 from ..metadata.dates import CLOCKS, DAY
 from ..metadata.texts import decode_texts, encode_texts
@@ -40,7 +41,7 @@ class Codec(ABC):
         """Returns the user's values for those of a batch."""
 
     @abstractmethod
-    def encode(self, cells: NDArray[Any]) -> NDArray[np.float64]:
+    def encode(self, cells: NDArray[Any]) -> Array:
         """Returns the values of a batch for the user's values, with NaN for missing ones."""
 
 
@@ -75,7 +76,7 @@ class Categories(Codec):
         """Returns the name of each code."""
         return self._cells.take(values)
 
-    def encode(self, cells: NDArray[Any]) -> NDArray[np.float64]:
+    def encode(self, cells: NDArray[Any]) -> Array:
         """Returns the code of each name."""
         self.require_names(cells)
         return np.array([self.codes.get(cell, np.nan) for cell in cells.tolist()], np.float64)
@@ -108,7 +109,7 @@ class Numbers(Codec):
             return values
         return self._column.numbers(values).astype(values.dtype)
 
-    def encode(self, cells: NDArray[Any]) -> NDArray[np.float64]:
+    def encode(self, cells: NDArray[Any]) -> Array:
         """Returns the numbers on the scale of the variable."""
         numbers = np.array(cells, np.float64)
         if self._is_pixels:
@@ -133,7 +134,7 @@ class Times(Codec):
         steps = np.rint(self._column.numbers(values) * DAY * 1000 / self._step)
         return np.asarray(self._zero + steps.astype(np.int64) * np.timedelta64(self._step, "ms"))
 
-    def encode(self, cells: NDArray[Any]) -> NDArray[np.float64]:
+    def encode(self, cells: NDArray[Any]) -> Array:
         """Returns the days on the scale of the variable."""
         return np.asarray(on_scale(self._column, (self._times(cells) - self._zero) / np.timedelta64(1, "D")))
 
@@ -165,7 +166,7 @@ class Texts(Codec):
         """Returns the strings."""
         return np.array(decode_texts(values), object)
 
-    def encode(self, cells: NDArray[Any]) -> NDArray[np.float64]:
+    def encode(self, cells: NDArray[Any]) -> Array:
         """Returns the bytes of each string, which is cut to the length of a row."""
         texts = cells.tolist()
         if not all(isinstance(text, str) or _is_missing(text) for text in texts):

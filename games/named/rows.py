@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from ...topology._support.extras import is_instance
 from ...topology._support.names import require_name
 from ...topology._support.phrases import first_names
+from ...topology._support.values.arrays import Array, Mask
 from ..metadata.columns import Column
 from ..metadata.grid import EMPTY, PRESENT
 from ..space import CODEBOOK, Batch, Space, groups_of, with_groups
@@ -90,7 +91,7 @@ class Rows:
         """Returns a column of texts as a list. The name may be left out if there is only one."""
         return self._batch.texts(name)
 
-    def matrix(self, names: Sequence[str] | None = None) -> NDArray[np.float64]:
+    def matrix(self, names: Sequence[str] | None = None) -> Array:
         """Returns some columns, or all, as a matrix `[n, d]` in the user's units, with NaN for missing values.
 
         Times are days, texts are bytes, and a category that is a string is its position in `categories`.
@@ -325,7 +326,7 @@ def _states(batch: Batch, name: str) -> NDArray[Any]:
     return states if name in batch.space else np.where(states == PRESENT, EMPTY, states)
 
 
-def _with_states(variable: Variable, numbers: NDArray[np.float64]) -> tuple[NDArray[Any], NDArray[Any]]:
+def _with_states(variable: Variable, numbers: Array) -> tuple[NDArray[Any], NDArray[Any]]:
     """Returns numbers in the type of a variable, with placeholders for NaN, and the state of each row."""
     missing = np.isnan(numbers)
     values = np.where(missing, np.clip(0, *variable.bounds), numbers)
@@ -336,7 +337,7 @@ def _with_states(variable: Variable, numbers: NDArray[np.float64]) -> tuple[NDAr
     return values, np.where(_in_all_cells(~missing), PRESENT, EMPTY)
 
 
-def _in_all_cells(mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
+def _in_all_cells(mask: Mask) -> Mask:
     return np.asarray(mask.all(axis=tuple(range(1, mask.ndim))))
 
 

@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Integers
 from ..families.base import Array
 
 type Mechanism = Callable[[Array, float], Array]
@@ -69,7 +69,7 @@ class Queries:
         self._charge(self.share_for(deviation / sensitivity))
         return self._mechanism(exact, deviation)
 
-    def counts(self, groups: NDArray[np.int64], size: int, share: float) -> Array:
+    def counts(self, groups: Integers, size: int, share: float) -> Array:
         """Returns the number of rows in each group, `[size]`. A row adds 1 to one count, so the sensitivity is 1."""
         return self.noisy(np.bincount(groups, minlength=size).astype(np.float64), 1.0, self.deviation(share))
 
@@ -77,7 +77,7 @@ class Queries:
         """Returns Σ clip(x) over rows `[n, d]`. A row adds a vector of norm at most `bound`, the sensitivity."""
         return self.noisy(clipped(rows, bound).sum(axis=0), bound, bound * self.deviation(share))
 
-    def totals(self, rows: Array, groups: NDArray[np.int64], size: int, bound: float, share: float) -> Array:
+    def totals(self, rows: Array, groups: Integers, size: int, bound: float, share: float) -> Array:
         """Returns `total` for each group, `[size, d]`. A row is in one group, so groups do not divide the share."""
         return np.stack([self.total(rows[groups == group], bound, share) for group in self.disjoint(range(size))])
 

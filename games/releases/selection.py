@@ -4,8 +4,8 @@ import math
 from dataclasses import replace
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Integers
 from ..families.base import Array
 from ..privacy import Privacy, noise_generator, noise_multiplier
 
@@ -36,7 +36,7 @@ def default_share(weights: Array, columns: int) -> float:
 
 
 def frequent_values(
-    codes: NDArray[np.int64], importance: Array, weights: Array, strictest: Privacy, share: float
+    codes: Integers, importance: Array, weights: Array, strictest: Privacy, share: float
 ) -> list[list[int]]:
     """Returns the codes of each column whose noisy count exceeds a threshold, with the largest count first.
 

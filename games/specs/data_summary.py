@@ -2,9 +2,7 @@
 
 from dataclasses import dataclass
 
-import numpy as np
-from numpy.typing import NDArray
-
+from ...topology._support.values.arrays import Array
 from ..exchange.moments import LabelledRows
 from ..space import Space
 
@@ -27,8 +25,8 @@ class DataSummary:
     """
 
     rows: int
-    statistics: NDArray[np.float64] | None
-    class_shares: NDArray[np.float64] | None
+    statistics: Array | None
+    class_shares: Array | None
     label: str | None
     variables: tuple[Space, ...]
     labelled: LabelledRows | None = None

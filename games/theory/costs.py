@@ -5,10 +5,10 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...topology import blend, influence
 from ...topology._support.reprs import short_repr
+from ...topology._support.values.arrays import Mask
 from ..adversaries import Attack, Defence, Flooder, FreeRider, Liar, Mute, Near, Poisoner, clipped
 from ..families.base import Array, ExponentialFamily
 from ..game import Game, common_family, specs_of
@@ -33,7 +33,7 @@ class Poisoned:
 
     equilibrium: Array
     shift: Array
-    honest: NDArray[np.bool_]
+    honest: Mask
 
     __repr__ = short_repr
 
@@ -183,7 +183,7 @@ def fake_share_bound(G: Any, fakes: Collection[Hashable]) -> Array:
     return blend(worst, [float(player in controlled) for player in G])
 
 
-def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable]) -> NDArray[np.bool_]:
+def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable]) -> Mask:
     """Returns whether each of the players is honest, `[N]`."""
     return np.array([specs[player].conduct is None for player in players], bool)
 

@@ -20,6 +20,7 @@ from typing import Any, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Mask
 from ..families.base import Array, ExponentialFamily, IndependentValues, stratified_means
 from ..families.composite import ClassConditional, by_class
 from ..game import Game, message_rows, specs_of
@@ -183,7 +184,7 @@ def sampling_variances(
     family: ExponentialFamily,
     at: Array,
     rows: NDArray[Any],
-    stratified: NDArray[np.bool_],
+    stratified: Mask,
     listening: Any,
     steps: Array,
 ) -> Array:

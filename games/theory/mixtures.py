@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import GraphSequence, blend, listening_matrix, require_name, self_weights
+from ...topology._support.values.arrays import Integers, Mask
 from ...topology.graph import used_edges
 from ..errors import GameError
 from ..families.base import Array
@@ -88,7 +89,7 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
 def expected_mixtures(
     game: Game,
     log: MoveLog,
-    records: NDArray[np.int64],
+    records: Integers,
     private: Array,
     graphs: GraphSequence | None = None,
     *,
@@ -137,7 +138,7 @@ def _stacked(shares: Sequence[NDArray[Any] | None], missing: float) -> Array:
     return np.stack([np.full(max(sizes), missing) if one is None else one for one in shares])
 
 
-def _reached_by(game: Game, carrier: str) -> NDArray[np.bool_]:
+def _reached_by(game: Game, carrier: str) -> Mask:
     """Returns a mask, `[N]`, of the players whose incoming messages always contain the variable `carrier`.
 
     Such a player has the variable, and every edge on every path that leads to the player carries the variable.

@@ -4,8 +4,8 @@ from collections import Counter
 from itertools import chain
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Integers
 from ...topology._support.values.mappings import by_position
 from ..families.base import Array
 from ..game import Game
@@ -64,7 +64,7 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
     return np.asarray(np.sqrt(replayed.variances[len(record_times) // 2 :].mean(axis=0)), np.float64)
 
 
-def _newest_heard(listening: Array, speaking: Array, schedule: Schedule, rng: np.random.Generator) -> NDArray[np.int64]:
+def _newest_heard(listening: Array, speaking: Array, schedule: Schedule, rng: np.random.Generator) -> Integers:
     """Simulates the delivery of messages along one edge, and returns the message that each move of the receiver uses.
 
     `listening` contains the times of the receiver's moves, and `speaking` contains the times of the sender's moves. For

@@ -7,6 +7,8 @@ import numpy as np
 from numpy.lib.mixins import NDArrayOperatorsMixin
 from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
+
 WHITE = 255
 """The value of a white pixel in an image of bytes."""
 
@@ -34,7 +36,7 @@ class Pixels(NDArrayOperatorsMixin):
     def __len__(self) -> int:
         return len(self.levels)
 
-    def __getitem__(self, index: Any) -> NDArray[np.float64]:
+    def __getitem__(self, index: Any) -> Array:
         return np.asarray(np.divide(self.levels[index], WHITE, order="C"))
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> NDArray[Any]:

@@ -1,13 +1,13 @@
 """Converts between batches and matrices with one row each."""
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ...topology._support.values.arrays import Array
 from ..space import Batch, Space
 from .variable import SpaceError
 
 
-def to_matrix(space: Space, batch: Batch) -> NDArray[np.float64]:
+def to_matrix(space: Space, batch: Batch) -> Array:
     """Returns the rows as a matrix `[n, d]`, with the variables flattened and concatenated in the order of `space`.
 
     Raises:
@@ -27,7 +27,7 @@ def to_matrix(space: Space, batch: Batch) -> NDArray[np.float64]:
     return batch.matrix(space.names)
 
 
-def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
+def from_matrix(space: Space, matrix: Array) -> Batch:
     """Converts a matrix `[n, d]` to a batch over `space`. It is the inverse of `to_matrix`.
 
     Raises:
@@ -36,7 +36,7 @@ def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
     return space.batch(split_matrix(space, matrix))
 
 
-def split_matrix(space: Space, matrix: NDArray[np.float64]) -> dict[str, NDArray[np.float64]]:
+def split_matrix(space: Space, matrix: Array) -> dict[str, Array]:
     """Returns the columns of each variable in a matrix `[n, d]` as an array `[n, *shape]`, without validating them."""
     parts = np.split(matrix, np.cumsum([v.size for v in space])[:-1], axis=1)
     return {v.name: part.reshape(len(matrix), *v.shape) for v, part in zip(space, parts, strict=True)}

@@ -9,10 +9,10 @@ from statistics import multimode
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .input_files import InputError
 from .json_text import parse_json
+from .values.arrays import Integers
 from .values.mappings import without
 
 Row = tuple[int, list[Any]]
@@ -117,7 +117,7 @@ def sheet_rows(name: str, data: bytes, sheet: str | None) -> tuple[Iterator[Row]
     return enumerate(grids[chosen].tolist(), 1), chosen, tuple(sizes)
 
 
-def json_frame(name: str, text: str, suffix: str) -> tuple[Any, NDArray[np.int64] | None]:
+def json_frame(name: str, text: str, suffix: str) -> tuple[Any, Integers | None]:
     """Reads JSON Lines or a layout of `DataFrame.to_json`, and returns a frame and the line of each row, if any.
 
     Half of a surrogate pair, as truncated posts have, becomes the replacement character.

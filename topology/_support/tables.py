@@ -11,11 +11,11 @@ from statistics import mode, multimode
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .input_files import MOST_BYTES, InputError, InputFile, decoded, encoding_of, read_input, suffix_of
 from .phrases import abridged, counted, error_text
 from .table_formats import SAMPLE_ROWS, Row, find_separator, json_frame, sheet_rows, text_rows
+from .values.arrays import Integers
 
 WORKBOOK_SUFFIXES = (".xlsx", ".xls", ".ods")
 JSON_SUFFIXES = (".jsonl", ".ndjson", ".json")
@@ -58,7 +58,7 @@ class Cells:
     name: str
     frame: Any
     header: list[str]
-    lines: NDArray[np.int64] | None = None
+    lines: Integers | None = None
     notes: tuple[str, ...] = ()
     separator: str | None = None
     guessed_encoding: str | None = None
@@ -193,7 +193,7 @@ def usual_kinds(rows: Sequence[Sequence[str]], width: int) -> list[str]:
     return [mode([kind for kind in column if kind != "gap"] or ["gap"]) for column in columns]
 
 
-def _cells_of_frame(name: str, frame: Any, lines: NDArray[np.int64] | None = None) -> Cells:
+def _cells_of_frame(name: str, frame: Any, lines: Integers | None = None) -> Cells:
     header = [str(column) for column in frame.columns]
     return Cells(name, frame.set_axis(range(len(header)), axis=1), header, lines)
 
@@ -313,7 +313,7 @@ def _aligned(name: str, rows: Iterable[Row], names: Sequence[str], least: int, w
             yield line, (row + [""] * width)[:width]
 
 
-def _frame(rows: Iterator[Row], width: int, *, are_texts: bool) -> tuple[Any, NDArray[np.int64]]:
+def _frame(rows: Iterator[Row], width: int, *, are_texts: bool) -> tuple[Any, Integers]:
     """Returns the cells as a frame, and the line of each row. Chunks keep few of Python's large strings alive."""
     import pandas as pd
 

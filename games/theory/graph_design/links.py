@@ -4,14 +4,14 @@ from collections.abc import Iterator
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 from scipy.optimize import linear_sum_assignment
 from scipy.sparse import csr_array
 from scipy.spatial.distance import cdist
 
+from ....topology._support.values.arrays import Integers, Mask
 from ...families.base import Array
 
-type Links = NDArray[np.bool_]
+type Links = Mask
 
 _SWEEPS = 2
 """How often each assignment of senders is solved, given the others."""
@@ -57,7 +57,7 @@ def links_for_two_rounds(links: Links, offsets: Array, allowed: Links) -> Links:
     receivers, senders = np.nonzero(links)
     links = links.copy()
 
-    def sums(chosen: NDArray[np.int64]) -> tuple[csr_array, Array, Array]:
+    def sums(chosen: Integers) -> tuple[csr_array, Array, Array]:
         matrix = csr_array((np.ones(len(chosen)), (receivers, chosen)), shape=links.shape)
         return matrix, (first := matrix @ offsets), matrix @ first
 
@@ -86,7 +86,7 @@ def links_for_two_rounds(links: Links, offsets: Array, allowed: Links) -> Links:
     return links
 
 
-def _best_pairs(change: Array, receivers: NDArray[np.int64]) -> NDArray[np.int64]:
+def _best_pairs(change: Array, receivers: Integers) -> Integers:
     """Returns pairs of edges with a negative change and different receivers, the best first, `[pairs, 2]`."""
     partners = change.argmin(axis=1)
     gains = change.min(axis=1)

@@ -5,11 +5,11 @@ from math import gcd
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy import sparse as sp
 from scipy.sparse.csgraph import connected_components, shortest_path
 
 from ....topology import attach_alpha, mixing_matrix
+from ....topology._support.values.arrays import Integers
 from ....topology.graph import AnyGraph
 from ....topology.matrices import left_eigenvector
 from ...errors import GameError
@@ -521,7 +521,7 @@ def best_real_share(G: AnyGraph, *, shared: bool = False, rows: float = 1.0, sch
     return RealShare(float(best.x), float(best.fun))
 
 
-def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> NDArray[np.int64]:
+def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> Integers:
     """Selects the players that should get real data so that the network keeps the most diversity, `[count]`.
 
     Trace two rows of a model back through their senders. The two rows are copies if they reach the same row of a

@@ -12,8 +12,8 @@ almost surely agree on one of the multiples if they average such messages.
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Integers, Mask
 from ...families.base import Array
 from ...families.discrete import Bernoulli, Categorical
 
@@ -56,9 +56,9 @@ class LatticeNoise:
         family: Bernoulli | Categorical,
         state: Array,
         anchors: Array,
-        anchored: NDArray[np.bool_],
-        samples: NDArray[np.int64],
-        stratified: NDArray[np.bool_],
+        anchored: Mask,
+        samples: Integers,
+        stratified: Mask,
     ) -> None:
         self._family, self._anchors, self._samples, self._stratified = family, anchors, samples, stratified
         points = samples[0] * np.concatenate([state[: len(samples)], anchors[anchored]])

@@ -10,6 +10,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Integers, Mask
 from ....topology._support.values.blocks import blocks_of
 from ....topology._support.values.mappings import by_position
 from ....topology.graph import DiGraph
@@ -21,8 +22,6 @@ from ...player_spec import PlayerSpec
 from ...training_weights import own_rows
 from .log_codes import CLIPPED
 from .move_log import MoveLog, Senders, senders_by_graph, stack_moves
-
-type _Integers = NDArray[np.int64]
 
 _AT_ONCE = 2048
 """The number of players that are processed together, which bounds the size of temporary arrays."""
@@ -108,7 +107,7 @@ class MoveInputs:
         earlier = {(sender << 32) + sequence: values for (sender, sequence), values in log.earlier.items()}
         self.known = {int(number): earlier[read[number]] for number in np.flatnonzero(np.isin(read, list(earlier)))}
 
-    def _inputs(self, movers: _Integers, rows: NDArray[np.int32]) -> tuple[Array, _Integers, Array, NDArray[Any]]:
+    def _inputs(self, movers: Integers, rows: NDArray[np.int32]) -> tuple[Array, Integers, Array, NDArray[Any]]:
         """Returns the unnormalised inputs of logged moves, in the layout of `_window_entries`.
 
         `rows` holds the logs of one group of `_alike`, and `movers` holds the player of each row.
@@ -138,7 +137,7 @@ class MoveInputs:
 
     def _memory_entries(
         self, listener: int, alphas: dict[int, float], gossip: Gossip, mailboxes: NDArray[np.int32]
-    ) -> tuple[_Integers, Array, _Integers]:
+    ) -> tuple[Integers, Array, Integers]:
         """For a receiver that accumulates messages, returns the sender, weight and sequence number of each entry.
 
         An entry is one input of a move, which is either a message or a whole memory. The method also assigns a number
@@ -166,7 +165,7 @@ class MoveInputs:
         padded = padded.reshape(len(moves), width, 3)
         return padded[..., 0].astype(np.int64), padded[..., 1], padded[..., 2].astype(np.int64)
 
-    def _number_messages(self, sequence: NDArray[np.int32], written: NDArray[np.int32]) -> _Integers:
+    def _number_messages(self, sequence: NDArray[np.int32], written: NDArray[np.int32]) -> Integers:
         """Gives each message a number that is unique across all players, based on its sender and sequence number.
 
         For each move, `written` contains the number of messages that its player had sent before. The result has
@@ -190,7 +189,7 @@ class MoveInputs:
         self._place = self.first[:-1] + 2 * np.arange(len(counts))
         return np.asarray(read, np.int64)
 
-    def written(self, players: _Integers, turns: _Integers) -> tuple[NDArray[Any], NDArray[Any]]:
+    def written(self, players: Integers, turns: Integers) -> tuple[NDArray[Any], NDArray[Any]]:
         """Returns the range of message numbers that each of the `players` sends after it has made `turns` moves.
 
         The result is two arrays, with the start and the exclusive end of each range.
@@ -198,7 +197,7 @@ class MoveInputs:
         at = self._place[players] + turns
         return self._ends[at], self._ends[at + 1]
 
-    def entries(self, numbers: _Integers) -> tuple[_Integers, _Integers]:
+    def entries(self, numbers: Integers) -> tuple[Integers, Integers]:
         """Looks up the inputs of the moves with the given `numbers`. An input is a message or a memory of messages.
 
         Returns two arrays with one element per input. The first is the input's index in the flat arrays, such as
@@ -207,7 +206,7 @@ class MoveInputs:
         return ranges(self.entry[numbers], self.entry[numbers] + self.width[numbers])
 
 
-def _alike(specs: Sequence[PlayerSpec], counts: _Integers, columns: _Integers) -> Iterator[_Integers]:
+def _alike(specs: Sequence[PlayerSpec], counts: Integers, columns: Integers) -> Iterator[Integers]:
     """Yields groups of players whose logs have one layout and follow the same rules. `MoveLog.shapes` gives the sizes.
 
     A player that accumulates messages is a group of its own, and a player without moves is left out.
@@ -222,12 +221,12 @@ def _alike(specs: Sequence[PlayerSpec], counts: _Integers, columns: _Integers) -
         yield from in_parts(np.array(players))
 
 
-def in_parts(players: _Integers) -> list[_Integers]:
+def in_parts(players: Integers) -> list[Integers]:
     """Splits an array of players into parts that are small enough to process together."""
     return blocks_of(players, _AT_ONCE)
 
 
-def _with_first_moves_apart(by_graph: Sequence[Senders], lengths: _Integers) -> tuple[list[Senders], _Integers]:
+def _with_first_moves_apart(by_graph: Sequence[Senders], lengths: Integers) -> tuple[list[Senders], Integers]:
     """Splits the moves of a player in each graph after the first, if only that one has the previous weights."""
     parts: list[tuple[Senders, int]] = []
     for senders, length in zip(by_graph, lengths.tolist(), strict=True):
@@ -240,12 +239,12 @@ def _with_first_moves_apart(by_graph: Sequence[Senders], lengths: _Integers) -> 
 
 def _window_entries(
     by_graph: Sequence[Senders],
-    lengths: _Integers,
+    lengths: Integers,
     place: Mapping[Hashable, int],
     window: int,
     mailboxes: NDArray[np.int32],
     sizes: Array | None,
-) -> tuple[Array, _Integers, Array, NDArray[Any]]:
+) -> tuple[Array, Integers, Array, NDArray[Any]]:
     """For receivers that keep a window of each sender's newest messages, returns the inputs of each move.
 
     The first result is the self-weight α_ii of each move, `[moves]`. The other three results are the senders, the
@@ -295,14 +294,14 @@ def _window_entries(
     return own, np.repeat(positions, window, axis=1), weights, sequences
 
 
-def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_], owners: _Integers, skipped: _Integers) -> Array:
+def _step_sizes(spec: PlayerSpec, learned: Mask, owners: Integers, skipped: Integers) -> Array:
     """Returns the step size η of each move of some players like `spec`. `owners` numbers the moves' players in order.
 
     A move without data to learn from has η = 0, and does not advance the schedule of a decreasing step size.
     `skipped` holds the moves of each of these players before the log begins.
     """
     blank = _is_blank(spec)
-    taken: _Integers = np.cumsum(learned, dtype=np.int64) - learned
+    taken: Integers = np.cumsum(learned, dtype=np.int64) - learned
     taken -= taken[np.flatnonzero(np.diff(owners, prepend=-1))][owners] - skipped[owners]
     sizes = np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in range(taken.max() + 1)])
     return np.asarray(sizes[taken] * learned, np.float64)
@@ -313,7 +312,7 @@ def _is_blank(spec: PlayerSpec) -> bool:
     return spec.family is None and not spec.rows
 
 
-def ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
+def ranges(begin: Integers, end: Integers) -> tuple[Integers, Integers]:
     """Concatenates `range(begin[k], end[k])` for all k, and returns these integers and the index k of each integer."""
     counts = end - begin
     owners = np.repeat(np.arange(len(counts)), counts)

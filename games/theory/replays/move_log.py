@@ -9,6 +9,7 @@ from typing import final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Array, Integers
 from ....topology._support.values.blocks import consecutive_slices
 from ....topology.graph import DiGraph
 from ...former_edges import IncomingWeights, former_peers, previous_weights
@@ -54,7 +55,7 @@ class MoveLog:
         self._restored_sequence = np.zeros(players, np.int64)
         self.offsets = np.zeros(players, np.int64)
         self.skipped = np.zeros(players, np.int64)
-        self.earlier: Mapping[tuple[int, int], NDArray[np.float64]] = {}
+        self.earlier: Mapping[tuple[int, int], Array] = {}
         self.lack = ""
 
     def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
@@ -110,7 +111,7 @@ class MoveLog:
         self._counts[player] += len(rows)
         self._count(len(rows))
 
-    def extend(self, players: NDArray[np.int64], rows: NDArray[np.int32]) -> None:
+    def extend(self, players: Integers, rows: NDArray[np.int32]) -> None:
         """Appends equally many moves, `[P, moves, columns]`, to the logs of P different players; see `add`."""
         if self.lack or not rows.size:
             return
@@ -134,7 +135,7 @@ class MoveLog:
             self._give_up(f"the run has more than {self._most:,} moves")
 
     @property
-    def shapes(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+    def shapes(self) -> tuple[Integers, Integers]:
         """The numbers of rows and of columns that `of` returns for each player of a complete log, `[N]` each."""
         return self._counts.copy(), self._widths.copy()
 

@@ -7,13 +7,12 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Integers
 from ...families.base import Array, ExponentialFamily
 from ...families.composite import ClassConditional
 from ..message_noise import SIMULATED, simulated_errors
 from .result import Replay
 from .states import ReplayStates
-
-type _Integers = NDArray[np.int64]
 
 _MOST_COVARIED = 5000
 """The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""
@@ -72,7 +71,7 @@ class RecordErrors:
         self._initial = np.zeros(len(self._fixed))
         self._sources = np.zeros_like(states.sources(states.matrix[: len(self._fixed)]))
 
-    def add(self, players: _Integers, at: _Integers) -> None:
+    def add(self, players: Integers, at: Integers) -> None:
         """Stores the current expected errors of the given players. `at` gives the record number of each player."""
         states = self._states.matrix[players]
         variances = self._states.variances(states)

@@ -22,6 +22,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Integers
 from ....topology.graph import DiGraph
 from ...families.base import Array
 from ...game import Game
@@ -36,7 +37,7 @@ from .states import ReplayStates
 def replay(
     game: Game,
     log: MoveLog,
-    records: NDArray[np.int64],
+    records: Integers,
     *,
     graphs: Sequence[DiGraph] = (),
     absent: Sequence[Container[Hashable]] = (),
@@ -85,7 +86,7 @@ def replay(
 def expected_means(
     game: Game,
     log: MoveLog,
-    records: NDArray[np.int64],
+    records: Integers,
     closed_form: ClosedForm,
     graphs: Sequence[DiGraph] = (),
     absent: Sequence[Container[Hashable]] = (),

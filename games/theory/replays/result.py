@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.reprs import short_repr
+from ....topology._support.values.arrays import Mask
 from ...families.base import Array
 
 
@@ -73,7 +74,7 @@ class Replay:
         low, high = squares - width * deviations, squares + width * deviations
         return np.sqrt(squares), np.sqrt(np.maximum(low, 0.0)), np.sqrt(high)
 
-    def mean(self, late: NDArray[np.bool_]) -> tuple[float, float]:
+    def mean(self, late: Mask) -> tuple[float, float]:
         """Returns the expected value and the standard deviation of the time-averaged mean square error.
 
         The mask `late` selects the times to average over, among the times at which the run recorded metrics. The
@@ -82,13 +83,13 @@ class Replay:
         deviation = np.hypot(self.histories[late].mean(axis=0).std(), self.sampling_error(late))
         return float(self.together[late].mean()), float(deviation)
 
-    def sampling_error(self, late: NDArray[np.bool_]) -> float:
+    def sampling_error(self, late: Mask) -> float:
         """Returns the Monte Carlo standard error of the mean of `together` over the times that `late` selects."""
         if self.sampling is None:
             return 0.0
         return float(self.sampling[late].mean(axis=0).std(ddof=1) / np.sqrt(self.sampling.shape[1]))
 
-    def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> Replay:
+    def part(self, records: NDArray[np.intp], players: Mask) -> Replay:
         """Returns the replay restricted to some players and to some of the times at which metrics were recorded.
 
         `records` holds the indices of these times, and `players` is a mask. The selected players must be present at all

@@ -4,16 +4,14 @@ from collections.abc import Iterator
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Integers, Mask
 from ...families.base import Array
 from ...game import Game, message_rows, specs_of
 from ...training_weights import drawing_noise
 from ..equilibrium import ClosedForm, is_of_bits
 from ..message_noise import effective_rows
 from .move_inputs import MoveInputs, ReplayError, in_parts, ranges
-
-type _Integers = NDArray[np.int64]
 
 HISTORIES = 256
 """The number of simulated realisations of the noise (histories) from which a replay estimates standard errors."""
@@ -99,7 +97,7 @@ class ReplayStates:
         self._written = np.append(np.zeros(len(self._readers), bool), True)  # The last stands for "no message".
         self._free = list(range(fixed, fixed + 2 * n))
 
-    def follow(self, records: _Integers) -> Iterator[tuple[_Integers, _Integers]]:
+    def follow(self, records: Integers) -> Iterator[tuple[Integers, Integers]]:
         """Applies all logged moves, and pauses whenever players reach a record, a time at which metrics were recorded.
 
         At each pause, the generator yields an array of these players and an array with the index of the record that
@@ -143,7 +141,7 @@ class ReplayStates:
                 self._move(part, turns[part])
             turns[movers] += 1
 
-    def _move(self, players: _Integers, turns: _Integers) -> None:
+    def _move(self, players: Integers, turns: Integers) -> None:
         """Applies the next move of the given players to their expected parameters E μ and to their noise.
 
         The update is μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, where z_ℓ are the received messages. `MoveInputs` provides the
@@ -199,7 +197,7 @@ class ReplayStates:
             if deviation := np.sqrt(choice_variance(budget, n * count, n, variance, variance, apart)):
                 self._add_noise(np.array([row]), np.array([deviation]))
 
-    def _write(self, players: _Integers, turns: _Integers) -> None:
+    def _write(self, players: Integers, turns: Integers) -> None:
         """Creates the messages that the given players send after `turns` moves.
 
         Each message is the sender's mean parameters μ plus sampling noise with the variance E V(μ) / n. Here V(μ) is
@@ -234,7 +232,7 @@ class ReplayStates:
                 self.matrix[row, : self.initial] = 0.0
                 self.matrix[row, self.mean] = statistics
 
-    def _add_noise(self, rows: _Integers, deviations: Array) -> None:
+    def _add_noise(self, rows: Integers, deviations: Array) -> None:
         """Adds independent noise with the standard deviations `deviations` to the given rows of the state matrix.
 
         Each of the simulated realisations of the noise (histories) gets a new random sample. If noise sources are
@@ -246,7 +244,7 @@ class ReplayStates:
             self.matrix[rows, self._used + np.arange(len(rows))] += deviations
             self._used += len(rows)
 
-    def _add_stream_noise(self, players: _Integers, turns: _Integers, deviations: Array) -> None:
+    def _add_stream_noise(self, players: Integers, turns: Integers, deviations: Array) -> None:
         """Adds the sampling noise of the private rows that the given players resample in a move.
 
         `turns` is the number of each player's move, and `deviations` is the standard deviation of each player's noise.
@@ -312,7 +310,7 @@ def choice_variance(kept: float, before: float, n: float, within: Any, variance:
     return np.maximum(stay * within + (chosen - square / n) * variance + spread * apart, 0.0) / kept**2
 
 
-def _shared_loadings(noise: Array, shared: NDArray[np.bool_]) -> Array:
+def _shared_loadings(noise: Array, shared: Mask) -> Array:
     """Splits the noise of shared streams into K independent sources, and returns their weights L, `[N, K]`.
 
     `noise` is the result of `drawing_noise`. L Lᵀ is its correlation matrix among the players of the mask `shared`.

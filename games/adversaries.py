@@ -178,7 +178,7 @@ class FreeRider:
         if not isinstance(context.space, OpenSpace):
             names = set(context.space.names)
             heard = [one.restrict(context.space) for one in heard if names.issubset(one.space.names)]
-        return AttackOutput(heard[context.rng.integers(len(heard))], context.sequence) if heard else None
+        return AttackOutput(heard[int(context.rng.integers(len(heard)))], context.sequence) if heard else None
 
 
 @dataclass(frozen=True)

@@ -187,8 +187,8 @@ class Game:
             remedy = f"give player {listener} a model with `complete`" if shared else "give them a variable in common"
             raise GameError(
                 f"edge {sender} -> {listener} does not carry {', '.join(lacking)}, which the model of player "
-                f"{listener} needs, because player {sender} publishes {published}; publish more, {remedy}, or remove "
-                "the edge"
+                f"{listener} needs, because player {sender} publishes {published}; let it publish more (see "
+                f"publish=False), {remedy}, or remove the edge"
             )
         return Space(tuple(shared))
 

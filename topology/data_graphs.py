@@ -119,7 +119,7 @@ def _table(name: str, values: ArrayLike) -> Array:
     try:
         table = np.asarray_chkfinite(values, np.float64)
     except TypeError, ValueError:
-        raise GeneratorError(f"{name} are not a table of finite numbers, {expected}") from None
+        raise GeneratorError(f"{name} are not a table of numbers or not finite, {expected}") from None
     if table.ndim != 2 or not table.size or not 2 <= len(table) <= MOST_PLAYERS:
         raise GeneratorError(f"{name} have shape {table.shape}, {expected}")
     return table

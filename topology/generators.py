@@ -86,7 +86,7 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
         raise GeneratorError(f"{name} refuses {shown}: {reason}; it takes {usage}") from reason
     if not isinstance(result, nx.Graph) or not len(result):
         raise GeneratorError(
-            f"{name} made {result!s:.60}, expected a graph of at least one player; change its arguments"
+            f"{name} made an empty graph or no graph, expected a graph of at least one player; change its arguments"
         )
     G: AnyGraph = nx.DiGraph(result) if result.is_directed() else nx.Graph(result)
     G.remove_edges_from(list(nx.selfloop_edges(G)))

@@ -368,7 +368,7 @@ def require_simple(G: AnyGraph) -> None:
     if not isinstance(G, nx.Graph) or G.is_multigraph():
         raise GraphError(
             f"expected a networkx.Graph or DiGraph, got {type(G).__name__}; collapse parallel edges with "
-            "networkx.Graph(G)"
+            "networkx.Graph(G) or networkx.DiGraph(G)"
         )
 
 

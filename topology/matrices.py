@@ -335,9 +335,9 @@ def _solution(W: SparseMatrix, rhs: Array, transpose: bool) -> Array:
     n = W.shape[0]
     M = W.T.tocsr() if transpose else W
     if n <= _ALWAYS_DENSE or (n <= _DENSE and _SPARSE_COST * W.nnz * rhs.shape[1] > n**3):
-        return np.linalg.solve(np.eye(n) - M.toarray(), rhs).astype(np.float64)
+        return np.asarray(np.linalg.solve(np.eye(n) - M.toarray(), rhs), np.float64)
 
-    norm = partial(np.linalg.norm, ord=1 if transpose else np.inf, axis=0)
+    norm: Callable[[Array], Any] = partial(np.linalg.norm, ord=1 if transpose else np.inf, axis=0)
     if (steps := _longest_walk(W)) is not None:
         target = _ACCURACY * norm(rhs) / steps
         X = np.empty_like(rhs)

@@ -125,4 +125,4 @@ def update_matrix(eta: Array, w: Any) -> Any:
 
 def dense_update(eta: Array, w: Array) -> Array:
     """Returns the `update_matrix` for a dense W, as a dense array."""
-    return np.diag(1 - eta) + eta[:, None] * w
+    return np.asarray(np.diag(1 - eta) + eta[:, None] * w, np.float64)

@@ -59,7 +59,7 @@ def test_a_way_that_does_not_exist_is_refused(kind: Any) -> None:
         (lambda: Screen(limit=1.0), "limit of a screen is 1.0, expected at least 0 and below 1"),
         (lambda: Trust(rate=0.0), "rate of trust is 0.0, expected above 0 and at most 1"),
         (lambda: Trust(scale=0.0), "scale of trust is 0.0, expected above 0 and finite"),
-        (lambda: Defence(clip=0.0), "clip is 0.0, expected a share above 0 and at most 1"),
+        (lambda: Defence(clip=0.0), "clip is 0.0, expected above 0 and at most 1"),
         (lambda: Defence(rows=1), "rows of a defence are 1, expected a whole number of at least 2"),
     ],
 )

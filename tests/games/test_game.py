@@ -82,9 +82,9 @@ def test_a_decreasing_step_falls_like_the_inverse_of_time(size: float, horizon: 
         ({"samples": 0}, "samples of a message are 0, expected a whole number of at least 1"),
         ({"samples": "9"}, "samples of a message are '9', expected a whole number"),
         ({"samples": True}, "samples of a message are True, expected a whole number"),
-        ({"smoothing": -1.0}, "smoothing is -1.0, expected a pseudo-count of at least 0"),
-        ({"smoothing": np.inf}, "smoothing is inf, expected a pseudo-count of at least 0"),
-        ({"smoothing": np.nan}, "smoothing is nan, expected a pseudo-count of at least 0"),
+        ({"smoothing": -1.0}, "smoothing is -1.0, expected at least 0 and finite"),
+        ({"smoothing": np.inf}, "smoothing is inf, expected at least 0 and finite"),
+        ({"smoothing": np.nan}, "smoothing is nan, expected at least 0 and finite"),
     ],
 )
 def test_bad_specifications_are_refused(changes: dict[str, Any], message: str) -> None:
@@ -195,8 +195,8 @@ def test_a_sender_must_publish_what_the_listener_needs() -> None:
     secret = Space((Variable("x", "binary", (2,), publish=False),))
     rows = secret.batch({"x": DATA["x"]})
     message = (
-        "no variable is sent along edge 1 -> 0: player 1 publishes nothing, and player 0 has x; "
-        r"player 1 keeps x private \(publish=False\); publish it, or remove the edge"
+        "edge 1 -> 0 does not carry x, which the model of player 0 needs, because player 1 publishes nothing; "
+        r"let it publish more \(see publish=False\), give them a variable in common, or remove the edge"
     )
     specs = {0: spec(), 1: PlayerSpec(model=lambda: BlackBox(secret), data=rows)}
     with pytest.raises(GameError, match=message):

@@ -51,7 +51,7 @@ def test_along_an_edge_travels_what_both_have_and_the_sender_publishes() -> None
 def test_who_completes_may_have_rows_that_lack_variables() -> None:
     partial = (rows(X), rows(Y, X))
     assert pair(lambda: Completing(X, Y), lambda: Completing(X, Y), partial).specs[0].rows == 4
-    message = "player 0 has data over x, but its model is over x, y and has no `complete`; give it .* or rows with y"
+    message = "player 0 has data over x, but its model is over x, y and has no `complete`; .* or rows with its"
     with pytest.raises(GameError, match=message):
         pair(lambda: Whole(X, Y), lambda: Completing(X, Y), partial)
 
@@ -62,7 +62,7 @@ def test_who_completes_still_needs_rows_of_its_own_variables() -> None:
 
 
 def test_an_edge_over_which_nothing_travels_is_refused() -> None:
-    with pytest.raises(GameError, match="edge 0 -> 1: player 0 publishes x, and player 1 has y; give them a variable"):
+    with pytest.raises(GameError, match="edge 0 -> 1 does not carry y, .* publishes x; .* give them a variable"):
         pair(lambda: Completing(X), lambda: Completing(Y))
 
 
@@ -74,17 +74,13 @@ def test_one_name_for_two_variables_is_refused() -> None:
 
 def test_what_is_private_does_not_travel_and_the_error_says_so() -> None:
     pair(lambda: Completing(X, Z), lambda: Completing(X, HIDDEN))  # they share x, and complete the rest
-    with pytest.raises(
-        GameError, match=r"along edge 1 -> 0: .* keeps z private \(publish=False\); publish it, or remove"
-    ):
+    with pytest.raises(GameError, match=r"edge 1 -> 0 does not carry z, .* publishes nothing; .*publish=False"):
         pair(lambda: Completing(Z), lambda: Completing(HIDDEN))
     with pytest.raises(
-        GameError, match="edge 1 -> 0 does not carry z, .* player 1 keeps z private .* with `complete`, or"
+        GameError, match="edge 1 -> 0 does not carry z, .* player 1 publishes x; .*publish=False.* with `complete`, or"
     ):
         pair(lambda: Whole(X, Z), lambda: Completing(X, HIDDEN))
-    with pytest.raises(
-        GameError, match="edge 1 -> 0 does not carry y, .* no `complete`; let player 1 publish it, give"
-    ):
+    with pytest.raises(GameError, match="edge 1 -> 0 does not carry y, .* publishes x, z; let it publish more"):
         pair(lambda: Whole(X, Y), lambda: Completing(X, Z))
     other = Variable("z", "binary", (5,), publish=False)  # it does not travel, so that it may be what it likes
     assert pair(lambda: Completing(X, other), lambda: Completing(X, HIDDEN)).edge_space(0, 1).names == ("x",)

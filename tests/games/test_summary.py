@@ -223,11 +223,10 @@ def test_summaries_that_do_not_fit_are_refused(make: Callable[[], PlayerSpec], m
         make()
 
 
-def test_summaries_of_nothing_are_refused() -> None:
-    with pytest.raises(ValueError, match="a summary of 0 rows over 1 spaces, expected at least 1 of each"):
-        DataSummary(0, None, None, None, (FAMILY.space,))
-    with pytest.raises(ValueError, match="statistics of a summary are .*nan.*, expected a vector of finite numbers"):
-        statistics(0.5, np.nan)
+def test_a_game_refuses_a_summary_that_is_not_finite() -> None:
+    spec = PlayerSpec(FAMILY, summary=DataSummary(3, np.full(FAMILY.size, np.nan), None, None, (FAMILY.space,)))
+    with pytest.raises(BoundaryError, match="player 0"):
+        Game(attach_alpha(nx.path_graph(2)), {0: spec, 1: spec})
 
 
 def test_a_table_without_rows_still_has_its_space() -> None:

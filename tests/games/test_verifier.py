@@ -66,7 +66,7 @@ def test_keep_and_least_choose_rows() -> None:
     assert Verifier(Near(), keep=0.3).passes(rows).tolist() == [True, True, False, False]
     assert Verifier(Near(), least=-1.0).passes(rows).tolist() == [True, True, False, False]
     assert not Verifier(Near(point=9), least=-1.0).passes(rows).any()
-    with pytest.raises(ValueError, match="is to keep 0 of the rows"):
+    with pytest.raises(ValueError, match="keep of a verifier is 0"):
         Verifier(Near(), keep=0)
 
 

@@ -81,15 +81,15 @@ def test_it_cannot_be_reassigned():
     [
         ((), (), "got 0 times for 0 graphs, expected one each, at least one"),
         ((0, 1), (RING,), "got 2 times for 1 graphs"),
-        ((1,), (RING,), "the first graph starts at time 1, expected 0"),
+        ((1,), (RING,), "start at 1.0, expected times that increase from 0"),
         ((-1,), (RING,), "a time of the sequence is -1, expected a finite number >= 0"),
         ((0, float("nan")), (RING, STAR), "a time of the sequence is nan, expected"),
         ((0, math.inf), (RING, STAR), "a time of the sequence is inf, expected"),
         ((0, 10**400), (RING, STAR), "a time of the sequence is 1000.*, expected"),
         ((0, True), (RING, STAR), "a time of the sequence is True, expected"),
         ((0, "1"), (RING, STAR), "a time of the sequence is '1', expected"),
-        ((0, 2, 1), (RING, STAR, RING), "time 1 follows 2, expected times that increase"),
-        ((0, 2, 2), (RING, STAR, RING), "time 2 follows 2, expected times that increase"),
+        ((0, 2, 1), (RING, STAR, RING), "start at 0.0, 2.0, 1.0, expected times that increase"),
+        ((0, 2, 2), (RING, STAR, RING), "start at 0.0, 2.0, 2.0, expected times that increase"),
     ],
 )
 def test_times_that_are_refused(times, graphs, message):
@@ -102,11 +102,11 @@ def test_times_that_are_refused(times, graphs, message):
     [
         (
             nx.cycle_graph(3),
-            "graph from time 2 lacks 3, expected the players of the graph at time 0; keep an absent player",
+            "graph from time 2 differs in 3, expected the players of the graph at time 0.* keep an absent player",
         ),
-        (nx.cycle_graph(5), "graph from time 2 adds 4, expected the players of the graph at time 0"),
-        (nx.relabel_nodes(nx.cycle_graph(4), {0: "a"}), "graph from time 2 lacks 0 and adds 'a', expected the players"),
-        (nx.cycle_graph([0, 2, 1, 3]), "graph from time 2 has players 2, 1 in another order than the graph at time 0"),
+        (nx.cycle_graph(5), "graph from time 2 differs in 4, expected the players of the graph at time 0"),
+        (nx.relabel_nodes(nx.cycle_graph(4), {0: "a"}), "graph from time 2 differs in 0, 'a', expected the players"),
+        (nx.cycle_graph([0, 2, 1, 3]), "graph from time 2 differs in the order of its players"),
     ],
 )
 def test_other_players_are_named(G, message):
@@ -287,8 +287,8 @@ def test_players_keep_their_attributes():
 @pytest.mark.parametrize(
     ("G", "arguments", "error", "message"),
     [
-        (KITE, {"fraction": -0.1}, SequenceError, "fraction is -0.1, expected a finite number >= 0"),
-        (KITE, {"fraction": 1.1}, SequenceError, "fraction is 1.1, expected at most 1"),
+        (KITE, {"fraction": -0.1}, SequenceError, "fraction is -0.1, expected at least 0"),
+        (KITE, {"fraction": 1.1}, SequenceError, "fraction is 1.1, expected at least 0 and at most 1"),
         (KITE, {"fraction": float("nan")}, SequenceError, "fraction is nan, expected"),
         (KITE, {"every": 0}, SequenceError, "every is 0, expected above 0"),
         (KITE, {"until": math.inf}, SequenceError, "until is inf, expected a finite"),

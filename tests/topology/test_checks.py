@@ -31,9 +31,9 @@ def weighted(*edges):
     ("G", "message"),
     [
         (nx.path_graph(2), "got an undirected Graph; call topology.attach_alpha"),
-        (nx.MultiDiGraph([(0, 1)]), "got a MultiDiGraph with parallel edges; collapse them"),
+        (nx.MultiDiGraph([(0, 1)]), "got MultiDiGraph; collapse parallel edges"),
         (nx.DiGraph(), "expected at least one player, got an empty graph"),
-        ([(0, 1)], "expected a networkx.DiGraph, got list"),
+        ([(0, 1)], "or DiGraph, got list"),
     ],
 )
 def test_wrong_kind_of_graph(G, message):

@@ -75,7 +75,7 @@ def test_only_makers_of_graphs_are_listed():
             "unknown generator 'watts_strogatz'; did you mean 'watts_str",
         ),
         ("pagerank", {}, UnknownNameError, "unknown generator 'pagerank'"),
-        ("star", {"m": 3}, GeneratorError, "star got m and lacks n, expected n; change"),
+        ("star", {"m": 3}, GeneratorError, "star got m, expected n; change"),
         (
             "watts_strogatz_graph",
             {"n": 5, "k": 9, "p": 0},
@@ -83,8 +83,8 @@ def test_only_makers_of_graphs_are_listed():
             "refuses n=5, k=9, p=0: .*; it takes n, k",
         ),
         ("cycle_graph", {"n": 3, "create_using": "list"}, GeneratorError, "expected 'Graph' or 'DiGraph'"),
-        ("empty_graph", {"n": 0}, GeneratorError, "made an empty graph, expected .* at least one player"),
-        ("graph_atlas_g", {}, GeneratorError, "made list, expected a graph"),
+        ("empty_graph", {"n": 0}, GeneratorError, "made an empty graph or no graph, expected .* at least one player"),
+        ("graph_atlas_g", {}, GeneratorError, "or no graph, expected a graph"),
     ],
 )
 def test_refusals(name, arguments, error, message):
@@ -110,8 +110,8 @@ def test_edges_are_given_by_the_names_of_their_players():
         ({"edges": "ab"}, "edges are 'ab', expected pairs of players"),
         ({"edges": []}, "edges made an empty graph"),
         ({"edges": [[["a"], "b"]]}, "edges refuses"),
-        ({}, "edges lacks edges"),
-        ({"edges": [["a", "b"]], "n": 3}, "edges got n"),
+        ({}, "edges got nothing, expected edges"),
+        ({"edges": [["a", "b"]], "n": 3}, "edges got edges, n"),
     ],
 )
 def test_edges_that_make_no_graph_are_refused(arguments, message):

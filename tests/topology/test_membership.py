@@ -262,9 +262,7 @@ def test_who_has_no_data_is_not_left_alone_with_it(rule: str, who: int) -> None:
     line = attach_alpha(nx.path_graph(4), {0: 0.0, 1: 0.0, 2: 0.4, 3: 0.4})
     star = attach_alpha(nx.star_graph(2), {0: 0.0, 1: 0.4, 2: 0.4})
     if rule == "self":
-        told = (
-            "while 1 is absent, rule 'self' makes player 0 learn from its own.*self-weight.*or use rule 'proportional'$"
-        )
+        told = "while 1 is absent, rule 'self' makes player 0 learn from its own.*self-weight.*use rule 'proportional'$"
         with pytest.raises(UnanchoredError, match=told):
             membership(star, [(2, 1, "leave")], rule)
         assert self_weights(membership(star, [(2, 1, "leave")]).at(2)).tolist() == [0.0, 1.0, 0.4]

@@ -50,7 +50,7 @@ def test_each_player_receives_from_the_nearest():
         ("d_cliques", {"class_shares": np.eye(2), "size": 1}, "size is 1, expected a whole number from 2"),
         ("d_cliques", {"class_shares": [[1], [0, 1]]}, "class_shares are not a table of numbers"),
         ("nearest_neighbours", {"feature_means": np.eye(3), "k": 3}, "k is 3, expected a whole number from 1 to 2"),
-        ("nearest_neighbours", {"feature_means": [[0], [np.nan]]}, r"shape \(2, 1\) and are not finite"),
+        ("nearest_neighbours", {"feature_means": [[0], [np.nan]]}, r"or not finite"),
         ("nearest_neighbours", {"feature_means": np.zeros((3001, 1))}, "2 to 3,000 players"),
     ],
 )

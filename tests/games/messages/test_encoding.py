@@ -135,7 +135,5 @@ def test_packing_refuses_rows_that_were_not_rounded() -> None:
 
 
 def test_an_unknown_encoding_is_refused() -> None:
-    with pytest.raises(
-        ValueError, match="encoding is 'zip', expected plain, compact, compact-32, compact-16 or compact-8"
-    ):
+    with pytest.raises(ValueError, match="unknown gossip encoding 'zip'"):
         Gossip(encoding="zip")  # type: ignore[arg-type]

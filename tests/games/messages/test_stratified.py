@@ -120,7 +120,7 @@ def test_bad_arguments_are_named():
         stratified().normal(0.0, -1.0, 3)
     with pytest.raises(ValueError, match="a Poisson mean is inf"):
         stratified().poisson(np.inf, 3)
-    with pytest.raises(ValueError, match="gossip sampling is 'latin', expected independent or stratified"):
+    with pytest.raises(ValueError, match="unknown gossip sampling 'latin'"):
         Gossip(sampling="latin")
     with pytest.raises(GameError, match=r"gossip is 'stratified', expected a games\.Gossip"):
         PlayerSpec(Gaussian(), gossip="stratified")

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from scipy.stats import t
 
-from nashgossip.games import Bernoulli, Categorical, Defence, Game, Gaussian, PlayerSpec, equilibrium, predict
+from nashgossip.games import Bernoulli, Categorical, Defence, Game, Gaussian, PlayerSpec, Variable, equilibrium, predict
 from nashgossip.games.adversaries import Attack, FreeRider, Liar, Mute, Poisoner, Trust
 from nashgossip.games.families import Exponential, GaussianFull, Poisson, synthetic_data
 from nashgossip.games.theory import ClosedForm, NoClosedFormError, predict_poisoned
@@ -175,3 +175,12 @@ def test_a_fixed_point_that_play_runs_away_from_is_no_equilibrium() -> None:
     assert poisoned_equilibrium(*pair, np.diag([1.0, 3.0]))[:, 0] == pytest.approx([5.0, 3.0])  # ρ(WK) = √3 / 2
     with pytest.raises(NoClosedFormError, match="diverges from its fixed point"):
         poisoned_equilibrium(*pair, np.diag([1.0, 5.0]))
+
+
+def test_a_shift_towards_an_upper_bound_is_not_predicted() -> None:
+    family = Gaussian(variable=Variable("x", "real", (2,), high=100.0))
+    with pytest.raises(NoClosedFormError, match="not a constant bias"):
+        predict_poisoned(game({1: Poisoner(by=98.0)}, family))
+    assert predict_poisoned(game({1: Poisoner(by=-2.0)}, family)).shift == pytest.approx(
+        predict_poisoned(game({1: Poisoner(by=-2.0)})).shift
+    )

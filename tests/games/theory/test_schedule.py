@@ -23,13 +23,13 @@ def star(**options: Any) -> Game:
 @pytest.mark.parametrize(
     ("wrong", "message"),
     [
-        ({"clock": "sundial"}, "clock of a schedule is 'sundial', expected rounds or poisson"),
-        ({"delay": -0.5}, "delay of a schedule is -0.5, expected a finite time of at least 0"),
+        ({"clock": "sundial"}, "unknown clock 'sundial'"),
+        ({"delay": -0.5}, "delay of a schedule is -0.5, expected at least 0 and finite"),
         ({"delay": float("inf")}, "delay of a schedule is inf"),
         ({"delay": float("nan")}, "delay of a schedule is nan"),
         ({"delay": "soon"}, "delay of a schedule is 'soon'"),
         ({"delay": True}, "delay of a schedule is True"),
-        ({"delivery": 0.0}, "delivery is 0.0, expected a probability above 0 and at most 1"),
+        ({"delivery": 0.0}, "delivery is 0.0, expected above 0 and at most 1"),
         ({"delivery": 1.5}, "delivery is 1.5"),
         ({"delivery": None}, "delivery is None"),
     ],

@@ -367,7 +367,7 @@ WRONG_REQUESTS: dict[str, tuple[Sequence[str], Sequence[str]]] = {
     ),
     "probability of a fleet": (
         ["fleet", *settings("topology.arguments={n: 50, k: 4}", "play.mode=asynchronous", "network.loss=1.5")],
-        ["loss is 1.5, expected a probability of at least 0 and below 1"],
+        ["loss is 1.5, expected at least 0 and below 1"],
     ),
     "event of an unknown player": (
         ["churn", *settings("network.events=[[1, stranger, down]]")],

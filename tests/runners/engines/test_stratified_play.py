@@ -56,7 +56,7 @@ def test_players_may_differ_in_their_sampling_except_on_the_fleet():
     game = game_of(Gaussian((32,)))
     game = Game(game.graph, {**game.specs, 0: replace(game.specs[0], gossip=Gossip())})
     assert_floor_agrees(play(game, seed=1, moves=200))
-    with pytest.raises(NoShortcutError, match="only some players stratify their messages"):
+    with pytest.raises(NoShortcutError, match="sample or encode their messages differently"):
         games.FleetGame.of(game)
 
 

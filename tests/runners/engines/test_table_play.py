@@ -186,9 +186,7 @@ def test_what_a_table_cannot_be_over_is_refused_before_the_run() -> None:
     with pytest.raises(UnknownNameError, match="key of option 'step' of model 'table', 'sizes'; did you mean 'size'"):
         build_game(load_experiment("tables", ["model.options={step: {sizes: 1}}"]))
     strangers = 'model.players={"0": {options: {variables: [a]}}, "1": {options: {variables: [b]}}}'
-    with pytest.raises(
-        GameError, match="no variable is sent along edge 0 -> 1: player 0 publishes a, and player 1 has b"
-    ):
+    with pytest.raises(GameError, match="edge 0 -> 1 does not carry b, .* player 0 publishes a"):
         build_game(load_experiment("tables", [strangers]))
     with pytest.raises(ExperimentError, match="expected a list of names"):
         build_game(load_experiment("tables", ["model.options={variables: a}", "model.players={}"]))

@@ -114,10 +114,10 @@ def test_a_player_of_the_game_rejects_parameters():
     ("settings", "message"),
     [
         ({"steps": 1, "epochs": 1}, "both steps and epochs"),
-        ({"rate": -1}, "rate of the exchange is -1, expected a finite number of at least 0"),
+        ({"rate": -1}, "rate of the exchange is -1, expected at least 0 and finite"),
         ({"momentum": None}, "momentum of the exchange is None"),
-        ({"fine_tune": "all"}, "fine_tune of the exchange is 'all', expected a share"),
-        ({"fraction": 0}, "fraction is 0, expected a share of the players"),
+        ({"fine_tune": "all"}, "fine_tune of the exchange is 'all', expected at least 0"),
+        ({"fraction": 0}, "fraction is 0, expected above 0"),
         ({"aggregation": "median"}, "geometric-median"),
         ({"epochs": 2}, "the option epochs of the exchange applies to personal networks"),
         ({"rate": 2}, "rate of the exchange is 2, expected at most 1"),

@@ -120,7 +120,7 @@ def test_who_pools_all_rows_agrees_in_the_end():
 def test_a_model_that_hears_itself_alone_has_no_equilibrium():
     with pytest.raises(GameError, match="its own output alone"):
         game("alone", echo=1.0)
-    with pytest.raises(NoClosedFormError, match="own output alone"):
+    with pytest.raises(NoClosedFormError, match="no real data reaches"):
         equilibrium(game("alone", echo=1.0, anchored=False))
     left = predict_collapse(game("alone", echo=1.0, anchored=False), 10).variance
     assert left[-1] == pytest.approx(left[0] * (1 - 1 / 20) ** 10)

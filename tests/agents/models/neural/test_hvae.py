@@ -299,7 +299,7 @@ def test_a_listener_that_cannot_complete_needs_everything() -> None:
     wide = family_for("class-conditional-bernoulli", Space((LABEL, IMAGE)), label="c")
     graph = attach_alpha(generate_graph("complete", n=2), 0.5)
     data = wide.sample(wide.reference, 20, np.random.default_rng(0))
-    with pytest.raises(GameError, match="edge 0 -> 1 does not carry c, .* let player 0 publish it, .* with `complete`"):
+    with pytest.raises(GameError, match="edge 0 -> 1 does not carry c, .* let it publish more .* with `complete`"):
         Game(graph, {0: spec(), 1: PlayerSpec(family=wide, data=data, smoothing=1.0)})
 
 

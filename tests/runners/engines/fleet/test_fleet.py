@@ -264,7 +264,7 @@ def test_a_black_box_is_refused_and_the_families_are_named() -> None:
         0: PlayerSpec(family=family, data=rows),
         1: PlayerSpec(family=_Other((3,)), data=rows),
     }
-    with pytest.raises(NoShortcutError, match="learns another family.*bernoulli, .*poisson"):
+    with pytest.raises(NoShortcutError, match="have different families.*bernoulli, .*poisson"):
         FleetGame.of(Game(lone, mixed))
 
 
@@ -299,7 +299,7 @@ def test_a_family_without_law_is_refused() -> None:
         ({"loss": 1.5, "clock": "poisson"}, "loss is 1.5"),
         ({"fan_out": 0, "clock": "poisson"}, "fan_out is 0"),
         ({"loss": 0.5}, "belong to asynchronous play"),
-        ({"clock": "sundial"}, "clock is 'sundial'"),
+        ({"clock": "sundial"}, "unknown clock 'sundial'"),
     ],
 )
 def test_a_schedule_refuses(arguments: dict[str, Any], message: str) -> None:

@@ -134,9 +134,9 @@ def test_wrong_settings_are_refused(settings, message):
         (lambda: one_peer_exponential(1, until=1), "at least two"),
         (lambda: one_peer_exponential(4, until=1, every=0), "every is 0"),
         (lambda: one_peer_exponential(4, until=np.inf), "until is inf"),
-        (lambda: repeating([], until=1), "no graph"),
+        (lambda: repeating([], until=1), "0 graphs"),
         (lambda: repeating(nx.path_graph(2), until=1), "one graph"),
-        (lambda: repeating([nx.path_graph(2), nx.path_graph(3)], until=1), "differ in the players 2"),
+        (lambda: repeating([nx.path_graph(2), nx.path_graph(3)], until=1), "differs in 2"),
     ],
 )
 def test_wrong_arguments_are_refused(make, message):

@@ -159,7 +159,7 @@ def test_words_without_a_judge_have_no_shares() -> None:
 def test_an_edge_between_scripts_is_refused_by_name() -> None:
     settings = small("topology.arguments={edges: [[en, fr], [fr, sr], [sr, bg], [fr, bg]]}")
     with pytest.raises(
-        GameError, match="no variable is sent along edge fr -> bg: player fr publishes latin, and player bg"
+        GameError, match="edge fr -> bg does not carry .* player fr publishes latin; .* a variable in common"
     ):
         build_game(load_experiment("languages", settings))
 

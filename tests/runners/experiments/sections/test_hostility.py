@@ -87,7 +87,7 @@ def test_defences_are_of_all_with_single_exceptions() -> None:
         ("conduct.share=2", "conduct.share: Input should be less than or equal to 1"),
         ("defence.screen={levle: 0.1}", "unknown option of defence.screen 'levle'; did you mean 'level'?"),
         ("defence.trust={rate: 2}", "rate of trust is 2.0, expected above 0 and at most 1"),
-        ("defence.players={'1': {clip: 3}}", "clip is 3.0, expected a share above 0 and at most 1"),
+        ("defence.players={'1': {clip: 3}}", "clip is 3.0, expected above 0 and at most 1"),
         ("conduct.players={'1': {kind: poisoner, how: flip}}", "player 1 is set to flip labels, but x have no scalar"),
     ],
 )

@@ -192,7 +192,7 @@ def test_the_fleet_counts_the_bytes_of_rounds(family: ExponentialFamily, mean: f
 def test_the_fleet_refuses_rounding_and_mixed_encodings() -> None:
     with pytest.raises(NoShortcutError, match="'fleet' does not support a gossip.encoding that rounds values"):
         next(fleet(ring("compact-32"), seed=0, moves=1))
-    with pytest.raises(NoShortcutError, match="a fleet has one encoding"):
+    with pytest.raises(NoShortcutError, match="encode their messages differently"):
         next(fleet(with_player_0(ring("compact"), gossip=Gossip(sampling="stratified")), seed=0, moves=1))
 
 

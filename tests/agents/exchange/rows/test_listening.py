@@ -129,7 +129,7 @@ def test_a_model_that_hears_itself_alone_has_no_equilibrium():
 def test_settings_that_mean_nothing_are_refused():
     with pytest.raises(ValueError, match="echo is 1.5"):
         Gossip(echo=1.5)
-    with pytest.raises(ValueError, match="weights are 'size'"):
+    with pytest.raises(ValueError, match="unknown gossip weights 'size'"):
         Gossip(weights="size")
     with pytest.raises(ValueError, match="rows of a stream are 0"):
         Stream(0)

@@ -123,7 +123,7 @@ def test_the_advice_states_its_limits():
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        *((f"small.yaml --target-error {bad}", "expected a finite distance above 0") for bad in (0, -1, "nan", "inf")),
+        *((f"small.yaml --target-error {bad}", "expected above 0 and finite") for bad in (0, -1, "nan", "inf")),
         ("small.yaml --target-error 0.1 --optimise", "cannot be combined with --optimise"),
         ("graph.graphml --target-error 0.1", "is a graph file, but --target-error needs the players' data"),
         ("fleet --set topology.arguments.n=50 --target-error 0.1", "makes a fleet of arrays"),

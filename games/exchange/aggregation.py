@@ -88,3 +88,9 @@ def aggregate(name: str, points: Sequence[Vector], weights: Sequence[float], buf
     for entries in (buffers, ~buffers):
         result[entries] = rule([point[entries] for point in points], weights)
     return result
+
+
+def require_aggregation(name: str) -> None:
+    """Raises `ValueError` unless an aggregation rule has this name."""
+    if not isinstance(name, str) or name not in AGGREGATIONS:
+        raise ValueError(f"aggregation is {name!r}, expected {' or '.join(AGGREGATIONS)}")

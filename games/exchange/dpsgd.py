@@ -3,8 +3,7 @@
 from dataclasses import dataclass
 from typing import final
 
-from ...topology._support.names import require_name
-from .aggregation import AGGREGATIONS, aggregate
+from .aggregation import aggregate, require_aggregation
 from .context import ExchangeContext, Vector
 
 
@@ -26,7 +25,7 @@ class DPSGD:
     aggregation: str = "mean"
 
     def __post_init__(self) -> None:
-        require_name("aggregation", self.aggregation, AGGREGATIONS)
+        require_aggregation(self.aggregation)
 
     def __call__(self, context: ExchangeContext) -> Vector:
         """Aggregates the player's own and the received parameters."""

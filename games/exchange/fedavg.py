@@ -3,9 +3,8 @@
 from dataclasses import dataclass
 from typing import ClassVar, final
 
-from ...topology._support.names import require_name
 from ...topology._support.values.counts import require_number
-from .aggregation import AGGREGATIONS, aggregate
+from .aggregation import aggregate, require_aggregation
 from .context import ExchangeContext, Vector
 
 
@@ -27,7 +26,7 @@ class FedAvg:
     server: ClassVar[bool] = True
 
     def __post_init__(self) -> None:
-        require_name("aggregation", self.aggregation, AGGREGATIONS)
+        require_aggregation(self.aggregation)
         require_number("fraction is", self.fraction, above=0, most=1)
 
     def __call__(self, context: ExchangeContext) -> Vector:

@@ -9,7 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
-from ..topology._support.values.counts import require_count
+from ..topology._support.values.arrays import Array, Mask
+from ..topology._support.values.counts import require_count, require_number
 from .exchange.arrays import OpenSpace
 from .exchange.context import NUMBER
 from .learned_weights import LearnedWeights
@@ -139,8 +140,7 @@ class SignFlipper:
     scale: float = 1.0
 
     def __post_init__(self) -> None:
-        if not 0 < self.scale < math.inf:
-            raise AttackError(f"`scale` of a sign flipper is {self.scale}, expected a finite number above 0")
+        require_number("`scale` of a sign flipper is", self.scale, above=0, error=AttackError)
 
     def __call__(self, context: AttackContext) -> AttackOutput:
         """Returns an honest message in which each real array is multiplied by −`scale`, within its bounds."""
@@ -174,12 +174,11 @@ class FreeRider:
         """Returns a message with the player's first batch or with a received batch, or None to send nothing."""
         if self.how == "constant":
             return context.honest() if context.first is None else AttackOutput(context.first, context.sequence)
-        if isinstance(context.space, OpenSpace) and context.heard:
-            return AttackOutput(context.heard[int(context.rng.integers(len(context.heard)))], context.sequence)
-        whole = [batch for batch in context.heard if all(name in batch.space for name in context.space.names)]
-        if not whole:
-            return None
-        return AttackOutput(whole[int(context.rng.integers(len(whole)))].restrict(context.space), context.sequence)
+        heard = context.heard
+        if not isinstance(context.space, OpenSpace):
+            names = set(context.space.names)
+            heard = [one.restrict(context.space) for one in heard if names.issubset(one.space.names)]
+        return AttackOutput(heard[int(context.rng.integers(len(heard)))], context.sequence) if heard else None
 
 
 @dataclass(frozen=True)
@@ -289,10 +288,8 @@ class Screen:
     limit: float = 0.0
 
     def __post_init__(self) -> None:
-        if not 0.001 <= self.level < 1:
-            raise DefenceError(f"level of a screen is {self.level}, expected at least 0.001 and below 1")
-        if not 0 <= self.limit < 1:
-            raise DefenceError(f"limit of a screen is {self.limit}, expected at least 0 and below 1")
+        require_number("level of a screen is", self.level, least=0.001, below=1, error=DefenceError)
+        require_number("limit of a screen is", self.limit, least=0, below=1, error=DefenceError)
 
 
 @dataclass(frozen=True)
@@ -312,10 +309,8 @@ class Trust:
     scale: float = 0.1
 
     def __post_init__(self) -> None:
-        if not 0 < self.rate <= 1:
-            raise DefenceError(f"rate of trust is {self.rate}, expected above 0 and at most 1")
-        if not 0 < self.scale < float("inf"):
-            raise DefenceError(f"scale of trust is {self.scale}, expected above 0 and finite")
+        require_number("rate of trust is", self.rate, above=0, most=1, error=DefenceError)
+        require_number("scale of trust is", self.scale, above=0, error=DefenceError)
 
 
 RULES = {"learned": LearnedWeights, "screen": Screen, "trust": Trust}
@@ -342,8 +337,8 @@ class Defence:
     rows: int = 100
 
     def __post_init__(self) -> None:
-        if self.clip is not None and not 0 < self.clip <= 1:
-            raise DefenceError(f"clip is {self.clip}, expected a share above 0 and at most 1")
+        if self.clip is not None:
+            require_number("clip is", self.clip, above=0, most=1, error=DefenceError)
         require_count("rows of a defence are", self.rows, least=2, error=DefenceError)
 
     @property
@@ -352,7 +347,7 @@ class Defence:
         return self.screen is not None or self.trust is not None
 
 
-def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float, NDArray[np.float64]]:
+def clipped(own: float, shares: Array, most: float) -> tuple[float, Array]:
     """Clips the weights of the neighbours at `most`, and redistributes the excess.
 
     The excess goes to the private rows, or evenly to the other neighbours if the private rows have no weight.
@@ -392,7 +387,7 @@ def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float
 class Score(Protocol):
     """A quality score for rows. Any function of the rows and a model can be used."""
 
-    def __call__(self, rows: Batch, model: Any) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any) -> Array:
         """Returns a score for each row, `[n]`, where higher is better.
 
         Arguments:
@@ -427,8 +422,7 @@ class Verifier:
             return
         if self.least is not None:
             raise ValueError(f"a verifier has keep {self.keep:g} and least {self.least:g}, expected one of them")
-        if not 0 < self.keep <= 1:
-            raise ValueError(f"a verifier is to keep {self.keep} of the rows, expected above 0 and at most 1")
+        require_number("keep of a verifier is", self.keep, above=0, most=1)
 
     @property
     def compares(self) -> bool:
@@ -439,7 +433,7 @@ class Verifier:
         """
         return bool(getattr(self.score, "compares", True))
 
-    def passes(self, rows: Batch, model: Any = None, weights: ClassWeights | None = None) -> NDArray[np.bool_]:
+    def passes(self, rows: Batch, model: Any = None, weights: ClassWeights | None = None) -> Mask:
         """Returns a mask of the rows that are kept, `[n]`.
 
         With the `weights` of a class-balanced message, `keep` is a share of the weight instead of the rows.
@@ -457,7 +451,7 @@ class Verifier:
             return weights.best_rows(rows, scores, share)
         count = int(np.ceil(round(share * len(rows), 9)))  # in floats 0.07 × 100 is above 7
         lowest = np.partition(scores, -count)[-count] if count else np.inf
-        kept: NDArray[np.bool_] = scores > lowest
+        kept: Mask = scores > lowest
         kept[np.flatnonzero(scores == lowest)[: count - int(kept.sum())]] = True  # earlier rows win ties
         return kept
 
@@ -479,10 +473,9 @@ class Near:
     compares: ClassVar[bool] = False
 
     def __post_init__(self) -> None:
-        if not isinstance(self.point, int | float) or not np.isfinite(self.point):
-            raise ValueError(f"point of a verifier is {self.point!r}, expected a finite number")
+        require_number("point of a verifier is", self.point)
 
-    def __call__(self, rows: Batch, model: Any = None) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any = None) -> Array:
         names = [v.name for v in rows.space if v.kind != "categorical"] if self.variable is None else [self.variable]
         score = np.zeros(len(rows))
         for name in names:
@@ -503,7 +496,7 @@ class ByClassifier:
     label: str | None = None
     compares: ClassVar[bool] = False
 
-    def __call__(self, rows: Batch, model: Any) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any) -> Array:
         labels = [self.label] if self.label is not None else rows.space.labels
         if len(labels) != 1 or labels[0] not in rows.space or not callable(getattr(model, "class_probabilities", None)):
             raise ValueError(
@@ -532,7 +525,7 @@ class ByJudge:
     variable: str
     label: str | None = None
 
-    def __call__(self, rows: Batch, model: Any = None) -> NDArray[np.float64]:
+    def __call__(self, rows: Batch, model: Any = None) -> Array:
         shares = np.asarray(self.judge.probabilities(rows[self.variable]), np.float64)
         if self.label is None or self.label not in rows.space:
             return np.asarray(shares.max(axis=1), np.float64)

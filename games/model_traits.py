@@ -11,10 +11,8 @@ from functools import cached_property, partial
 from inspect import isfunction
 from typing import Any, Literal, Protocol, final, runtime_checkable
 
-import numpy as np
-from numpy.typing import NDArray
-
 from ..topology._support.extras import is_instance
+from ..topology._support.values.arrays import Array
 from .errors import GameError
 from .model_hooks import CountsSteps, HidesRows, RequestsDevice, implements
 from .privacy import Privacy
@@ -61,7 +59,7 @@ class Tabulated(Protocol):
         ...
 
     @property
-    def probabilities(self) -> NDArray[np.float64]:
+    def probabilities(self) -> Array:
         """The probability of each cell of the table, `[cells]`. A cell is one combination of the variables' values."""
         ...
 
@@ -336,7 +334,7 @@ class ModelFactory:
 
         No model is built.
         """
-        return self._device or (self.traits.device if "traits" in vars(self) else None)
+        return self._device or getattr(self.known_traits, "device", None)
 
     @property
     def known_traits(self) -> ModelTraits | None:
@@ -368,7 +366,7 @@ class ModelFactory:
     @property
     def model_class(self) -> type:
         """The class of the models. A model is built only if the class is not known otherwise."""
-        if isinstance(self.source, type) and "traits" not in vars(self):
+        if isinstance(self.source, type) and self.known_traits is None:
             return self.source
         return self.traits.model_class
 

@@ -9,14 +9,14 @@ from typing import Any, final
 
 import networkx as nx
 import numpy as np
-from numpy.typing import NDArray
 
 from ..topology import GraphSequence
+from ..topology._support.values.arrays import Array
 from ..topology.graph import DiGraph, isolated_players
 from ..topology.schemes import keep_company
 from .game import Game, game_on
 from .gossip import gossip_degrees
-from .theory.equilibrium import ClosedForm
+from .theory.equilibrium import ClosedForm, root_mean_square
 from .theory.joint_tables import TableClosedForm, closed_form_or_none
 from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
@@ -129,7 +129,7 @@ class Phases:
     def change(self, number: int, error_rms: float | None = None) -> Change:
         """Returns the `Change` at the start of a phase. In phase 0, which starts the run, no player joins or leaves."""
         here = self.present[number]
-        before = self.present[number - 1] if number else here
+        before = self.present[max(number - 1, 0)]
         prediction = self.prediction(number)
         shift, shifted = self._shift(number) if number else (None, None)
         return Change(
@@ -149,7 +149,7 @@ class Phases:
         """Returns one `Change` for each phase, including the first, that says who joins and leaves at its start."""
         return [self.change(number) for number in range(len(self))]
 
-    def all_floors(self, number: int) -> NDArray[np.float64] | None:
+    def all_floors(self, number: int) -> Array | None:
         """Returns each player's predicted noise floor in a phase, `[N]`, or None if the floors are unknown.
 
         The floor of an absent player is NaN.
@@ -157,7 +157,7 @@ class Phases:
         floors = self.prediction(number).floors
         return None if floors is None else self.spread(floors, number)
 
-    def spread(self, values: NDArray[np.float64], number: int) -> NDArray[np.float64]:
+    def spread(self, values: Array, number: int) -> Array:
         """Expands values of the present players, `[n, …]`, to all players, `[N, …]`, with NaN for absent ones."""
         spread = np.full((len(self.players), *values.shape[1:]), np.nan, values.dtype)
         spread[self.present[number]] = values
@@ -198,7 +198,7 @@ class Phases:
         if new is None or old is None or not stayed.any():
             return None, None
         pairs = zip(compress(new.equilibrium, stayed[here]), compress(old.equilibrium, stayed[before]), strict=True)
-        shifts = [float(np.sqrt(((a - b) ** 2).mean())) for a, b in pairs]
+        shifts = [root_mean_square(a - b) for a, b in pairs]
         most = int(np.argmax(shifts))
         return shifts[most], self.players[np.flatnonzero(stayed)[most]]
 
@@ -221,4 +221,4 @@ def present_game(game: Game, graph: DiGraph, absent: frozenset[Hashable]) -> Gam
         degree = min(gossip_degrees(rest, player, spec.gossip).values())
         if spec.gossip.fan_out is not None and spec.gossip.fan_out > degree:
             specs[player] = replace(spec, gossip=replace(spec.gossip, fan_out=degree or None))
-    return Game(rest, specs, anchored=game.anchored)
+    return replace(game, graph=rest, specs=specs)

@@ -10,8 +10,9 @@ from numbers import Real
 import numpy as np
 
 from ..topology._support.extras import missing_extra
+from ..topology._support.values.counts import require_number
 from .families.base import Array, ExponentialFamily
-from .releases.queries import Queries, gaussian_mechanism
+from .releases.queries import Queries, clipped, gaussian_mechanism
 from .releases.secret_noise import SecretGenerator
 from .space import Batch
 
@@ -91,16 +92,15 @@ class Privacy:
             raise PrivacyError(f"seed of the noise is {self.seed}, expected at least 0")
         if not self.epsilon > 0:
             raise PrivacyError(f"epsilon is {self.epsilon}, expected above 0; .inf is no privacy")
-        if not 0 < self.delta < 1:
-            raise PrivacyError(f"delta is {self.delta}, expected above 0 and below 1")
+        require_number("delta is", self.delta, above=0, below=1, error=PrivacyError)
         for name, value in {"clip": self.clip, "noise": self.noise}.items():
-            if value is not None and not 0 < value < float("inf"):
-                raise PrivacyError(f"{name} is {value}, expected above 0 and finite")
+            if value is not None:
+                require_number(f"{name} is", value, above=0, error=PrivacyError)
 
     @property
     def finite(self) -> bool:
         """Whether ε is finite. An infinite ε means no privacy."""
-        return self.epsilon < float("inf")
+        return self.epsilon < math.inf
 
 
 @dataclass(frozen=True, slots=True)
@@ -308,28 +308,23 @@ def clipped_mean(family: ExponentialFamily, batch: Batch, clip: float) -> Array:
     """
     if clip >= family.bound(family.reference):
         return family.mean_statistics(batch)
-    total = np.zeros(family.size)
-    for rows in batch._blocks(_BLOCK):
-        with np.errstate(over="ignore", invalid="ignore"):  # x² of a large x is infinite, and ∞ · 0 is NaN
-            away = family.statistics(rows) - family.reference
-        away[~np.isfinite(away).all(axis=1)] = 0.0
-        peak = np.maximum(1.0, np.abs(away).max(axis=1, keepdims=True))
-        away /= peak  # so that no norm is infinite
-        norms = np.linalg.norm(away, axis=1)
-        total += away.T @ (clip / np.maximum(norms, clip / peak[:, 0]))
-    return family.reference + total / len(batch)
+    with np.errstate(over="ignore", invalid="ignore"):  # x² of a large x is infinite, and ∞ · 0 is NaN
+        total = sum(clipped(away, clip).sum(axis=0) for away in _deviations(family, batch))
+    return np.asarray(family.reference + total / len(batch))
 
 
 def clipped_rows(family: ExponentialFamily, batch: Batch, clip: float) -> int:
     """Returns the number of rows whose statistics `clipped_mean` changes. The number is not private."""
     if clip >= family.bound(family.reference):
         return 0
-    within = 0
-    for rows in batch._blocks(_BLOCK):
-        with np.errstate(over="ignore", invalid="ignore"):
-            away = family.statistics(rows) - family.reference
-            within += int((np.linalg.norm(away, axis=1) <= clip).sum())
-    return len(batch) - within
+    with np.errstate(over="ignore", invalid="ignore"):
+        return len(batch) - sum(
+            int((np.linalg.norm(away, axis=1) <= clip).sum()) for away in _deviations(family, batch)
+        )
+
+
+def _deviations(family: ExponentialFamily, batch: Batch) -> Iterator[Array]:
+    return (family.statistics(rows) - family.reference for rows in batch._blocks(_BLOCK))
 
 
 def is_interval(bounds: object) -> bool:

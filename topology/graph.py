@@ -17,10 +17,11 @@ from numpy.typing import NDArray
 
 from ._support.phrases import abridged
 from ._support.phrases import first_names as first_names
+from ._support.values.arrays import Array as Array
+from ._support.values.arrays import Mask
 from ._support.values.mappings import by_key, by_position
 from ._support.values.scalars import plain_number
 
-Array = NDArray[np.float64]
 type DiGraph = "nx.DiGraph[Any]"  # networkx cannot evaluate these.
 type AnyGraph = "nx.Graph[Any]"
 
@@ -184,10 +185,9 @@ def edge_arrays(G: DiGraph) -> EdgeArrays:
             listeners.append(number[i])
             values.append(attributes.get("alpha"))
     if not are_floats(values):
-        values = [plain_number(value) for value in values]
-    numbers = all(issubclass(kind, Real) and not issubclass(kind, bool) for kind in set(map(type, values)))
-    alpha = np.array(values if numbers else [], dtype=float)
-    if not numbers or not (np.isfinite(alpha) & (alpha >= 0)).all():
+        values = [one if is_nonnegative(one) else math.nan for one in map(plain_number, values)]
+    alpha = np.array(values, dtype=float)
+    if not (np.isfinite(alpha) & (alpha >= 0)).all():
         raise _wrong_alpha(G)
     return EdgeArrays(np.array(listeners, dtype=np.intp), np.array(speakers, dtype=np.intp), alpha, len(number))
 
@@ -271,14 +271,12 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     Traceback (most recent call last):
     RowSumError: alpha into player 0 sums to 0.92, expected 1; call topology.normalize(G)
     """
-    _validate(G, edge_arrays(G), anchored=anchored)
+    valid_edges(G, anchored=anchored)
 
 
 def validated(G: DiGraph, *, anchored: bool = True) -> DiGraph:
     """Validates G, and returns it with floats that sum to 1 in double precision. It is copied only if they differ."""
-    edges = edge_arrays(G)
-    _validate(G, edges, anchored=anchored)
-    return in_double_precision(G, edges)
+    return in_double_precision(G, valid_edges(G, anchored=anchored))
 
 
 def in_double_precision(G: DiGraph, edges: EdgeArrays) -> DiGraph:
@@ -289,7 +287,9 @@ def in_double_precision(G: DiGraph, edges: EdgeArrays) -> DiGraph:
     return normalize(G)
 
 
-def _validate(G: DiGraph, edges: EdgeArrays, *, anchored: bool) -> None:
+def valid_edges(G: DiGraph, *, anchored: bool = True) -> EdgeArrays:
+    """Returns the `edge_arrays` of a graph after the checks of `validate`."""
+    edges = edge_arrays(G)
     between = edges.listener != edges.speaker
     alone = np.full(len(G), len(G) > 1)
     alone[edges.listener[between]] = alone[edges.speaker[between]] = False
@@ -303,19 +303,18 @@ def _validate(G: DiGraph, edges: EdgeArrays, *, anchored: bool) -> None:
             "along edges of positive alpha; give one of them a self-weight, topology.attach_alpha(G, self_weight=...)",
             lost,
         )
+    return edges
 
 
 def require_row_sums(G: DiGraph, sums: Array) -> None:
     """Raises `RowSumError` unless all `sums` (the total incoming weight of each player) are 1 within 1e-6."""
     wrong = ~(np.abs(sums - 1) <= TOLERANCE)
-    if not wrong.any():
-        return
-    culprits = list(compress(G, wrong))
-    digits = 10 if len(culprits) == 1 else 7
-    totals = abridged([f"{total:.{digits}g}" for total in sums[wrong]], 10)
-    raise RowSumError(
-        f"alpha into {_counted('player', culprits)} sums to {totals}, expected 1; call topology.normalize(G)", culprits
-    )
+    if players := list(compress(G, wrong)):
+        totals = abridged([f"{total:.7g}" for total in sums[wrong]], 10)
+        raise RowSumError(
+            f"alpha into {_counted('player', players)} sums to {totals}, expected 1; call topology.normalize(G)",
+            players,
+        )
 
 
 def isolated_players(G: AnyGraph) -> list[Any]:
@@ -332,7 +331,7 @@ def isolated_error(alone: list[Any]) -> IsolatedPlayerError:
     )
 
 
-def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) -> NDArray[np.bool_]:
+def reached_by_data(edges: EdgeArrays, live: Mask | bool = True) -> Mask:
     """Returns a boolean for each player that says whether it learns from real data, directly or through others.
 
     A player has real data of its own if its self-weight is positive. Data travels along an edge only if the edge has
@@ -352,15 +351,9 @@ def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) ->
     return reached
 
 
-def require_directed(G: object) -> None:
+def require_directed(G: AnyGraph) -> None:
     """Raises `GraphError` unless G is a directed graph with at least one player, and without parallel edges."""
-    if not isinstance(G, nx.Graph):
-        raise GraphError(f"expected a networkx.DiGraph, got {type(G).__name__}; see topology.generate_graph")
-    if G.is_multigraph():
-        raise GraphError(
-            f"expected a simple networkx.DiGraph, got a {type(G).__name__} with parallel edges; collapse "
-            "them with networkx.DiGraph(G)"
-        )
+    require_simple(G)
     if not G.is_directed():
         raise GraphError(
             f"expected a networkx.DiGraph, got an undirected {type(G).__name__}; call "
@@ -375,7 +368,7 @@ def require_simple(G: AnyGraph) -> None:
     if not isinstance(G, nx.Graph) or G.is_multigraph():
         raise GraphError(
             f"expected a networkx.Graph or DiGraph, got {type(G).__name__}; collapse parallel edges with "
-            "networkx.Graph(G)"
+            "networkx.Graph(G) or networkx.DiGraph(G)"
         )
 
 
@@ -415,7 +408,7 @@ RULES = ("proportional", "neighbours", "self")
 """The names of the rules by which a receiver redistributes the weight of lost edges; see `membership`."""
 
 
-def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
+def remaining(edges: EdgeArrays, live: Mask, rule: str) -> Array:
     """Redistributes the weights of lost edges over the remaining edges, so that each receiver's weights sum to 1.
 
     If a receiver lost no edge, its weights are unchanged. Let ℓ_i be the sum of the weights α_ij that receiver i lost.
@@ -438,18 +431,14 @@ def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
     """
     own = edges.speaker == edges.listener
     heard = np.where(live & ~own, edges.alpha, 0.0)
-    received: Array = np.bincount(edges.listener, weights=heard, minlength=edges.n_players).astype(np.float64)
-    self_weights = edges.self_weights
-    alone = received == 0
-    kept: Array
-    scale: Array
-    if rule == "self":
-        kept, scale = 1 - received, np.ones_like(received)
-    else:
-        kept = self_weights if rule == "neighbours" else self_weights / np.where(alone, 1.0, self_weights + received)
-        scale = (1 - kept) / np.where(alone, 1.0, received)
-    kept = np.where(alone, 1.0, kept)
-    alpha = np.where(own, kept[edges.listener], heard * np.where(alone, 0.0, scale)[edges.listener])
-    touched = np.zeros(edges.n_players, dtype=bool)
-    touched[edges.listener[~live & (edges.alpha > 0)]] = True
-    return np.where(touched[edges.listener], alpha, edges.alpha)
+    received = np.bincount(edges.listener, heard, edges.n_players)[edges.listener]
+    is_touched = np.isin(edges.listener, edges.listener[~live & (edges.alpha > 0)])
+    kept = edges.self_weights[edges.listener]
+    with np.errstate(divide="ignore", invalid="ignore"):  # Receivers without a sender are set below.
+        if rule == "proportional":
+            kept = kept / (kept + received)
+        if rule == "self":
+            alpha = np.where(own, 1 - received, heard)
+        else:
+            alpha = np.where(own, kept, heard * ((1 - kept) / received))
+    return np.where(is_touched, np.where(received > 0, alpha, own), edges.alpha)

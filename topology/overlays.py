@@ -12,8 +12,10 @@ from itertools import combinations, pairwise, product
 
 import networkx as nx
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import ArrayLike
 
+from ._support.values.arrays import Array
+from ._support.values.counts import require_number
 from .graph import AnyGraph, GeneratorError
 
 _MOST_PLAYERS = 500
@@ -35,9 +37,9 @@ def overlay_star(delays: ArrayLike) -> AnyGraph:
     {0: 1, 1: 2, 2: 1}
     """
     both_ways = _symmetric(delays)
-    centre = int(both_ways.max(axis=1).argmin())
     G: AnyGraph = nx.empty_graph(len(both_ways))
-    G.add_edges_from((centre, i) for i in range(len(both_ways)) if i != centre)
+    centre = int(both_ways.max(axis=1).argmin())
+    G.add_edges_from((centre, i) for i in range(len(G)) if i != centre)
     return G
 
 
@@ -85,8 +87,7 @@ def overlay_optimised(
             error, and the noise floor. The time may be infinite.
         error: the target for the distance to the equilibrium.
     """
-    if not (isinstance(error, int | float) and 0 < error < math.inf):
-        raise GeneratorError(f"overlay_optimised has error={error!r}, expected a number above 0")
+    require_number("error of overlay_optimised is", error, above=0, error=GeneratorError)
     distinct = {(G.is_directed(), frozenset(G.edges)): G for G in _candidates(delays)}
     (time, floor), G = min(((time_to_error(G, error), G) for G in distinct.values()), key=lambda pair: pair[0])
     chosen = (
@@ -115,7 +116,7 @@ def _candidates(delays: ArrayLike) -> Iterator[AnyGraph]:
         yield G
 
 
-def _symmetric(delays: ArrayLike) -> NDArray[np.float64]:
+def _symmetric(delays: ArrayLike) -> Array:
     """Returns the matrix of delays between players, averaged over both directions and with a diagonal of 0."""
     matrix = np.asarray(delays, np.float64)
     if matrix.ndim != 2 or not 2 <= len(matrix) == matrix.shape[1] <= _MOST_PLAYERS:

@@ -13,8 +13,10 @@ import numpy as np
 
 from ._support.names import require_name
 from ._support.phrases import counted
+from ._support.values.counts import require_count, require_number
+from ._support.values.scalars import plain_number
 from .changing import GraphSequence, SequenceError, sequence
-from .graph import AnyGraph, DiGraph, is_nonnegative, name_some
+from .graph import AnyGraph, DiGraph
 from .matrices import self_weights
 from .schemes import Scheme, attach_alpha, keep_company
 
@@ -65,14 +67,6 @@ def repeating(
     if isinstance(graphs, nx.Graph):
         raise SequenceError("graphs is one graph, expected a list of graphs; put it in brackets")
     weighted = [attach_alpha(G, self_weight, scheme, isolated="alone") for G in graphs]
-    if not weighted:
-        raise SequenceError("the cycle has no graph, expected at least one")
-    for number, G in enumerate(weighted[1:], 2):
-        if odd := [player for player in (*weighted[0], *G) if player not in G or player not in weighted[0]]:
-            raise SequenceError(
-                f"graphs 1 and {number} of the cycle differ in the players {name_some(odd)}, expected the same in all; "
-                "add those without an edge as nodes"
-            )
     return Cycle(_positive(every), sequence(enumerate(weighted)).graphs).sequence(until)
 
 
@@ -157,8 +151,7 @@ def random_graphs(
         raise SequenceError(
             f"no regular graph of {n} players has the degree {degree}, as both are odd; use an even degree"
         )
-    if not isinstance(seed, Integral) or seed < 0:
-        raise SequenceError(f"seed is {seed!r}, expected a whole number of at least 0")
+    require_count("seed is", plain_number(seed), least=0, error=SequenceError)
     return Draws(_positive(every), kind, int(degree), own, (int(seed),), scheme).sequence(until)
 
 
@@ -261,9 +254,7 @@ def player_names(players: int | Iterable[Hashable]) -> list[Hashable]:
 
 
 def _positive(every: float) -> float:
-    if not is_nonnegative(every) or every == 0:
-        raise SequenceError(f"every is {every!r:.60}, expected a finite time above 0 for which a graph applies")
-    return float(every)
+    return require_number("every is", every, above=0, error=SequenceError)
 
 
 def _times(every: float, until: float, most: int) -> tuple[float, ...]:
@@ -271,8 +262,7 @@ def _times(every: float, until: float, most: int) -> tuple[float, ...]:
 
     A graph that starts exactly at `until` is included, so that a run equals the beginning of any longer run.
     """
-    if not is_nonnegative(until):
-        raise SequenceError(f"until is {until!r:.60}, expected the end of the run, a finite time of at least 0")
+    require_number("until is", until, least=0, error=SequenceError)
     if until / every > most:
         raise SequenceError(
             f"the graph would change {until / every:.3g} times, expected at most {most:,}; play fewer moves, or keep "

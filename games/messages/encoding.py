@@ -15,12 +15,14 @@ beforehand.
 import struct
 from collections.abc import Mapping
 from operator import attrgetter
-from typing import Any, Literal, get_args
+from typing import Any, Literal
 from zlib import crc32
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology._support.names import require_name
+from ...topology._support.values.arrays import Array
 from ..space import Batch, Space
 from ..variables.variable import BatchError, Variable
 from .byte_grid import ByteGrid
@@ -38,12 +40,9 @@ _HEADER = struct.Struct("<BII")
 _GRID = struct.Struct("<dd")
 
 
-def require_encoding(encoding: object) -> None:
+def require_encoding(encoding: str) -> None:
     """Raises a `ValueError` if the encoding is unknown."""
-    if encoding not in get_args(Encoding):
-        raise ValueError(
-            f"gossip encoding is {encoding!r}, expected plain, compact, compact-32, compact-16 or compact-8"
-        )
+    require_name("gossip encoding", encoding, _REAL_BYTES)
 
 
 def is_lossy(space: Space, encoding: Encoding) -> bool:
@@ -66,7 +65,6 @@ def message_bytes(space: Space, rows: int, encoding: Encoding, *, largest_count:
     >>> message_bytes(digits, 50, "plain"), message_bytes(digits, 50, "compact")
     (3400, 459)
     """
-    require_encoding(encoding)
     if encoding == "plain":
         return rows * space.row_bytes
     counts = {v.name: _integer_bytes(largest_count) for v in space if v.kind == "count"}
@@ -191,7 +189,7 @@ def _dtype(variable: Variable, real: int, counts: Mapping[str, int]) -> np.dtype
 
 
 def _integer_bytes(largest: float) -> int:
-    return 1 if largest < 2**8 else 2 if largest < 2**16 else 4 if largest < 2**32 else 8
+    return np.min_scalar_type(int(largest)).itemsize
 
 
 def _count_bytes(batch: Batch) -> dict[str, int]:
@@ -220,7 +218,7 @@ def _sent_bounds(variable: Variable, dtype: np.dtype[Any]) -> tuple[Any, Any]:
         )
 
 
-def _shortened(variable: Variable, values: NDArray[np.float64], dtype: np.dtype[Any]) -> NDArray[Any]:
+def _shortened(variable: Variable, values: Array, dtype: np.dtype[Any]) -> NDArray[Any]:
     with np.errstate(over="ignore", under="ignore"):
         short = values.astype(dtype)
     exact = short == values
@@ -233,7 +231,7 @@ def _shortened(variable: Variable, values: NDArray[np.float64], dtype: np.dtype[
     return short
 
 
-def _widened(variable: Variable, short: NDArray[Any]) -> NDArray[np.float64]:
+def _widened(variable: Variable, short: NDArray[Any]) -> Array:
     if not np.isfinite(short).all():  # before the conversion, which warns of signalling NaNs
         raise BatchError("finite", f"variable {variable.name!r} holds NaN or an infinity")
     values = short.astype(np.float64)

@@ -2,9 +2,7 @@
 
 from dataclasses import dataclass
 
-import numpy as np
-from numpy.typing import NDArray
-
+from ...topology._support.values.arrays import Array
 from ..exchange.moments import LabelledRows
 from ..space import Space
 
@@ -24,25 +22,11 @@ class DataSummary:
             rows.
         labelled: the number and the moments of the labelled rows. It is None unless the player exchanges parameters
             without a privacy budget.
-
-    Raises:
-        ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
     """
 
     rows: int
-    statistics: NDArray[np.float64] | None
-    class_shares: NDArray[np.float64] | None
+    statistics: Array | None
+    class_shares: Array | None
     label: str | None
     variables: tuple[Space, ...]
     labelled: LabelledRows | None = None
-
-    def __post_init__(self) -> None:
-        if self.rows < 1 or not self.variables:
-            raise ValueError(
-                f"a summary of {self.rows} rows over {len(self.variables)} spaces, expected at least 1 of each; "
-                "a player without rows has no summary"
-            )
-        for name in ("statistics", "class_shares"):
-            value = getattr(self, name)
-            if value is not None and (np.ndim(value) != 1 or not np.isfinite(value).all()):
-                raise ValueError(f"{name} of a summary are {value}, expected a vector of finite numbers")

@@ -7,13 +7,12 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.arrays import Integers
 from ...families.base import Array, ExponentialFamily
 from ...families.composite import ClassConditional
 from ..message_noise import SIMULATED, simulated_errors
 from .result import Replay
 from .states import ReplayStates
-
-type _Integers = NDArray[np.int64]
 
 _MOST_COVARIED = 5000
 """The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""
@@ -59,20 +58,20 @@ class RecordErrors:
         self._independent, _ = _independent_statistics(rows)
         rng = np.random.default_rng(0)
         self._directions = (
-            rows.T @ rng.standard_normal((SIMULATED, self._states.drawn)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
+            rows.T @ rng.standard_normal((SIMULATED, states.drawn)) / (np.sqrt(SIMULATED) * scale * rows.shape[1])
         )
         # at each record, of each player
         self._squares, self._variances, self._deviations = np.zeros((3, *shape))
         # at each record, of all players together: ‖ν‖², 2uᵀν, and u and ν along the mode
-        self._noise, self._crossed = np.zeros((2, shape[0], self._states.drawn))
+        self._noise, self._crossed = np.zeros((2, shape[0], states.drawn))
         self._path = np.zeros((shape[0], self._fixed.shape[1]), np.complex128)
-        self._along = np.zeros((shape[0], self._states.drawn), np.complex128)
+        self._along = np.zeros((shape[0], states.drawn), np.complex128)
         # over all late records, of each player
         self._level = np.zeros_like(self._fixed)
         self._initial = np.zeros(len(self._fixed))
         self._sources = np.zeros_like(states.sources(states.matrix[: len(self._fixed)]))
 
-    def add(self, players: _Integers, at: _Integers) -> None:
+    def add(self, players: Integers, at: Integers) -> None:
         """Stores the current expected errors of the given players. `at` gives the record number of each player."""
         states = self._states.matrix[players]
         variances = self._states.variances(states)

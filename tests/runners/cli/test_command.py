@@ -300,7 +300,7 @@ WRONG_REQUESTS: dict[str, tuple[Sequence[str], Sequence[str]]] = {
     "setting": (["ring", *settings("moves")], ["has no '='"]),
     "value": (["ring", *settings("moves=0")], ["play.moves", "greater than or equal to 1"]),
     "generator": (["ring", *settings("generator=rng")], ["unknown generator 'rng'; did you mean 'ring'?"]),
-    "argument": (["ring", *settings("topology.arguments.m=3")], ["ring got m, expected n"]),
+    "argument": (["ring", *settings("topology.arguments.m=3")], ["ring got n, m, expected n"]),
     "argument's value": (["ring", *settings("topology.arguments.n=-3")], ["ring"]),
     "argument's type": (["ring", *settings("topology.arguments.n=ten")], ["ring", "ten"]),
     "scheme": (["ring", *settings("scheme=unifrom")], ["unknown alpha scheme 'unifrom'; did you mean 'uniform'?"]),
@@ -367,7 +367,7 @@ WRONG_REQUESTS: dict[str, tuple[Sequence[str], Sequence[str]]] = {
     ),
     "probability of a fleet": (
         ["fleet", *settings("topology.arguments={n: 50, k: 4}", "play.mode=asynchronous", "network.loss=1.5")],
-        ["loss is 1.5, expected a probability of at least 0 and below 1"],
+        ["loss is 1.5, expected at least 0 and below 1"],
     ),
     "event of an unknown player": (
         ["churn", *settings("network.events=[[1, stranger, down]]")],

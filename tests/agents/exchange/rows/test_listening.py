@@ -120,7 +120,7 @@ def test_who_pools_all_rows_agrees_in_the_end():
 def test_a_model_that_hears_itself_alone_has_no_equilibrium():
     with pytest.raises(GameError, match="its own output alone"):
         game("alone", echo=1.0)
-    with pytest.raises(NoClosedFormError, match="own output alone"):
+    with pytest.raises(NoClosedFormError, match="no real data reaches"):
         equilibrium(game("alone", echo=1.0, anchored=False))
     left = predict_collapse(game("alone", echo=1.0, anchored=False), 10).variance
     assert left[-1] == pytest.approx(left[0] * (1 - 1 / 20) ** 10)
@@ -129,7 +129,7 @@ def test_a_model_that_hears_itself_alone_has_no_equilibrium():
 def test_settings_that_mean_nothing_are_refused():
     with pytest.raises(ValueError, match="echo is 1.5"):
         Gossip(echo=1.5)
-    with pytest.raises(ValueError, match="weights are 'size'"):
+    with pytest.raises(ValueError, match="unknown gossip weights 'size'"):
         Gossip(weights="size")
     with pytest.raises(ValueError, match="rows of a stream are 0"):
         Stream(0)

@@ -118,7 +118,7 @@ def _forecast_trials(
 
 def _forecast_trial(experiment: Experiment, trial: Trial, target: Target) -> tuple[Prepared, ExpectedRun]:
     with reading(experiment) as reader:
-        ready = prepare_for_forecast(experiment, reader, lambda ready: fitted_to_budgets(trial.budgets, ready)[0])
+        ready = prepare_for_forecast(experiment, reader, lambda ready: fitted_to_budgets(trial.budgets, ready))
         return ready, forecast_run(ready, target)[0]
 
 

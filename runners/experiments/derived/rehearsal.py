@@ -34,14 +34,6 @@ _ANY_COUNT = 2**32 - 1
 """The largest count that is assumed if the private rows must not be read."""
 
 
-class Use(NamedTuple):
-    """The delivered bytes of all players and the simulated time, at the measurement after `moves` moves."""
-
-    moves: float
-    bytes: float
-    seconds: float
-
-
 class _Measured(NamedTuple):
     moves: float
     messages: int
@@ -76,15 +68,18 @@ class Rehearsal:
         self._margin = _REAL_TIME_MARGIN if is_imitated else 1.0
         self._played: dict[tuple[int, float], list[_Measured]] = {}
 
-    def use(self, moves: int, rows: int, after: int) -> Use:
-        """Returns what a run of this length and message size has used at its first measurement from move `after` on."""
+    def use(self, moves: int, rows: int, after: int) -> tuple[float, float]:
+        """Returns the bytes that a run of this length and message size has delivered, and its simulated time.
+
+        Both are taken at its first measurement from move `after` on.
+        """
         size = math.ceil(self._experiment.network.message_size or self._message_bytes(rows))
         key = (moves, size if self._stand_in.sizes_matter else 0)
         if key not in self._played:
             self._played[key] = self._play(moves, size)
         measurements = self._played[key]
         found = next((one for one in measurements if one.moves >= after), measurements[-1])
-        return Use(found.moves, found.messages * size * self._margin, found.seconds)
+        return found.messages * size * self._margin, found.seconds
 
     def _play(self, moves: int, size: int) -> list[_Measured]:
         play = self._experiment.play

@@ -16,7 +16,7 @@ from ...experiments.derived.curves import with_curve
 from ...experiments.derived.messages import FEWEST_BALANCED_ROWS
 from ...experiments.derived.moves import SPARE_MOVES, Reach, crossing_moves, moves_for_records
 from ...experiments.derived.notice import tell_caller
-from ...experiments.derived.rehearsal import Rehearsal, Use
+from ...experiments.derived.rehearsal import Rehearsal
 from ...experiments.derived.settings import DerivedSettings
 from ...experiments.derived.training_time import final_training_time, untrained_personal
 from ...experiments.files.loading import experiment_of
@@ -30,24 +30,17 @@ from .trials import Trial
 _GENERAL_ROWS = PlaySection().samples
 
 
-def prepare_trial(base: Mapping[str, Any], trial: Trial) -> tuple[Prepared, Use | None]:
-    """Prepares a trial. The settings that it gives are never changed.
-
-    Returns:
-        The prepared experiment, and the least that any derived settings would use for one move. The latter is None if
-            there is no budget, or nothing to fit to it.
-    """
+def prepare_trial(base: Mapping[str, Any], trial: Trial) -> Prepared:
+    """Prepares a trial. The settings that it gives are never changed."""
     given = experiment_of(dict(base), settings=trial.settings)
-    least: Use | None = None
 
     def adjust(ready: Prepared) -> DerivedSettings:
-        nonlocal least
-        derived, least = fitted_to_budgets(trial.budgets, ready)
+        derived = fitted_to_budgets(trial.budgets, ready)
         return with_curve(given, derived) if trial.curves else derived
 
     ready = prepare(given, adjust=adjust)
     tell_caller(target_notice(ready.preprocessors))
-    return ready, least
+    return ready
 
 
 def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]) -> bool:
@@ -57,20 +50,19 @@ def keeps_settings(base: Mapping[str, Any], trial: Trial, row: Mapping[str, Any]
         return True
     try:
         with warnings.catch_warnings(action="ignore"):  # The study has warned about the settings.
-            ready, _ = prepare_trial(base, trial)
+            ready = prepare_trial(base, trial)
     except ValueError, OSError:  # The data may be only where the trial is played, which also reports any error.
         return False
     return derived_text(ready.derived) == played
 
 
-def fitted_to_budgets(budgets: Sequence[Budget], ready: Prepared) -> tuple[DerivedSettings, Use | None]:
-    """Returns the derived settings that fit the budgets, and the least use as `prepare_trial` does."""
+def fitted_to_budgets(budgets: Sequence[Budget], ready: Prepared) -> DerivedSettings:
+    """Returns the derived settings that fit the budgets."""
     if not budgets or not _can_be_fitted(ready):
-        return ready.derived, None
-    search = _Search(ready)
-    moves, rows = search.settings_for(budgets)
+        return ready.derived
+    moves, rows = _Search(ready).settings_for(budgets)
     fitted = {"moves": moves, "samples": rows}
-    return ready.derived.with_values("play", **only(fitted, ready.derived.play)), search.least_use()
+    return ready.derived.with_values("play", **only(fitted, ready.derived.play))
 
 
 def _can_be_fitted(ready: Prepared) -> bool:
@@ -138,16 +130,13 @@ class _Search:
         floor = min(_GENERAL_ROWS, self._most_rows) if complete else 0
         return moves, min(choice.rows if choice.complete else max(choice.rows, floor) for choice in choices)
 
-    def least_use(self) -> Use:
-        """Returns the use of a run of one move with the smallest messages."""
-        return self._use(1, self._fewest_rows, 1)
-
     def _choice(self, budget: Budget, moves: int | None = None) -> _Choice | None:
         """Returns the best settings for one budget, or None if there are none. `moves` fixes the length of the run."""
 
         def fits(target: int, rows: int) -> bool:
-            use = self._use(moves or self._moves_for(target), rows, target)
-            return budget.allows(use.bytes, use.seconds)
+            length = moves or self._moves_for(target)
+            size, seconds = self._rehearsal.use(length, rows, length if self._is_scored_at_end else target)
+            return budget.allows(size, seconds + self._training_time)
 
         for fewest_rows, targets in self._aims():
             target = _largest(targets, lambda target: fits(target, fewest_rows))  # noqa: B023 (It is called at once.)
@@ -170,10 +159,6 @@ class _Search:
         """Returns the length of a run whose score should be taken after `target` moves."""
         moves = self._experiment.play.moves
         return min(moves, max(target, moves_for_records(self._experiment))) if self._moves_are_derived else moves
-
-    def _use(self, moves: int, rows: int, target: int) -> Use:
-        use = self._rehearsal.use(moves, rows, moves if self._is_scored_at_end else target)
-        return use._replace(seconds=use.seconds + self._training_time)
 
 
 def _is_scored_at_end(spec: PlayerSpec) -> bool:

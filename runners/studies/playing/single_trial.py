@@ -55,7 +55,6 @@ from ..directory import (
 )
 from ..planning.trials import Trial
 from ..planning.within_budgets import prepare_trial
-from ..ranking.budgets import LEAST_USE
 from ..ranking.defaults import DEFAULTS, defaults_record
 from ..ranking.fairness import SECRET_NOISE
 from ..ranking.unlike import ROWS
@@ -135,7 +134,7 @@ def play_trial(
         quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
         with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
             applied = measures_at(measures, trial.values)
-            ready, least_use = prepare_trial(base, trial)
+            ready = prepare_trial(base, trial)
             optional[ROWS] = ready._rows
             review |= ready.review
             with _keeping_function_warnings(review):
@@ -157,8 +156,6 @@ def play_trial(
             optional[SECRET_NOISE] = played.experiment.privacy.secret
         optional |= _unscored(played)
         optional[DEFAULTS] = defaults_record(played.experiment, played.derived.left_out)
-        if least_use is not None:
-            optional[LEAST_USE] = least_use._asdict()
         if curves:
             curve, optional[PLAYER_CURVES] = _curves(played)
         elif row["personal_models"]:

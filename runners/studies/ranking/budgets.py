@@ -1,9 +1,8 @@
 """Budgets of bytes and simulated seconds, and the results that trials reach within them."""
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from statistics import fmean
 from typing import Any
 
 from ....agents.metrics.gains import LOSSES
@@ -11,7 +10,6 @@ from ....topology._support.units import Dimension, quantity, time_text
 from ....topology._support.values.mappings import by_key
 from ...reports.numbers import size_text
 from ..columns.curves import MEASURED_CURVES, TRAINING_TIME, measured_columns
-from ..columns.run_columns import DERIVED_SETTINGS
 from ..rows import ReadOnlyRows
 from .objective import Objective, trials_text
 
@@ -28,14 +26,6 @@ BEST_OF = {
 }
 """The names of the best values within a budget, each with its curve."""
 
-LEAST_USE = "least_use"
-"""The optional key of a trial's result whose derived settings respect the budgets.
-
-It holds the `bytes` and `seconds` that one move needs with the smallest messages that could be derived.
-"""
-
-_SCORES = {"accuracy": "accuracy", "auc": "AUC", "r2": "R²"}
-"""The curves by which a study ranks by default, with their titles."""
 
 _LIMITS: dict[str, Dimension] = {"bytes": "size", "seconds": "time"}
 
@@ -45,8 +35,6 @@ _FULL = 1 + 1e-12
 _ENOUGH = 0.8
 """A study warns if a trial's result was measured before this fraction of a budget was used."""
 
-_CLEAR_DROP = 0.02
-"""A study warns if the score at a budget is lower than an earlier one by more than this, on average over seeds."""
 
 _Curve = Mapping[str, Sequence[Any]]
 
@@ -78,14 +66,7 @@ class Budget:
 
     def last_within(self, curve: _Curve) -> int | None:
         """Returns the index of the last measurement of a curve that fits the budget, or None if none does."""
-        return next((k for k in reversed(_measurements(curve)) if self._fits(curve, k)), None)
-
-    def values_within(self, curve: _Curve, metric: str) -> list[float]:
-        """Returns the values of a metric at the measurements that fit the budget, in their order."""
-        return [value for k, value in enumerate(curve.get(metric, ())) if value is not None and self._fits(curve, k)]
-
-    def _fits(self, curve: _Curve, k: int) -> bool:
-        return self.share(curve, k) <= _FULL
+        return next((k for k in reversed(_measurements(curve)) if self.share(curve, k) <= _FULL), None)
 
 
 def budgets_of(section: Mapping[str, Any] | None) -> list[Budget]:
@@ -129,8 +110,9 @@ def budget_columns(budgets: Sequence[Budget], curve: _Curve | None) -> dict[str,
         columns[budget.column("bytes")] = None if k is None else curve["bytes"][k]
         columns[budget.column("time")] = None if k is None else _elapsed(curve, k)
         for name, metric in BEST_OF.items():
-            select = min if metric in LOSSES else max
-            best = select(budget.values_within(curve, metric), default=None)
+            values = enumerate(curve.get(metric, ()))
+            fitting = [value for at, value in values if value is not None and budget.share(curve, at) <= _FULL]
+            best = (min if metric in LOSSES else max)(fitting, default=None)
             columns.setdefault(budget.column(name), best)  # A player metric of the user may have this name.
     return columns
 
@@ -163,84 +145,30 @@ def budget_notes(budgets: Sequence[Budget], results: ReadOnlyRows, varied: Seque
     trials = [result for result in results if result["curve"]]
     notes = []
     for budget in budgets:
-        affected = by_key((problem, trial["row"]) for trial in trials for problem in _problems(budget, trial, score))
-        if rows := _at_low_points(budget, trials, score):
-            problem = (
-                f"end more than {100 * _CLEAR_DROP:g} points below their best earlier {_SCORES[score]}, so they may "
-                f"oscillate or degrade; see {budget.column(f'best_{score}')}, or let the learning rate decay"
-            )
-            affected[problem] = rows
+        affected = by_key((problem, trial["row"]) for trial in trials if (problem := _problem(budget, trial, score)))
         notes += [f"budget of {budget}: {trials_text(varied, rows)} {problem}" for problem, rows in affected.items()]
     return notes
 
 
-def _at_low_points(budget: Budget, trials: ReadOnlyRows, metric: str) -> list[Mapping[str, Any]]:
-    """Returns the rows of the settings whose mean score at the budget is clearly below the mean of their best."""
-    drops: dict[int, list[float]] = {}
-    for trial in trials:
-        if scores := budget.values_within(trial["curve"], metric):
-            drops.setdefault(trial["row"]["point"], []).append(max(scores) - scores[-1])
-    low = {point for point, of_seeds in drops.items() if fmean(of_seeds) > _CLEAR_DROP}
-    return [trial["row"] for trial in trials if trial["row"]["point"] in low]
-
-
-def _problems(budget: Budget, trial: Mapping[str, Any], score: str) -> Iterator[str]:
-    row, curve = trial["row"], trial["curve"]
-    measurements = _measurements(curve)
+def _problem(budget: Budget, trial: Mapping[str, Any], score: str) -> str | None:
+    """Returns why a trial's result does not stand for the whole budget, with the remedy, or None if it does."""
+    curve = trial["curve"]
     k = budget.last_within(curve)
     scores = curve.get(score) or [None] * len(curve["time"])
     is_unscored = k is None or scores[k] is None
-    enough = f"{100 * _ENOUGH:.0f} % of it"
-    remedy = "raise play.measurements"
-    if row.get("personal_models"):
-        remedy += " (a final training also needs model.personal.curve=true)"
-
-    if is_unscored and row.get("personal_models") == 0:
-        yield "have no score within it, because no personal model was scored; training may have diverged"
-    elif (is_unscored or curve["time"][k] == 0) and (cause := _why_no_move_fits(budget, trial)):
-        yield f"have no score within it after an exchange, because {cause}"
-    elif k is None or (is_unscored and scores[measurements[-1]] is not None):
-        yield f"have no score within it; raise the budget, or {remedy}"
-    elif budget.share(curve, k) >= _ENOUGH:
-        return
-    elif k != measurements[-1]:
-        yield f"were last measured before they had used {enough}; {remedy}"
-    elif not _is_cut_to_budget(budget, trial, k):
-        yield f"ended before they had used {enough}; raise play.moves if they can improve"
-
-
-def _is_cut_to_budget(budget: Budget, trial: Mapping[str, Any], k: int) -> bool:
-    """Returns whether a trial with derived settings ends at point `k` because another move would exceed the budget."""
-    moves = trial["curve"]["time"][k]
-    return LEAST_USE in trial and bool(budget.share(trial["curve"], k) * (moves + 1) > moves)
-
-
-def _why_no_move_fits(budget: Budget, trial: Mapping[str, Any]) -> str | None:
-    """Returns the cause and its remedy if a single move exceeds the budget, which more measurements cannot help."""
-    derived = trial["row"].get(DERIVED_SETTINGS) or ""
-    if least := trial.get(LEAST_USE):
-        if budget.allows(least["bytes"], least["seconds"]):
-            return None
-        used = _excess(budget, least["bytes"], least["seconds"])
-        if "play.samples=" in derived:
-            return f"one move needs {used} even with the smallest play.samples that can be derived; raise the budget"
-    else:
-        curve = trial["curve"]
-        k = next((k for k, time in enumerate(curve["time"]) if time > 0), None)
-        if k is None or curve["time"][k] > 1 or budget.share(curve, k) <= _FULL:
-            return None
-        used = _excess(budget, curve["bytes"][k], _elapsed(curve, k) or 0.0)
-        if "play.samples=" in derived:
-            return f"one move needs {used} with a play.samples that was not derived for this budget; give a smaller one"
-    return f"one move needs {used}; raise the budget, or make moves cheaper, such as by a smaller play.samples"
-
-
-def _excess(budget: Budget, size: float, seconds: float) -> str:
-    """Formats the amounts that exceed their limits."""
-    amounts = [size_text(size)] if size > budget.bytes else []
-    if seconds > budget.seconds:
-        amounts.append(time_text(seconds))
-    return " and ".join(amounts)
+    if is_unscored and trial["row"].get("personal_models") == 0:
+        return "have no score within it, because no personal model was scored; training may have diverged"
+    remedy = "raise play.measurements (a final training also needs model.personal.curve=true)"
+    if k is None or curve["time"][k] == 0 or (is_unscored and scores[_measurements(curve)[-1]] is not None):
+        return f"have no score within it after an exchange; raise the budget, lower play.samples, or {remedy}"
+    used = budget.share(curve, k)
+    if used >= _ENOUGH:
+        return None
+    if k != _measurements(curve)[-1]:
+        return f"were last measured before they had used {100 * _ENOUGH:.0f} % of it; {remedy}"
+    if used + used / curve["time"][k] > 1:  # Another move would exceed the budget.
+        return None
+    return f"ended before they had used {100 * _ENOUGH:.0f} % of it; raise play.moves if they can improve"
 
 
 def _measurements(curve: _Curve) -> list[int]:

@@ -60,7 +60,7 @@ def prepared(keys, settings=(), budget=None):
     experiment = {"topology": {"generator": "ring", "arguments": {"n": 4}}, **keys}
     file = parse_study({"name": "s", "experiment": experiment, "seeds": 1, "budget": budget})
     [trial] = plan_trials(file, file.base())
-    return prepare_trial(file.base(), replace(trial, settings=(*trial.settings, *settings)))[0]
+    return prepare_trial(file.base(), replace(trial, settings=(*trial.settings, *settings)))
 
 
 def played(ready):

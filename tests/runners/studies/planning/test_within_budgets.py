@@ -49,7 +49,7 @@ def content(budget, settings=None, **more):
 def chosen(budget, settings=None):
     file = parse_study(content(budget, settings))
     [trial] = plan_trials(file, file.base())
-    ready, _ = prepare_trial(file.base(), trial)
+    ready = prepare_trial(file.base(), trial)
     assert {spec.samples for spec in ready.game.specs.values()} == {ready.experiment.play.samples}
     return ready.experiment.play.moves, ready.experiment.play.samples
 
@@ -164,22 +164,15 @@ def test_tuning_and_each_graph_get_their_own_settings_for_all_budgets():
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
-    ("budget", "settings", "cause"),
-    [
-        ({"bytes": 100}, {"play.moves": 1}, "904 B even with the smallest play.samples"),
-        ({"bytes": 1000}, {"play.samples": 100}, "7.528 kB; raise the budget"),
-        ({"seconds": 0.5}, ROUNDS | {"play.moves": 1}, "1 s even with the smallest play.samples"),
-        ({"bytes": 1000}, {"play.samples": 100, "play.moves": 2}, "7.528 kB; raise the budget"),
-    ],
+    ("budget", "settings"),
+    [({"bytes": 100}, {"play.moves": 1}), ({"seconds": 0.5}, ROUNDS | {"play.moves": 1})],
     ids=str,
 )
-def test_the_warning_names_the_cause_if_no_move_fits(budget, settings, cause):
+def test_a_study_warns_if_no_move_fits(budget, settings):
     study(content(budget, settings), out="s", jobs=1)
     [note] = read_study("s").notes
-    assert f"one move needs {cause}" in note
-    assert "play.measurements" not in note
+    assert "have no score within it after an exchange; raise the budget" in note
 
 
 @pytest.mark.slow

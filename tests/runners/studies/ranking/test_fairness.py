@@ -1,4 +1,4 @@
-"""The warnings about unequal times and low points, and the best value within a budget."""
+"""The warnings about unequal times, and the best value within a budget."""
 
 import pytest
 
@@ -58,7 +58,7 @@ def test_a_final_training_is_missing_from_the_clock_but_not_from_a_budget():
     assert not notes(BUDGET, *results)
 
 
-def test_a_low_point_is_reported_with_the_best_value_within_the_budget():
+def test_the_best_value_within_a_budget_has_a_column():
     oscillating = result(0, (0.5, 0.7, 0.6, 0.9))
     columns = budget_columns([Budget("budget", seconds=3), Budget("none", seconds=0.5)], oscillating["curve"])
     assert columns["accuracy_within_budget"] == 0.6
@@ -66,8 +66,6 @@ def test_a_low_point_is_reported_with_the_best_value_within_the_budget():
     assert columns["best_bits_per_byte_within_budget"] == 0.5
     assert columns["best_accuracy_within_none"] is None
     assert str(Titles().axis("best_accuracy_within_budget")).startswith("best accuracy within the budget")
-    (note,) = notes(BUDGET, oscillating, result(1, (0.5, 0.7, 0.69, 0.1)))
-    assert "trials of method=a end more than 2 points below their best earlier accuracy" in note
 
 
 @pytest.mark.parametrize(

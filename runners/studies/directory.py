@@ -11,7 +11,7 @@ from typing import Any
 
 from ...topology._support.json_text import load_json
 from ...topology._support.permissions import make_private
-from ...topology._support.values.mappings import by_key
+from ...topology._support.values.mappings import without
 from ..experiments.experiment import DESCRIPTIVE_KEYS
 from ..runs.outdated import stored_rules
 from ..runs.provenance import about
@@ -27,14 +27,12 @@ from .columns.trial_results import FAILED, PLAYER_CURVES, Result, table_of_curve
 from .definition.loading import dump_study, load_study, parse_study, refuse_run
 from .definition.overwrites import applying_order
 from .definition.study_file import StudyError, StudyFile
+from .definition.varied_keys import all_variants
 from .log import warn
 from .ranking.budgets import budgets_of
 from .ranking.fairness import fairness_notes
 from .results import MAIN_FIGURES, Study
 from .tuning.record import Candidate, Tuning
-
-METRIC_CODE = "metric_code"
-"""The optional key under which a trial's result holds the digest of each of the user's metrics."""
 
 TUNING_FOLDER = "tuning"
 """The folder of a study that holds the trials on validation rows."""
@@ -106,10 +104,8 @@ def read_study(path: Stored) -> Study:
 
 def count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result]) -> int:
     """Returns the number of trials whose rows show a value of a varied key that was not played."""
-    if not isinstance(study.experiment, dict):
-        return 0
     try:
-        order = applying_order(study, {**study.experiment.get("variants", {}), **study.variants})
+        order = applying_order(study, all_variants(study))
     except ValueError:  # A study that cannot be played again can still be read.
         return 0
     if order == list(study.vary) or stored_rules(played_definition(where)) is None:
@@ -118,7 +114,7 @@ def count_mislabelled(where: RunPath, study: StudyFile, results: Iterable[Result
 
 
 def _study_of(where: RunPath, file: StudyFile, results: Sequence[Result], notes: Sequence[str] = ()) -> Study:
-    notes = (*_read_warnings(where), *notes, *_mixed_metrics(results), *fairness_notes(file, results))
+    notes = (*_read_warnings(where), *notes, *fairness_notes(file, results))
     tables = tabulate(results, budgets_of(file.budget))
     by_player = table_of_curves(results, PLAYER_CURVES)
     return Study(where, file, file.planned, *tables, notes, read_tuning(where), _players=by_player)
@@ -139,14 +135,6 @@ def read_tuning(where: RunPath) -> Tuning | None:
         return Tuning(stored["objective"], stored["seeds"], tuple(Candidate(**one) for one in stored["candidates"]))
     except (ValueError, LookupError, TypeError) as error:
         raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
-
-
-def _mixed_metrics(results: Iterable[Result]) -> Iterator[str]:
-    """Yields a note for each metric whose code differs between trials, as after an interruption of an early release."""
-    played = (result for result in results if result["row"]["outcome"] != FAILED)
-    for name, digests in by_key(item for one in played for item in one.get(METRIC_CODE, {}).items()).items():
-        if len(set(digests)) > 1:
-            yield f"the metric {name!r} was edited between trials; play the study again from its study.yaml"
 
 
 def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
@@ -314,23 +302,17 @@ def differing_keys(where: RunPath, study: StudyFile) -> list[str]:
     """
     if not holds_study(where):
         return []
-    file, study = played_definition(where), parse_study(dump_study(study))
-    stored = parse_study(dump_study(load_study(file))).whole()  # without credentials, and with all keys
-    if isinstance(stored.experiment, dict) and isinstance(study.experiment, dict):
-        described = stored.experiment | {
-            key: study.experiment[key] for key in study.experiment.keys() & DESCRIPTIVE_KEYS
-        }
-        stored = stored.model_copy(update={"experiment": described})
-    free = ["description", "figures", "objective", "target_pooled", "claim", "budget"]
-    reordered = {
-        "vary": list(stored.vary) != list(study.vary),
-        "settings": list(stored.settings) != list(study.settings),
-    }
-    return [
-        field.alias or name
-        for name, field in StudyFile.model_fields.items()
-        if name not in free and (getattr(stored, name) != getattr(study, name) or reordered.get(name))
-    ]
+    stored = parse_study(dump_study(load_study(played_definition(where)))).whole()  # with all of today's keys
+    before, now = _keys_of_trials(stored), _keys_of_trials(parse_study(dump_study(study)))  # without credentials
+    return [key for key in before if before[key] != now[key]]
+
+
+def _keys_of_trials(study: StudyFile) -> dict[str, Any]:
+    """Returns the keys of a study that define its trials. The order of the keys in `set` and `vary` matters."""
+    presentation = {"description", "figures", "objective", "target_pooled", "claim", "budget"}
+    keys = study.model_dump(by_alias=True, exclude=presentation)
+    keys["experiment"] = without(keys["experiment"], *DESCRIPTIVE_KEYS)
+    return keys | {"set": list(study.settings.items()), "vary": list(study.vary.items())}
 
 
 def refuse_other(where: RunPath, differing: Sequence[str]) -> None:

@@ -8,13 +8,14 @@ from pydantic import ValidationError
 
 from ....topology import UnknownNameError
 from ....topology._support.names import did_you_mean
-from ...experiments.experiment import Experiment, ExperimentError
+from ...experiments.experiment import ExperimentError
 from ...experiments.files.built_in import built_in_names, built_in_text
 from ...experiments.files.loading import experiment_names, file_name, invalid_value
 from ...experiments.files.overrides import Override, setting_key, setting_value
 from ...experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ...experiments.files.python_values import Settings, overrides_of
 from ...experiments.files.written_file import is_stored_file
+from ...experiments.sections.section import Section
 from ...storage.credentials import without_credentials
 from ...storage.directory import format_of, require_readable
 from ...storage.formats import current_study
@@ -24,7 +25,14 @@ from .inputs import experiment_beside
 from .python_values import plain_study
 from .study_file import FigureSection, StudyError, StudyFile, TuneSection, stored_measures
 
-STUDY_KEYS = [field.alias or name for name, field in StudyFile.model_fields.items()]
+
+def _keys(section: type[Section]) -> list[str]:
+    return [field.alias or name for name, field in section.model_fields.items()]
+
+
+STUDY_KEYS = _keys(StudyFile)
+
+_WHERE_KEYS_GO = "keys of the experiment go under `set` and `vary`; see docs/reference/study-keys.md for the keys"
 
 _OF_EXPERIMENTS = ("name", "description", "mode", "measure", "variants")
 """The keys that both studies and experiments have. In `--set` they refer to the experiment, but see `is_study_key`."""
@@ -112,13 +120,7 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 def dump_study(study: StudyFile) -> str:
     """Returns the study as YAML, with the defaults written out and without the credentials in its URLs."""
-    optional = ("budget", "tune", "seed_streams", "target_pooled")
-    unused: dict[str, Any] = {key: True for key in optional if getattr(study, key) is None}
-    if not study.exclude:
-        unused["exclude"] = True
-    if study.tune is not None and not study.tune.reuse:
-        unused["tune"] = {"reuse"}
-    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True, exclude=unused)))
+    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
 
 
 def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
@@ -180,13 +182,9 @@ def apply_setting(tree: dict[str, Any], setting: Override) -> None:
 def _explained(error: Any) -> str:
     """Formats a pydantic error as a sentence, and suggests the nearest key for an unknown one."""
     key = ".".join(str(part) for part in error["loc"] if part != "[key]")
-    if error["type"] == "extra_forbidden":
-        last = str(error["loc"][-1])
-        sections = {"figures": FigureSection.model_fields, "tune": TuneSection.model_fields}
-        inside = sections.get(error["loc"][0]) if len(error["loc"]) > 1 else None
-        keys = STUDY_KEYS if inside is None else [field.alias or name for name, field in inside.items()]
-        if hint := did_you_mean(last, keys, cutoff=0.4):
-            return f"unknown key {key!r}; {hint}"
-        hint = "keys of the experiment go under `set` and `vary`; " if last in Experiment.model_fields else ""
-        return f"unknown key {key!r}; {hint}see docs/reference/study-keys.md for the keys"
-    return invalid_value(key or "the study", error)
+    if error["type"] != "extra_forbidden":
+        return invalid_value(key or "the study", error)
+    sections: dict[str, type[Section]] = {"figures": FigureSection, "tune": TuneSection}
+    known = _keys(sections.get(error["loc"][0], StudyFile))
+    hint = did_you_mean(str(error["loc"][-1]), known, cutoff=0.4)
+    return f"unknown key {key!r}; {hint or _WHERE_KEYS_GO}"

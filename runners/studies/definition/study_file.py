@@ -261,10 +261,9 @@ class StudyFile(Section):
 
     @model_validator(mode="after")
     def _curves_for_budget(self) -> StudyFile:
-        if self.budget is not None and not self.curves:
-            raise ValueError("a budget is read from the curves, but curves is false; leave one of them out")
-        if self.target_pooled is not None and not self.curves:
-            raise ValueError("target_pooled is read from the curves, but curves is false; leave one of them out")
+        if not self.curves and (self.budget or self.target_pooled):
+            key = "a budget" if self.budget else "target_pooled"
+            raise ValueError(f"{key} is read from the curves, but curves is false; leave one of them out")
         return self
 
     @model_validator(mode="after")

@@ -9,24 +9,24 @@ from .study_file import StudyFile
 
 def full_keys(study: StudyFile) -> dict[str, str]:
     """Maps each varied key, abbreviated or not, to its full dotted key. Variants are skipped."""
-    variants = _variants(study)
+    variants = all_variants(study)
     return {key: _full_key(key) for key in study.vary if key not in variants}
 
 
 def changed_keys(study: StudyFile) -> list[str]:
     """Returns the full dotted keys that a study varies, directly or through variants."""
     keys = list(full_keys(study).values())
-    for group, choices in _variants(study).items():
+    for group, choices in all_variants(study).items():
         if group in study.vary:
             keys += [_full_key(key) for settings in choices.values() for key in settings]
     return keys
 
 
-def _variants(study: StudyFile) -> dict[str, Any]:
-    experiment = study.experiment
-    if isinstance(experiment, str):
+def all_variants(study: StudyFile) -> dict[str, Any]:
+    """Returns the variants of a study, and those of its experiment if that is written out."""
+    if isinstance(study.experiment, str):
         return study.variants
-    return {**(experiment.get("variants") or {}), **study.variants}
+    return {**(study.experiment.get("variants") or {}), **study.variants}
 
 
 def _full_key(key: str) -> str:

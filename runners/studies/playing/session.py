@@ -14,23 +14,14 @@ from ...runs.progress import in_notebook, optional_display
 from ...storage.paths import RunPath
 from ..checks.study_checks import check_first_trial
 from ..columns.trial_results import FAILED, Result
-from ..directory import (
-    METRIC_CODE,
-    REVIEW,
-    TUNING_FOLDER,
-    finished_trials,
-    read_tuning,
-    write_tables,
-    write_trial,
-    write_tuning,
-)
+from ..directory import REVIEW, TUNING_FOLDER, finished_trials, read_tuning, write_tables, write_trial, write_tuning
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan
 from ..planning.trials import Trial
 from ..results import Study
 from ..reuse.matching import EarlierTrials
-from ..reuse.sources import SOURCES
+from ..reuse.sources import METRIC_CODE, SOURCES
 from ..tuning.choice import choose
 from ..tuning.record import Tuning
 from .scheduling import play_all

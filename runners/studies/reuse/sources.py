@@ -16,8 +16,10 @@ from ...experiments.files.inputs import Input, Search, normalised
 from ...experiments.sections.data.encoders import encoder_references, pretrained_encoder
 from ...storage.paths import RunPath
 from ..columns.trial_results import Result
-from ..directory import METRIC_CODE
 from ..log import warn
+
+METRIC_CODE = "metric_code"
+"""The optional key under which a trial's result holds the digest of each of the user's metrics."""
 
 SOURCES = "sources"
 """The optional key under which a trial's result holds the `Sources.digests` of its experiment."""

@@ -4,7 +4,6 @@ import pytest
 
 from nashgossip.runners import study
 from nashgossip.runners.studies import StudyError, draw_figure
-from nashgossip.runners.studies.definition.loading import dump_study, parse_study
 from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 GRID = {
@@ -51,9 +50,3 @@ def test_an_invalid_selection_is_refused(change, message, tmp_path):
 def test_a_value_that_selects_nothing_is_reported(tmp_path):
     with pytest.warns(IgnoredSettingWarning, match="exclude has play.moves=3, which selects nothing"):
         study(GRID | {"exclude": [{"play.moves": [2, 3]}]}, out=tmp_path, jobs=1)
-
-
-def test_unused_keys_that_earlier_versions_refuse_are_not_stored():
-    text = dump_study(parse_study(GRID | {"tune": {"for": "play.moves", "set": {}, "candidates": {"1": [{}]}}}))
-    assert "exclude" not in text
-    assert "reuse" not in text

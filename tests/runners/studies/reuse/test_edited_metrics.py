@@ -72,5 +72,3 @@ def test_trials_without_a_record_of_their_metrics_are_played_again(tmp_path):
         file.write_text(json.dumps({key: json.loads(file.read_text())[key] for key in ("row", "curve")}))
     assert study(TINY, measure={"f": lambda _: 2}, out=tmp_path, jobs=1).table["f"].to_pylist() == [2, 2, 2]
     assert read_study(tmp_path).notes == ()
-    last.write_text(json.dumps(json.loads(last.read_text()) | {"metric_code": {"f": "other"}}))
-    assert read_study(tmp_path).notes[0].startswith("the metric 'f' was edited between trials")

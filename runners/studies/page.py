@@ -19,7 +19,7 @@ from ..storage.stored import Stored
 from .columns.alone import alone_column
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.notes import as_sentence, derived_notes
-from .columns.trial_results import FAILED
+from .columns.trial_results import filled_columns
 from .columns.units import counts_bytes
 from .definition.study_file import StudyError
 from .directory import as_study
@@ -88,10 +88,7 @@ def render_study(found: Study) -> str:
     The study's figures are embedded as SVG. The tables show at most 1,000 points and 1,000 trials.
     """
     file, rows, about = found.file, found.table.to_pylist(), found.path / "about.json"
-    failed = [(row["trial"], str(row["error"])) for row in rows if row["outcome"] == FAILED]
-    mode = "all combinations" if file.mode == "grid" else "a sample"
-    if file.exclude:
-        mode = "selected combinations"
+    failed = [(row["trial"], str(row["error"])) for row in found._failures]
     figures, notes = _figures(found)
     if not found._has_answer:  # Otherwise they follow the answer.
         notes += found.notes
@@ -127,7 +124,9 @@ def render_study(found: Study) -> str:
         ),
         studied=[
             *filter(None, [file.description]),
-            f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
+            f"Varied: {', '.join(found.varied)} (mode: {file.mode})."
+            if found.varied
+            else "Nothing is varied but the seed.",
             f"{file.points} points, each played with {file.replicates} seeds.",
             *(f"The columns within {budget.name!r} allow {budget}." for budget in budgets_of(file.budget)),
         ],
@@ -138,7 +137,9 @@ def render_study(found: Study) -> str:
         figures=figures,
         tuning=found.tuning and PageTable(found.tuning.caption, (cells := found.tuning.cells())[0], cells[1:]),
         points=_table(_MEANS, texts.points, point_columns, texts),
-        points_notes=_points_notes(found, texts),
+        points_notes=list(
+            map(as_sentence, [*texts.notes(sorted(filled_columns(found.table))), *derived_notes(texts.trials)])
+        ),
         column_names={name: texts.heading(name) for name in texts.renamed(point_columns)},
         trials=_table("Every finished trial", rows, _ordered(found.table, found.table.column_names, first), texts),
     )
@@ -199,11 +200,6 @@ def _visible_count(study: Study, texts: TableTexts, columns: Sequence[str]) -> i
     count = len(required_columns(study, texts, 0)) + _LEADING
     splits_pair = count < len(columns) and columns[count] == alone_column(columns[count - 1])
     return count + splits_pair
-
-
-def _points_notes(study: Study, texts: TableTexts) -> list[str]:
-    filled = [name for name in study.table.column_names if study.table.column(name).null_count < len(study.table)]
-    return list(map(as_sentence, [*texts.notes(filled), *derived_notes(texts.trials)]))
 
 
 def _table(caption: str, rows: Rows, names: Sequence[str], texts: TableTexts) -> PageTable:

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
 from html import escape
+from operator import itemgetter
 from typing import Any
 
 import numpy as np
@@ -16,12 +17,12 @@ from .columns.cells import ColumnTexts
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.curves import BUILT_IN_CURVES
-from .columns.measures.section import built_in_measures
+from .columns.measures.section import has_single_players
 from .columns.metric_references import column_name
 from .columns.notes import as_sentence
 from .columns.run_columns import SPECTRAL_GAP
 from .columns.titles import distance_units
-from .columns.trial_results import FAILED, table_of_rows
+from .columns.trial_results import FAILED, filled_columns, table_of_rows
 from .definition.mean_columns import mean_column, with_mean_columns
 from .definition.study_file import FigureSection, StudyError, StudyFile
 from .ranking.answer import StudyAnswer
@@ -31,7 +32,7 @@ from .ranking.convergence import POOLED
 from .ranking.differences import Comparisons
 from .ranking.mean_tests import Difference
 from .ranking.objective import Objective, setting_text
-from .rows import ReadOnlyRows, Rows, has_values, mean_with_error, readable_value, rows_by
+from .rows import Rows, has_values, point_means, readable_value, rows_by
 from .tuning.record import Tuning
 
 _MOST_NAMED = 3
@@ -134,9 +135,7 @@ class Study:
     @property
     def failed(self) -> int:
         """The number of trials that failed."""
-        if not len(self.table):  # a table without rows has no columns
-            return 0
-        return sum(outcome == FAILED for outcome in self.table.column("outcome").to_pylist())
+        return len(self._failures)
 
     @property
     def answer(self) -> str | None:
@@ -178,8 +177,12 @@ class Study:
         return StudyAnswer(self.file, successful_trials(self), self.curves, objective_of(self), self._failed_points)
 
     @cached_property
+    def _failures(self) -> Rows:
+        return [row for row in self.table.to_pylist() if row["outcome"] == FAILED]
+
+    @property
     def _failed_points(self) -> frozenset[int]:
-        return frozenset(row["point"] for row in self.table.to_pylist() if row["outcome"] == FAILED)
+        return frozenset(row["point"] for row in self._failures)
 
     @cached_property
     def findings(self) -> list[ClaimFinding]:
@@ -219,7 +222,7 @@ class Study:
         if self.file.figures or not self.varied or self.failed == len(self.table):
             return dict(self.file.figures)
         rows = successful_trials(self)
-        filled = {name for name in self.table.column_names if any(row[name] is not None for row in rows)}
+        filled = filled_columns(self.table)
         keys = [key for key in self.varied if len({row[key] for row in rows}) > 1] or self.varied
         numbers = [key for key in keys if all(isinstance(row[key], int | float) for row in rows)]
         x = (numbers or keys)[0]
@@ -255,8 +258,8 @@ class Study:
         """The names of the user's player metrics that have curves."""
         if self.curves is None:
             return []
-        names = [name for name in self._averaged if name in self.curves.column_names and name not in BUILT_IN_CURVES]
-        return [name for name in names if self.curves[name].null_count < len(self.curves)]
+        own = filled_columns(self.curves) - BUILT_IN_CURVES
+        return [name for name in self._averaged if name in own]
 
     def frame(self, name: str = "table") -> Any:
         """Returns `table`, `points` (the means over seeds), `answer`, `curves` or `players` as a pandas frame.
@@ -307,7 +310,7 @@ class Study:
         Each mean is taken over the trials that have a value for the metric. `NAME_count` is the number of these trials,
         and `NAME_error` is the standard error of the mean. The standard error is null for a single trial.
         """
-        return table_of_rows([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
+        return table_of_rows(point_means(successful_trials(self), self.varied, self._averaged))
 
     def difference(self, one: Mapping[str, Any], other: Mapping[str, Any], column: str | None = None) -> Difference:
         """Returns the mean of a column at one setting minus that at another, with its 95 % confidence interval.
@@ -376,30 +379,19 @@ class Study:
         """
         if not self.file.shares_seeds:
             raise StudyError(f"study {self.file.name} has different seeds at every point; play it with paired: true")
-        points = rows_by(successful_trials(self), "point").values()
-        if not any(trials[0].get(key) == value for trials in points) or key not in self.varied:
+        trials = successful_trials(self)
+        if key not in self.varied or all(row[key] != value for row in trials):
             raise StudyError(
                 f"no trial has {key} = {value!r}, expected a varied key ({', '.join(self.varied)}) and a value of it"
             )
-        others = [name for name in self.varied if name != key]
-        bases = {tuple(trials[0][k] for k in others): trials for trials in points if trials[0][key] == value}
-        means = []
-        for trials in points:
-            base = {row["replicate"]: row for row in bases.get(tuple(trials[0][k] for k in others), [])}
-            pairs = [(row, base[row["replicate"]]) for row in trials if row["replicate"] in base]
-            differences = [a | {name: _less(a[name], b[name]) for name in self._averaged} for a, b in pairs]
-            if trials[0][key] != value and differences:
-                means.append(self._mean(differences))
-        return table_of_rows(means)
-
-    def _mean(self, rows: ReadOnlyRows) -> dict[str, Any]:
-        """Averages the trials of one setting over their seeds, and returns a row of the table `points`."""
-        point = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
-        for name in self._averaged:
-            values = [row[name] for row in rows if row[name] is not None]
-            point |= mean_with_error(name, values)
-            point[f"{name}_count"] = len(values)
-        return point
+        shared = itemgetter("replicate", *(name for name in self.varied if name != key))
+        references = {shared(row): row for row in trials if row[key] == value}
+        differences = [
+            row | {name: _less(row[name], reference[name]) for name in self._averaged}
+            for row in trials
+            if row[key] != value and (reference := references.get(shared(row)))
+        ]
+        return table_of_rows(point_means(differences, self.varied, self._averaged))
 
     @cached_property
     def _averaged(self) -> list[str]:
@@ -472,8 +464,9 @@ def _leading_cells(study: Study) -> list[list[str]]:
     texts = ColumnTexts(successful_trials(study), study.points.to_pylist(), study.varied, study._averaged)
     objective = objective_of(study)
     points = (texts.points if objective is None else objective.ranked(texts.points))[:_MOST_SHOWN]
-    known = [name for name in MAIN_COLUMNS if any(point.get(name) is not None for point in points)]
-    results = [name for name in dict.fromkeys(leading_columns(study) or known) if name not in study.varied]
+    filled = filled_columns(study.table).intersection(study._averaged)
+    known = [name for name in MAIN_COLUMNS if name in filled]
+    results = leading_columns(study) or known
     counts = ["trials"] if study.failed or len(study.table) < study.planned else []
     names = [*study.varied, *texts.run_columns, *counts, *results[:_MOST_RESULTS]]
     return [list(map(texts.heading, names)), *([texts.cell(point, name) for name in names] for point in points)]
@@ -542,14 +535,14 @@ def leading_columns(study: Study) -> list[str]:
     metric = "held_out" if objective is None else curve_behind(objective.column)
     names += [budget.column(name) for budget in budgets for name in (metric, "bytes", "time")]
     names += [budget.column(f"best_{metric}") for budget in budgets[:1]]
-    present = [name for name in study._averaged if study.table.column(name).null_count < len(study.table)]
+    present = filled_columns(study.table).intersection(study._averaged)
     for section in study.figures.values():
         if section.kind == "curves" and budgets:  # The final value of a curve may exceed the budgets.
             names += [budget.column(y) for y in section.y for budget in budgets]
         elif section.kind == "curves":
             if "error_rms" in section.y and "mmd_first" in present:  # The speed says more than the final distance.
-                names += [name for name in ("time_to_target", "moves_to_target") if name in present][:1]
-                names += [name for name in ("measured_rate", "predicted_rate") if name in present]
+                timed = "time_to_target" if "time_to_target" in present else "moves_to_target"
+                names += [timed, "measured_rate", "predicted_rate"]
             for y in section.y:
                 names += [n for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}") if n in present][:1]
         else:
@@ -557,7 +550,7 @@ def leading_columns(study: Study) -> list[str]:
     built_in = {"seconds", *measure_columns(study.file.measure)}
     if SPECTRAL_GAP not in map(column_name, study.file.measure):  # A metric of the user may have this name.
         built_in.add(SPECTRAL_GAP)
-    if not any(options.get("single") for _, options in built_in_measures(study.file.measure)):
+    if not has_single_players(study.file.measure):
         names += [name for name in study._averaged if name not in built_in and not (budgets and WITHIN in name)]
     return [name for name in with_alone_columns([name for name in names if name in present]) if name in present]
 

@@ -64,6 +64,18 @@ def value_name(value: Any) -> str:
     return str(value.get("kind", value) if isinstance(value, Mapping) else value)
 
 
+def point_means(trials: Rows, varied: Sequence[str], columns: Sequence[str]) -> Rows:
+    """Returns a row for each point, with its varied keys and the means of these columns; see `Study.points`."""
+    points = []
+    for rows in rows_by(trials, "point").values():
+        point = {key: rows[0][key] for key in ("point", *varied)} | {"trials": len(rows)}
+        for name in columns:
+            values = [row[name] for row in rows if row.get(name) is not None]
+            point |= mean_with_error(name, values) | {f"{name}_count": len(values)}
+        points.append(point)
+    return points
+
+
 def mean_with_error(name: str, values: Sequence[float]) -> dict[str, float | None]:
     """Returns the mean as `name`, and its standard error as `name_error`. Each is None if there are too few values."""
     mean = float(np.mean(values)) if len(values) else None

@@ -8,6 +8,7 @@ from .columns.column_checks import CONTEXT_COLUMNS
 from .columns.measures.section import built_in_measures
 from .columns.run_columns import SPECTRAL_GAP
 from .columns.titles import Titles
+from .columns.trial_results import filled_columns
 from .definition.varied_keys import changed_keys
 from .ranking.budgets import WITHIN
 from .results import MAIN_COLUMNS, Study, figure_columns, leading_columns, successful_trials
@@ -46,9 +47,8 @@ def shown_columns(study: Study, texts: TableTexts, results: int) -> list[str]:
 
 def _further_columns(study: Study) -> list[str]:
     """Returns the main columns and those of the study's measures, the most important first. Names may repeat."""
-    points = study.points
-    names = points.column_names
-    filled = {name for name in figure_columns(names) if points.column(name).null_count < len(points)}
+    names = study.points.column_names
+    filled = filled_columns(study.points).intersection(figure_columns(names))
     first_of_measures = names.index(_LAST) + 1 if _LAST in names else 0
     of_measures = [name for name in names[first_of_measures:] if name in filled - {"seconds", *CONTEXT_COLUMNS}]
     if study.file.budget is not None:  # Final values may exceed the budget, and would be mistaken for results.
@@ -77,12 +77,8 @@ def graph_columns(study: Study) -> list[str]:
     """
     measures_graphs = "graph" in dict(built_in_measures(study.file.measure))
     varies_graphs = any(key.startswith(_GRAPH_KEYS) for key in changed_keys(study.file))
-    if not (measures_graphs or varies_graphs):
-        return []
-    has_values = any(trial.get(SPECTRAL_GAP) is not None for trial in successful_trials(study))
-    if not has_values or SPECTRAL_GAP in common_columns(study):
-        return []
-    return [SPECTRAL_GAP]
+    differs = SPECTRAL_GAP in filled_columns(study.table) - common_columns(study)
+    return [SPECTRAL_GAP] if differs and (measures_graphs or varies_graphs) else []
 
 
 def _all_equal(values: list[Any]) -> bool:

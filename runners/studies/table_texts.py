@@ -10,6 +10,7 @@ from .columns.cells import NAMING, ColumnTexts
 from .columns.declarations import DECLARED, declaration_of
 from .columns.notes import column_notes
 from .columns.run_columns import METHOD_KEYS
+from .columns.trial_results import filled_columns
 from .definition.varied_keys import full_keys
 from .results import Study, successful_trials
 from .rows import rows_by
@@ -47,6 +48,6 @@ class TableTexts(ColumnTexts):
         return list(filter(None, [method, *column_notes(names, self.trials), *terms, self._no_baseline_note(names)]))
 
     def _no_baseline_note(self, names: Sequence[str]) -> str:
-        filled = {name for row in self.trials for name, value in row.items() if value is not None}
+        filled = filled_columns(self._study.table)
         alone = {alone_column(name) for name in filled.intersection(names)}.intersection(self._study.table.column_names)
         return "play.baseline=true adds the scores of training alone" if alone and not alone & filled else ""

@@ -19,12 +19,8 @@ The second column is comparable across all engines.
 
 
 def clocks_of(rows: ReadOnlyRows) -> set[Clock]:
-    """Returns the set of clocks (units of time) that the trials in these rows of a study's table use.
-
-    If a trial was stored without a time unit, it takes the unit of other trials on the same engine.
-    """
-    units = {row["runner"]: row["time_unit"] for row in rows if row.get("time_unit")}
-    return {Clock.stored_in({**row, "time_unit": row.get("time_unit") or units.get(row.get("runner"))}) for row in rows}
+    """Returns the set of clocks (units of time) that the trials in these rows of a study's table use."""
+    return set(map(Clock.stored_in, rows))
 
 
 def comparable_column(name: str, clocks: set[Clock]) -> str:

@@ -16,8 +16,7 @@ from .alone import ALONE_METRICS, RARE_CLASS, SCORE_ROWS
 from .curves import CURVE_COLUMNS, MEASURED_CURVES
 from .declarations import DECLARED
 from .measures.catalogue import TRIAL_MEASURES
-from .measures.scores import PLAYER_NUMBERS
-from .measures.section import built_in_measures, declared_columns, user_metrics
+from .measures.section import declared_columns, has_single_players, user_metrics
 from .metric_references import column_name
 from .metrics import clashing_column
 from .run_columns import DERIVED_SETTINGS, GENERATOR, MESSAGES, METHOD_METRICS, PREDICTOR, SPECTRAL_GAP, summary_columns
@@ -124,9 +123,9 @@ def column_problems(study: StudyFile, player_metrics: Collection[str] = (), rows
             if isinstance(values := study.vary.get(key), list) and value not in values:
                 yield f"the claim expects something of {key}={value}, which the study does not play"
 
+    may_follow = own or has_single_players(study.measure)
     has_all_columns = rows and all(any(row.get(name, 0) is not None for row in rows) for name in own)
     for who, column, _, of_curves in requests:
-        may_follow = own or column.startswith(_player_prefixes(study, player_metrics))
         if of_curves:
             if column not in curves:
                 yield _unknown_column(curves, column, "curves.parquet", who)
@@ -175,13 +174,3 @@ def _lacking_measure(column: str, who: str) -> str | None:
         if column in measure.columns:
             return f"{who} asks for column {column!r}, which the measure {name!r} fills; add --measure {name}"
     return None
-
-
-def _player_prefixes(study: StudyFile, player_metrics: Collection[str]) -> tuple[str, ...]:
-    """Returns the name prefixes of the columns that hold a metric of a single player.
-
-    For example, the column `accuracy_3` has the prefix `accuracy_`. The result is empty if the study has no such
-    columns.
-    """
-    single = any(options.get("single") for name, options in built_in_measures(study.measure) if name == "players")
-    return tuple(f"{name}_" for name in (*PLAYER_NUMBERS, *player_metrics)) if single else ()

@@ -8,7 +8,7 @@ from ..ranking.budgets import BEST_OF, WITHIN, curve_behind
 from ..rows import ReadOnlyRows
 from .alone import SCORE_ROWS, WITHOUT_BASELINE, alone_column
 from .clock_columns import RATES
-from .run_columns import DERIVED_SETTINGS, SUMMARY_COLUMNS, derived_values
+from .run_columns import DERIVED_SETTINGS, SUMMARY_COLUMNS
 from .titles import distance_units
 
 GAIN_ROWS = SUMMARY_COLUMNS["gain.rows"]
@@ -105,14 +105,9 @@ def rows_of_gains(columns: Collection[str], trials: ReadOnlyRows) -> list[str]:
 def derived_notes(trials: ReadOnlyRows) -> list[str]:
     """Returns the notes on the settings that the trials derived."""
     settings = {trial.get(DERIVED_SETTINGS) for trial in trials}
-    assignments = [{f"{key}={value}" for key, value in derived_values(text).items()} for text in settings]
-    anywhere: set[str] = set().union(*assignments)
-    notes = [f"derived settings: {text}" for text in settings if text]
     if len(settings) > 1:
-        differing = anywhere - anywhere.intersection(*assignments)
-        keys = ", ".join(sorted({one.partition("=")[0] for one in differing}))
-        notes = [f"derived settings differ between trials ({keys}); see {DERIVED_SETTINGS} in table.parquet"]
-    return notes
+        return [f"derived settings differ between trials; see {DERIVED_SETTINGS} in table.parquet"]
+    return [f"derived settings: {text}" for text in settings if text]
 
 
 def as_sentence(note: str) -> str:

@@ -68,3 +68,8 @@ def array_of(values: Sequence[Any]) -> pa.Array:
     if present and len(whole) == len(present):
         return pa.array(values, pa.int64())
     return pa.array([None if v is None else float(v) for v in values], pa.float64())
+
+
+def filled_columns(table: pa.Table) -> set[str]:
+    """Returns the names of the columns that have any value."""
+    return {name for name in table.column_names if table[name].null_count < len(table)}

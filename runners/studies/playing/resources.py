@@ -84,9 +84,11 @@ def allocate(plans: Plans, trials: Sequence[Trial], *, jobs: int | None, serial:
     if on_gpu:
         allocation = Allocation({**allocation.needs, **on_gpu}, _provide_gpus(min(jobs or 1, len(trials))))
 
-    gpus = 0.0 if serial else sum(node.gpus for node in allocation.provided or nodes())
-    for note in study_gpu_notes(devices, with_actors.values(), gpus, serial=serial):
-        warn_ignored(note)
+    if serial:
+        for note in idle_gpu_notes(devices):
+            warn_ignored(note)
+    elif devices and any(node.gpus for node in allocation.provided or nodes()):
+        warn_ignored("parallel trials request no GPU; set model.options.device=cuda to give each trial one")
     return allocation
 
 
@@ -161,29 +163,3 @@ def _provide_gpus(count: int) -> Sequence[Node]:
         raise ShortageError(
             "the models have the device cuda, but no node has a GPU; add one, or set model.options.device=cpu"
         ) from None
-
-
-def study_gpu_notes(devices: set[str], with_actors: Iterable[Experiment], gpus: float, *, serial: bool) -> list[str]:
-    """Returns notes that tell the user about GPUs that a study would leave idle. They are shown before trials start.
-
-    Arguments:
-        devices: the devices that models use in the trials that have no Ray actors and request no GPU.
-        with_actors: the experiments of the trials whose players run in Ray actors.
-        gpus: the number of GPUs in the cluster, or 0 if there is no cluster.
-        serial: whether the trials are played in this process, instead of in tasks.
-    """
-    notes = idle_gpu_notes(devices) if serial else []
-    if gpus and devices and not serial:
-        notes.append("parallel trials request no GPU; set model.options.device=cuda to give each trial one")
-    if serial:  # In this process, each trial with actors prints its own notes. In a Ray task it cannot.
-        return notes
-    for experiment in with_actors:
-        named, requests = (
-            devices_of(experiment),
-            experiment.cluster.gpus or any(one.gpus for one in experiment.cluster.players.values()),
-        )
-        if gpus and named and not requests:
-            notes.append("no actor requests a GPU of the cluster; for the neural models, set cluster.gpus")
-        if requests and named == {"cpu"}:
-            notes.append("reserved GPUs stay idle, because the device is cpu; set model.options.device=cuda")
-    return list(dict.fromkeys(notes))

@@ -30,8 +30,6 @@ MOST_SERIES = 24
 
 _MOST_RUNS = 3
 
-_MOST_LISTED = 4
-"""The largest number of points whose traffic a note lists. For more, it gives the range."""
 
 LONGEST = 60
 """The largest number of characters of a value at a tick or in a note."""
@@ -211,18 +209,13 @@ def _best(rows: Rows, key: str, column: str) -> Rows:
 
 
 def _traffic(rows: Rows, section: FigureSection) -> str:
-    """Returns the mean bytes that each point of a figure of final scores has cost, or else an empty string."""
+    """Returns the range of the mean bytes that the points of a figure of final scores cost, or else an empty string."""
     shows_score = any(alone_column(y) and WITHIN not in y for y in section.y)
     if not shows_score or section.x == "bytes" or any(row.get("bytes") is None for row in rows):
         return ""
     points = rows_by(rows, *dict.fromkeys(filter(None, [section.x, section.by])))
-    sizes = {point: float(f"{fmean(row['bytes'] for row in trials):.3g}") for point, trials in points.items()}
-    lowest, highest = size_text(min(sizes.values())), size_text(max(sizes.values()))
-    if lowest == highest:
-        return lowest
-    if len(sizes) > _MOST_LISTED:
-        return f"{lowest} to {highest}"
-    return ", ".join(f"{size_text(sizes[point])} ({', '.join(map(value_text, point))[:LONGEST]})" for point in sizes)
+    sizes = [float(f"{fmean(row['bytes'] for row in trials):.3g}") for trials in points.values()]
+    return " to ".join(dict.fromkeys([size_text(min(sizes)), size_text(max(sizes))]))
 
 
 def _can_wrap(text: str) -> bool:

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator, Mapping
 from functools import cached_property
+from itertools import product
 from typing import Any, final
 
 import pyarrow as pa
@@ -16,7 +17,7 @@ from ..columns.notes import column_notes
 from ..columns.titles import Titles
 from ..columns.units import Unit
 from ..definition.study_file import StudyFile
-from ..rows import Rows, mean_with_error, rows_by
+from ..rows import Rows, point_means
 from .convergence import BYTES_TO_POOLED, POOLED, TIME_TO_POOLED, Approach, pooled_caveats, why_incomparable
 from .differences import Comparisons
 from .mean_tests import LEVEL, Difference, p_text
@@ -62,14 +63,10 @@ class StudyAnswer:
     @cached_property
     def points(self) -> Rows:
         """The means of each setting, in the order of the study. A mean is None unless all its trials have a value."""
-        points = []
-        for rows in rows_by(self._trials, "point").values():
-            point = {key: rows[0][key] for key in ("point", *self._varied)} | {"trials": len(rows)}
-            for name in self._columns:
-                values = [row[name] for row in rows if row.get(name) is not None]
-                point |= mean_with_error(name, values if len(values) == len(rows) else [])
-                point[f"{name}_count"] = len(values)
-            points.append(point)
+        points = point_means(self._trials, self._varied, self._columns)
+        for point, name in product(points, self._columns):
+            if point[f"{name}_count"] < point["trials"]:
+                point[name] = point[f"{name}_error"] = None
         return points
 
     @cached_property

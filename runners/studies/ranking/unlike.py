@@ -43,8 +43,7 @@ def row_notes(varied: Sequence[str], results: Sequence[_Values]) -> list[str]:
 def _differences(result: _Values, first: _Values) -> list[str]:
     """Returns a phrase for each respect in which the rows of a trial differ from those of another trial."""
     if ROWS not in result or ROWS not in first:
-        count, expected = result["row"].get("players"), first["row"].get("players")
-        return [] if count == expected else [f"{count} players instead of {expected}"]
+        return []
     own, other = result[ROWS], first[ROWS]
     phrases = []
     for word, these, those in (("without", other, own), ("also", own, other)):

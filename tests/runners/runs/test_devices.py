@@ -20,7 +20,6 @@ from nashgossip.runners.experiments.files.loading import experiment_of  # noqa: 
 from nashgossip.runners.experiments.prepare import prepare  # noqa: E402
 from nashgossip.runners.experiments.sections.model.devices import device_notes, devices_of, idle_gpu_notes  # noqa: E402
 from nashgossip.runners.runs.trained.generate import generate  # noqa: E402
-from nashgossip.runners.studies.playing.resources import study_gpu_notes  # noqa: E402
 from nashgossip.runners.studies.run import study  # noqa: E402
 
 from .test_moving import command, write_rows  # noqa: E402
@@ -63,20 +62,6 @@ def test_notice_of_an_idle_gpu_in_this_process(monkeypatch, named, gpus, note):
     monkeypatch.setattr(devices, "unsupported_gpus", lambda: 0)
     notes = idle_gpu_notes(named)
     assert notes == [] if note is None else note in notes[0]
-
-
-def test_notices_of_idle_gpus_in_parallel_trials(flows):
-    assert "parallel trials request no GPU; set model" in study_gpu_notes({"auto"}, [], 1, serial=False)[0]
-    settings = [[], [], ["cluster.gpus=1", "model.options.device=cpu"], ["cluster.gpus=1"]]
-    plans = [experiment_of(flows, settings=["runner=ray", *more]) for more in settings]
-    unrequested, reserved = study_gpu_notes(set(), plans, 1, serial=False)
-    assert unrequested.endswith("set cluster.gpus")
-    assert reserved.endswith("set model.options.device=cuda")
-    assert (
-        study_gpu_notes({"auto"}, plans[:1], 0, serial=False)
-        == study_gpu_notes(set(), plans[3:], 1, serial=False)
-        == []
-    )
 
 
 @pytest.mark.slow

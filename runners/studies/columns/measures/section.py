@@ -46,7 +46,7 @@ def measured(played: Played, measures: Mapping[str, Any]) -> Figures:
 
 def built_in_measures(measures: Mapping[str, Any]) -> list[tuple[str, Mapping[str, Any]]]:
     """Returns the name and the options of each built-in measure that a study's section `measure` lists."""
-    return [(reference["kind"], _own_options(reference["options"])) for reference in _built_in(measures).values()]
+    return [(reference["kind"], without(reference["options"], _WHERE)) for reference in _built_in(measures).values()]
 
 
 def declared_columns(measures: Mapping[str, Any]) -> list[str]:
@@ -60,8 +60,9 @@ def _built_in(measures: Mapping[str, Any]) -> dict[str, Any]:
     return {name: reference_of(name, entry) for name, entry in measures.items() if name not in own}
 
 
-def _own_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    return without(options, _WHERE)
+def has_single_players(measures: Mapping[str, Any]) -> bool:
+    """Returns whether a study's table has columns of single players, such as `accuracy_3`."""
+    return any(options.get("single") for _, options in built_in_measures(measures))
 
 
 def measure_selections(measures: Mapping[str, Any]) -> dict[str, Selection]:

@@ -10,7 +10,7 @@ from nashgossip.runners import Study, run_experiment, save_for_paper, study
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.studies import draw_figure
 from nashgossip.runners.studies.columns.alone import alone_columns
-from nashgossip.runners.studies.columns.notes import column_notes, derived_notes
+from nashgossip.runners.studies.columns.notes import column_notes
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
@@ -144,8 +144,3 @@ def test_a_loss_on_own_rows_is_noted_beside_the_test_accuracy():
     assert "less accurate than alone in 1 of 2 trials" in notes
     assert "gained or lost by log-likelihood" in notes
     assert "less accurate" not in "; ".join(column_notes(["accuracy_mean"], trials[1:]))
-
-
-def test_only_the_derived_settings_that_differ_are_named():
-    trials = [{"derived_settings": f"play.moves={moves}, gossip.encoding=compact"} for moves in (6, 9)]
-    assert "(play.moves)" in derived_notes(trials)[0]

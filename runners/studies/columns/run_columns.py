@@ -21,18 +21,6 @@ The table does have a column `seconds`, but that column holds the duration of th
 """
 
 
-_OPTIONAL = (
-    "predicted_long_run",
-    "personal_models",
-    "generators_scored",
-    "accuracy_min",
-    "auc_min",
-    "gain_r2",
-    "gain_rmse",
-    *(c.name.replace(".", "_") for c in RUN_COLUMNS if c.name.startswith(("mmd.", "pooled."))),
-)
-"""The columns that every trial has, although a summary omits them where they do not apply."""
-
 SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name not in _LEFT_OUT}
 """Maps the name of each metric of a run to its column in the table of a study."""
 
@@ -74,9 +62,7 @@ def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
     It adds the column `rate_ratio`, which is the measured convergence rate divided by the predicted one. It also adds
     the mean of each of the user's player metrics, under the name of the metric.
     """
-    row = {column: metrics[name] for name, column in SUMMARY_COLUMNS.items() if name in metrics}
-    for column in _OPTIONAL:
-        row.setdefault(column, None)
+    row = {column: metrics.get(name) for name, column in SUMMARY_COLUMNS.items()}
     rate, predicted = row["measured_rate"], row["predicted_rate"]
     row["rate_ratio"] = rate / predicted if rate is not None and predicted else None
     return row | (metrics.get("metrics") or {})
@@ -84,7 +70,7 @@ def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
 
 def summary_columns(summary: Mapping[str, Any]) -> dict[str, Any]:
     """Converts the content of a run's `summary.json` to the columns of a study's table; see `run_columns`."""
-    return run_columns(dict.fromkeys(SUMMARY_COLUMNS) | flat(summary) | {"metrics": summary.get("metrics")})
+    return run_columns(flat(summary) | {"metrics": summary.get("metrics")})
 
 
 def method_columns(experiment: Experiment, models: Mapping[str, str]) -> dict[str, Any]:

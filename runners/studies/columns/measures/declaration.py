@@ -1,8 +1,7 @@
 """How a built-in measure declares the columns that it fills.
 
-A measure is a function `measure_NAME` with `@fills(...)`, in a module of `catalogue.py`. If it compares a trial with
-theory, it receives a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
-quarter of the run.
+A measure is a function `measure_NAME` with `@fills(...)`, in a module of `catalogue.py`. It receives a `Played`,
+because an `Outcome` holds neither the game nor the mean parameters from the last quarter of the run.
 """
 
 from collections.abc import Callable, Sequence
@@ -21,15 +20,12 @@ class TrialMeasure:
 
     Arguments:
         declared: the columns that the measure fills. They are known before any trial is played.
-        read: a function that returns the values of these columns, as a sequence or as a mapping by name. It takes the
-            measure's options as keyword arguments.
-        needs_game: whether `read` takes a `Played`. If false, `read` takes the `Outcome`, as a user-defined metric
-            does.
+        read: a function that returns the values of these columns, as a sequence or as a mapping by name. It takes a
+            `Played`, and the measure's options as keyword arguments.
     """
 
     declared: tuple[Declaration, ...]
     read: Callable[..., Sequence[Any] | Figures]
-    needs_game: bool
 
     @property
     def columns(self) -> tuple[str, ...]:
@@ -37,9 +33,9 @@ class TrialMeasure:
         return tuple(metric.name for metric in self.declared)
 
 
-def fills(*columns: Declaration, needs_game: bool = True) -> Callable[[Callable[..., Any]], TrialMeasure]:
+def fills(*columns: Declaration) -> Callable[[Callable[..., Any]], TrialMeasure]:
     """Returns a decorator that turns a function into a built-in measure that fills the given columns."""
-    return lambda read: TrialMeasure(columns, read, needs_game)
+    return lambda read: TrialMeasure(columns, read)
 
 
 def prediction_column(name: str, measured: str, **options: Any) -> Declaration:

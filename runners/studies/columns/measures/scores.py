@@ -11,7 +11,6 @@ from .....agents.metrics.measures import HELD_OUT
 from .....games import PlayerSpec
 from .....games.folds import folds_of
 from ....answers.columns import PLAYER_COLUMNS, Column, aggregated_players, player_columns
-from ....evaluation.outcome import Outcome
 from ....evaluation.player_outcome import PlayerOutcome
 from ....scoring.honest_scores import honest, honest_measurements
 from ..curves import BITS_PER_BYTE, BITS_TOGETHER, mean_or_none
@@ -45,9 +44,8 @@ def _mean_over_players(metric: Declaration) -> Declaration:
     BITS_PER_BYTE,
     BITS_TOGETHER,
     HELD_OUT,
-    needs_game=False,
 )
-def measure_reading(outcome: Outcome) -> Sequence[Any]:
+def measure_reading(played: Played) -> Sequence[Any]:
     """Returns how well text models predict the test texts, in bits per byte, at three stages of the run.
 
     The stages are before any training, after training on the private texts, and at the end. `bits_together` is the
@@ -56,7 +54,7 @@ def measure_reading(outcome: Outcome) -> Sequence[Any]:
     `held_out` is the mean log-density of the players' held-out rows. This log-density is suitable for choosing
     settings.
     """
-    measurements = honest_measurements(outcome)
+    measurements = honest_measurements(played.outcome)
     first = measurements[0]
     last = measurements[-1]
     untouched = mean_or_none(s.untouched for s in first.scores if s is not None)
@@ -68,11 +66,10 @@ def measure_reading(outcome: Outcome) -> Sequence[Any]:
         Declaration(f"accuracy_group_{k}", f"accuracy on test group {k}", limits=FRACTION, percent=True)
         for k in range(_GROUPS)
     ),
-    needs_game=False,
 )
-def measure_groups(outcome: Outcome) -> Sequence[Any]:
+def measure_groups(played: Played) -> Sequence[Any]:
     """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the honest players."""
-    accuracies = [p.scores.by_part for p in honest(outcome.players) if p.scores is not None and p.scores.by_part]
+    accuracies = [p.scores.by_part for p in honest(played.outcome.players) if p.scores is not None and p.scores.by_part]
     means = np.mean(accuracies, axis=0)[:_GROUPS].tolist() if accuracies else []
     return [*means, *[None] * (_GROUPS - len(means))]
 

@@ -31,7 +31,7 @@ def measured(played: Played, measures: Mapping[str, Any]) -> Figures:
     for name, options in built_in_measures(measures):
         measure = TRIAL_MEASURES[name]
         try:
-            values = measure.read(played if measure.needs_game else played.outcome, **options)
+            values = measure.read(played, **options)
         except NoClosedFormError:  # the trial still counts, with None for the values of this measure
             values = dict.fromkeys(measure.columns)
         except StudyError as error:

@@ -29,10 +29,9 @@ _MOST_ROUNDS = 100_000
     Declaration("time_to_target", "time to target", limits=NON_NEGATIVE, clock="duration"),
     prediction_column("predicted_time_to_target", "time_to_target", clock="duration"),
     prediction_column("predicted_moves_to_target", "moves_to_target", clock="progress"),
-    needs_game=False,
 )
 def measure_reach(
-    outcome: Outcome, *, gap: float | None = None, error: float | None = None, floors: float | None = None
+    played: Played, *, gap: float | None = None, error: float | None = None, floors: float | None = None
 ) -> Sequence[Any]:
     """Returns the time and the traffic that the run needed to reach a target error or a target Nash gap.
 
@@ -43,6 +42,7 @@ def measure_reach(
     `time_to_target` is its simulated time. The two predicted columns apply the same rule to the error that theory
     expects for the moves that were made. There is no prediction if the target is a Nash gap.
     """
+    outcome = played.outcome
     trace, limit, replay = aggregates_of(outcome.trace), _target(outcome, gap, error, floors), outcome.prediction.replay
     if outcome.mmd is not None and outcome.mmd.get("predicted") is None:  # The replay of a network predicts nothing.
         replay = None
@@ -129,15 +129,14 @@ def _target(outcome: Outcome, gap: float | None, error: float | None, floors: fl
     Declaration("staleness_max", "largest staleness since arrival", unit="moves", limits=NON_NEGATIVE),
     Declaration("undelivered_share", "fraction of messages not delivered", limits=FRACTION),
     replace(SINCE_SENT, short=SINCE_SENT.heading),
-    needs_game=False,
 )
-def measure_letters(outcome: Outcome) -> Sequence[Any]:
+def measure_letters(played: Played) -> Sequence[Any]:
     """Computes the final staleness of the players' messages, and the share of messages that were never delivered.
 
     Staleness is the age of a message, counted in the receiver's moves. `staleness` counts from the arrival of the
     message, and `staleness_since_sent` counts from when it was sent.
     """
-    last = outcome.last
+    last = played.outcome.last
     ages = [view.staleness for view in last.players]
     sent = last.messages + last.undelivered
     since_sent = mean_or_none(view.staleness_since_sent for view in last.players)
@@ -147,9 +146,8 @@ def measure_letters(outcome: Outcome) -> Sequence[Any]:
 @fills(
     Declaration("play_seconds", "wall-clock time of play", unit="s", limits=NON_NEGATIVE),
     Declaration("moves_per_second", "throughput", unit="moves per s", limits=NON_NEGATIVE),
-    needs_game=False,
 )
-def measure_speed(outcome: Outcome) -> Sequence[Any]:
+def measure_speed(played: Played) -> Sequence[Any]:
     """Returns the wall-clock seconds of play and the number of moves per second. Both vary between identical runs."""
-    seconds, moves = outcome.last.seconds, outcome.summary()["moves"]
+    seconds, moves = played.outcome.last.seconds, played.outcome.summary()["moves"]
     return seconds, moves / seconds if seconds > 0 else None

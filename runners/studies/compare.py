@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 import yaml
@@ -59,6 +59,7 @@ _CURVES = (
     "total_variation",
     "bits_per_byte",
     "accuracy",
+    "auc",
     "r2",
     "rmse",
     *(m.name for m in MEASURES),
@@ -253,36 +254,20 @@ def _ranking_column(results: Sequence[Result]) -> str | None:
 
 
 def _figures(results: Sequence[Result], x: str, *, by: str | None, only_games: bool) -> dict[str, FigureSection]:
-    """Returns the definitions of all figures by name, beginning with that of the metric that ranks the runs."""
+    """Returns the definitions of all figures by name, beginning with that of the metric that ranks the runs.
+
+    A metric gets a curve if it has at least two values in every run. Otherwise the ranking shows its final values.
+    """
     figures = {}
     ranking = _ranking_column(results)
     if ranking is not None and by is not None:
-        figures[_QUALITIES[ranking]] = _ranking_figure(results, ranking, x, by)
-    for name, figure in _curve_figures([result["curve"] for result in results], x, by).items():
-        if only_games or name not in _OF_THE_GAME:
-            figures.setdefault(name, figure)
+        figures[_QUALITIES[ranking]] = FigureSection(kind="dots", x=by, y=[ranking])
+
+    curves = [result["curve"] for result in results]
+    own = [name for name in curves[0] if name not in (*CURVE_COLUMNS, "seconds")]
+    for name in (*_CURVES, *own):
+        has_curves = all(sum(value is not None for value in curve.get(name, ())) > 1 for curve in curves)
+        if has_curves and (only_games or name not in _OF_THE_GAME):
+            scale: Literal["log", "linear"] = "log" if name in _LOGARITHMIC else "linear"
+            figures[readable(name)] = FigureSection(kind="curves", x=x, y=[name], by=by, y_scale=scale)
     return figures
-
-
-def _ranking_figure(results: Sequence[Result], column: str, x: str, by: str) -> FigureSection:
-    """Returns a figure of the metric that ranks the runs: its curves, or its final values if there are no curves."""
-    name = _QUALITIES[column]
-    counts = [sum(value is not None for value in result["curve"][name]) for result in results]
-    if min(counts) > 0 and max(counts) > 1:
-        return FigureSection(kind="curves", x=x, y=[name], by=by)
-    return FigureSection(kind="dots", x=by, y=[column])
-
-
-def _curve_figures(curves: Sequence[Mapping[str, list[Any]]], x: str, by: str | None) -> dict[str, FigureSection]:
-    """Returns the definitions of the figures that plot metrics over time, by figure name.
-
-    A built-in or user-defined metric gets a figure if it has at least two values in every run.
-    """
-    drawn = [*_CURVES, *(name for name in curves[0] if name not in (*CURVE_COLUMNS, "seconds"))]
-    names = [name for name in drawn if all(sum(v is not None for v in curve.get(name, ())) > 1 for curve in curves)]
-    return {
-        readable(name): FigureSection(
-            kind="curves", x=x, y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear"
-        )
-        for name in names
-    }

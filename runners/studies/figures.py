@@ -131,8 +131,6 @@ def _section(found: Study, name: str | None, keys: dict[str, Any]) -> FigureSect
     if name is not None and name not in found.figures:
         names = ", ".join(found.figures) or "none"
         raise StudyError(f"study {found.file.name} has no figure {name!r}, expected one of: {names}")
-    if name is not None and not keys:
-        return found.figures[name]
     try:
         return FigureSection(**(keys if name is None else dict(found.figures[name]) | keys))
     except ValidationError as error:

@@ -16,7 +16,6 @@ from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, sv
 from ..reports.numbers import MISSING, size_unit
 from ..storage.paths import RunPath
 from ..storage.stored import Stored
-from .columns.alone import alone_column
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.notes import as_sentence, derived_notes
 from .columns.trial_results import filled_columns
@@ -105,7 +104,7 @@ def render_study(found: Study) -> str:
         "report_study.html",
         scripts=["report_table.js", *(["report_difference.js"] if choices else [])],
         data=choices,
-        leading=_visible_count(found, texts, point_columns),
+        leading=len(required_columns(found, texts, 0)) + _LEADING,
         settings=file.model_dump(mode="json", by_alias=True),
         name=file.name,
         outcome=trial_count(found),
@@ -148,19 +147,13 @@ def render_study(found: Study) -> str:
 def _happened(study: Study, rows: Rows) -> list[str]:
     if not rows:
         return ["No trial is finished yet."]
-    summary = study.summary()
-    outcomes = ", ".join(f"{count} {outcome_label(name)}" for name, count in summary["outcomes"].items())
+    counts = study.summary()["outcomes"]
+    outcomes = ", ".join(f"{count} {outcome_label(name)}" for name, count in counts.items())
     failed = f", {study.failed} of them failed" if study.failed else ""
     lines = [f"{len(rows)} of {study.planned} trials have ended{failed}. Outcomes: {outcomes}."]
-    if "budget reached" in summary["outcomes"]:
+    if "budget reached" in counts:
         label = outcome_label("budget reached")
         lines.append(f"“{label.capitalize()}” means that a trial ran to its end, whether or not the players settled.")
-    rates = summary["rates"]
-    if rates["compared"]:
-        lines.append(
-            f"The convergence rate differs from theory by {100 * rates['mean_deviation']:.2g} % on average and "
-            f"{100 * rates['largest_deviation']:.2g} % at most (measured in {rates['compared']} trials)."
-        )
     return lines
 
 
@@ -193,13 +186,6 @@ def _point_columns(study: Study, texts: TableTexts) -> list[str]:
     shown = shown_columns(study, texts, _LEADING)
     names = _ordered(study.points, [*shown, *figure_columns(study.points.column_names)], shown)
     return [name for name in names if name not in hidden]
-
-
-def _visible_count(study: Study, texts: TableTexts, columns: Sequence[str]) -> int:
-    """Returns the number of columns that are visible at first. No score is separated from training alone."""
-    count = len(required_columns(study, texts, 0)) + _LEADING
-    splits_pair = count < len(columns) and columns[count] == alone_column(columns[count - 1])
-    return count + splits_pair
 
 
 def _table(caption: str, rows: Rows, names: Sequence[str], texts: TableTexts) -> PageTable:

@@ -13,7 +13,6 @@ import pyarrow as pa
 
 from ..storage.paths import RunPath
 from .columns.alone import leading_scores, with_alone_columns
-from .columns.cells import ColumnTexts
 from .columns.clock_columns import clocks_of, incomparable_columns
 from .columns.column_checks import measure_columns, require_columns
 from .columns.curves import BUILT_IN_CURVES
@@ -72,8 +71,8 @@ A curve is listed only if its column is not called `NAME`, `NAME_mean` or `mean_
 _PLAIN = ("trial", "point", "replicate", "seed")
 """The numeric columns that identify a trial and are not averaged."""
 
-_MOST_SHOWN, _MOST_RESULTS = 30, 5
-"""The largest numbers of settings and of results that a notebook displays."""
+_MOST_SHOWN = 12
+"""The largest number of rows and of columns of `points` that a notebook displays."""
 
 MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
@@ -442,34 +441,17 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        """Returns the answer with its caveats. Without times to the pooled data, the table has the leading results."""
+        """Returns the answer with its table and its caveats. If no setting is ranked, the table is that of `points`."""
         import pandas as pd  # slow to import, and only a notebook needs it
 
-        title = f"{self.file.name}: {trial_count(self)}{'' if self.failed else ', 0 failed'}"
         answer = f"<p>{escape(' '.join(self._ranking.sentences))}</p>" if self._has_answer else ""
+        title = f"<p>{escape(self.file.name)}: {trial_count(self)}; mean ± standard error over seeds</p>"
+        if cells := self._ranking.cells:
+            table = pd.DataFrame(cells[1:], columns=cells[0]).to_html(index=False)
+        else:
+            table = self.frame("points").to_html(index=False, max_rows=_MOST_SHOWN, max_cols=_MOST_SHOWN)
         notes = "".join(f"<p><small>{escape(text)}</small></p>" for text in self.caveats)
-        if not len(self.points):
-            return f"{answer}<p>{escape(title)}</p>{notes}"
-        is_timed = self._has_answer and self._ranking.approach and self._ranking.cells
-        heads, *rows = self._ranking.cells if is_timed else _leading_cells(self)
-        rest = f"all {len(self.points):,} settings and all columns" if len(self.points) > len(rows) else "all columns"
-        return (
-            f"{answer}<p>{escape(title)}; mean ± standard error over seeds</p>"
-            f"{pd.DataFrame(rows, columns=heads).to_html(index=False)}{notes}<p><code>frame()</code> has {rest}.</p>"
-        )
-
-
-def _leading_cells(study: Study) -> list[list[str]]:
-    """Returns the headings and the rows of a table with the varied keys and leading results of the best settings."""
-    texts = ColumnTexts(successful_trials(study), study.points.to_pylist(), study.varied, study._averaged)
-    objective = objective_of(study)
-    points = (texts.points if objective is None else objective.ranked(texts.points))[:_MOST_SHOWN]
-    filled = filled_columns(study.table).intersection(study._averaged)
-    known = [name for name in MAIN_COLUMNS if name in filled]
-    results = leading_columns(study) or known
-    counts = ["trials"] if study.failed or len(study.table) < study.planned else []
-    names = [*study.varied, *texts.run_columns, *counts, *results[:_MOST_RESULTS]]
-    return [list(map(texts.heading, names)), *([texts.cell(point, name) for name in names] for point in points)]
+        return f"{answer}{title}{table}{notes}<p><code>frame()</code> has all settings and columns.</p>"
 
 
 def trial_count(study: Study) -> str:

@@ -53,8 +53,6 @@ def _further_columns(study: Study) -> list[str]:
     of_measures = [name for name in names[first_of_measures:] if name in filled - {"seconds", *CONTEXT_COLUMNS}]
     if study.file.budget is not None:  # Final values may exceed the budget, and would be mistaken for results.
         return [name for name in of_measures if WITHIN not in name]
-    if "predicted_rate" in filled:  # The measured rate stands beside it, even without values.
-        filled.add("measured_rate")
     if "consensus_distance" in filled:  # The spectral radius describes the game, and not an exchange of parameters.
         filled.discard("predicted_spectral_radius")
     main = [name for name in MAIN_COLUMNS if name in filled]

@@ -5,12 +5,10 @@ from functools import cached_property
 from typing import final
 
 from ..answers.wording import unit_notes
-from .columns.alone import alone_column
 from .columns.cells import NAMING, ColumnTexts
 from .columns.declarations import DECLARED, declaration_of
 from .columns.notes import column_notes
 from .columns.run_columns import METHOD_KEYS
-from .columns.trial_results import filled_columns
 from .definition.varied_keys import full_keys
 from .results import Study, successful_trials
 from .rows import rows_by
@@ -45,9 +43,4 @@ class TableTexts(ColumnTexts):
         method = "; ".join(f"{DECLARED[name].meaning}: {self.points[0][name]}" for name in shared)
         terms = unit_notes(self._titles.column(name).unit for name in names)
         terms += dict.fromkeys(metric.note for metric in map(declaration_of, names) if metric)
-        return list(filter(None, [method, *column_notes(names, self.trials), *terms, self._no_baseline_note(names)]))
-
-    def _no_baseline_note(self, names: Sequence[str]) -> str:
-        filled = filled_columns(self._study.table)
-        alone = {alone_column(name) for name in filled.intersection(names)}.intersection(self._study.table.column_names)
-        return "play.baseline=true adds the scores of training alone" if alone and not alone & filled else ""
+        return list(filter(None, [method, *column_notes(names, self.trials), *terms]))

@@ -13,7 +13,7 @@ from ...reports.numbers import MISSING, size_text, with_error
 from ..rows import Rows, readable_value, rows_by
 from .run_columns import MESSAGES, METHOD_KEYS, RUN_NAME
 from .titles import Titles
-from .units import Unit, counts_bytes, unit_of
+from .units import Unit, unit_of
 
 _MOST_NAMED = 3
 """The largest number of runs, or of values that depend on the seed, that a cell names."""
@@ -96,24 +96,17 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2, unit: Unit
         name: the column.
         digits: the number of significant digits of the standard error. The value is shown with the same number of
             decimal places as its standard error.
-        unit: the unit that the column's heading names. Without it, bytes are followed by a unit of their own.
+        unit: the unit that the column's heading names.
 
     >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": 0.0213, "rate_count": 3}, "rate")
     '0.410 ± 0.021'
     >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": None, "rate_count": 1}, "rate")
     '0.41 (1 of 3)'
-    >>> mean_words({"bytes": 4226000}, "bytes")
-    '4.226 MB'
     >>> mean_words({"trials": 3, "moves": 7884.6, "moves_error": 656.1, "moves_count": 3}, "moves")
     '7,880 ± 660'
     """
     value, error, count = readable_value(row[name]), row.get(f"{name}_error"), row.get(f"{name}_count")
     if value is None or (isinstance(value, float) and not math.isfinite(value)):
         return MISSING
-    if unit is not None:
-        text = unit.text(value, error, digits)
-    elif counts_bytes(name) and isinstance(value, int | float):
-        text = size_text(value, error, digits)
-    else:
-        text = with_error(value, error, digits)
+    text = with_error(value, error, digits) if unit is None else unit.text(value, error, digits)
     return text if count is None or count == row["trials"] else f"{text} ({count} of {row['trials']})"

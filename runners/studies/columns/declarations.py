@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from ....agents.metrics.declaration import UNBOUNDED, Declaration, Limits
+from ....agents.metrics.declaration import Declaration
 from ..ranking.budgets import BEST_OF, WITHIN
 from .alone import ALONE_METRICS
 from .curves import CURVE_METRICS
@@ -41,16 +41,6 @@ def declaration_of(column: str) -> Declaration | None:
         predicts = metric.predicts and f"{metric.predicts}_{player}"
         return replace(metric, name=column, meaning=meaning, short="", predicts=predicts)
     return DECLARED.get(column)
-
-
-def range_of(column: str) -> Limits:
-    """Returns the lowest and the highest possible value of a column. The limits of an unknown column are infinite.
-
-    >>> range_of("accuracy_group_3"), range_of("mean_error"), range_of("gain_mean")
-    ((0.0, 1.0), (0.0, inf), (-inf, inf))
-    """
-    metric = declaration_of(column)
-    return UNBOUNDED if metric is None else metric.limits
 
 
 def is_prediction(column: str) -> bool:

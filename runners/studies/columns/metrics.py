@@ -94,8 +94,7 @@ def metric_columns(name: str, entry: Any, outcome: Outcome, taken: Collection[st
             raise StudyMetricError(f"{failed}: it returned the key {column!r:.60}, expected the name of a column")
         if value is not None and not (is_number(value) and math.isfinite(value)):
             text = " ".join(repr(value).split())[:60]
-            what = f"{text} for {column!r}, expected" if values is result else f"{text}, expected a dictionary,"
-            raise StudyMetricError(f"{failed}: it returned {what} a finite number or None")
+            raise StudyMetricError(f"{failed}: it returned {text} for {column!r}, expected a finite number or None")
         if other := clashing_column(column, [*taken, *columns]):
             raise StudyMetricError(f"{failed}: its column {column!r} clashes with the column {other!r}; rename it")
         columns[column] = None if value is None else float(value)

@@ -16,19 +16,6 @@ from .declarations import declaration_of
 
 _LABELS = {name: Heading(declared.label, declared.unit) for name, declared, _ in all_keys(Experiment) if declared.label}
 
-_SECTIONS = {
-    "topology.arguments": "graph parameter",
-    "topology": "graph",
-    "alpha": "weights",
-    "data.split.options": "partition parameter",
-    "data.options": "data option",
-    "model.options": "model option",
-    "changes": "graph changes",
-    "conduct": "attack",
-    "play": "",
-}
-"""Maps a key prefix to the words that replace it in a label. It applies only to keys without a label."""
-
 
 @final
 @dataclass(frozen=True)
@@ -153,7 +140,7 @@ def key_label(key: str, time_unit: str | None = None) -> Heading:
         time_unit: the unit of simulated time, or None if it is not known.
 
     >>> print(key_label("network.latency.mean", "s"), key_label("model.options.hidden_units"), sep="; ")
-    mean latency (s); model option hidden units
+    mean latency (s); model options hidden units
     """
     if match := re.fullmatch(r"(\w+)\.players\.([^.]+)\.(.+)", key):
         general = key_label(f"{match[1]}.{match[3]}", time_unit)
@@ -161,8 +148,4 @@ def key_label(key: str, time_unit: str | None = None) -> Heading:
     if label := _LABELS.get(key) or _LABELS.get(key.removesuffix(".kind").removesuffix(".default")):
         tick = "s" if time_unit == "s" else "unit of time"
         return Heading(label.name, label.unit.format(time=time_unit or "units of time", tick=tick))
-    for section, words in _SECTIONS.items():
-        if key.startswith(f"{section}."):
-            key = words + key.removeprefix(section)
-            break
-    return Heading(re.sub(r"[._]", " ", key).strip())
+    return Heading(re.sub(r"[._]", " ", key))

@@ -6,7 +6,7 @@ from typing import Any
 
 from ...experiments.files.built_in import built_in_list
 from ...experiments.files.input_record import search_beside, verified_search
-from ...experiments.files.inputs import SEARCH, Search, locate, objects_in, places_text
+from ...experiments.files.inputs import SEARCH, Search, locate, objects_in
 from ...experiments.files.written_file import pinned_inputs
 from ...storage.paths import RunPath, run_path
 
@@ -15,9 +15,6 @@ def experiment_beside(experiment: Any, study: RunPath) -> Any:
     """Resolves the value of `experiment` in a study file relative to the location of that file, `study`.
 
     The returned path or mapping can be loaded even if the study file is not in the working directory.
-
-    Raises:
-        FileNotFoundError: the value names a YAML file that is in none of the searched folders.
     """
     search = search_beside(study)
     if isinstance(experiment, dict):
@@ -25,13 +22,8 @@ def experiment_beside(experiment: Any, study: RunPath) -> Any:
         return {**experiment, SEARCH: vars(search)} if elsewhere else experiment
     if not isinstance(experiment, str) or experiment in built_in_list("experiments") or "://" in experiment:
         return experiment
-    places = search.places(experiment)
-    for path in (os.path.join(folder, experiment) for folder in places):
-        if os.path.isfile(path):
-            return path
-    if len(places) > 1 and experiment.endswith((".yaml", ".yml")):
-        raise FileNotFoundError(f"there is no file {experiment} in {places_text(places)}")
-    return experiment
+    paths = (os.path.join(folder, experiment) for folder in search.places(experiment))
+    return next(filter(os.path.isfile, paths), experiment)
 
 
 def study_search(source: Any, study: Any, out: RunPath | str | None) -> tuple[Search, str | None]:

@@ -143,11 +143,7 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
         return {"name": name, "experiment": str(where)}
     content = current_study(content)
     if "experiment" in content and not stored:
-        try:
-            content["experiment"] = experiment_beside(content["experiment"], where)
-        except FileNotFoundError as error:
-            message = f"{where}: {error}; correct its key `experiment`"
-            raise StudyError(message) from None
+        content["experiment"] = experiment_beside(content["experiment"], where)
     return {"name": name, **content}
 
 

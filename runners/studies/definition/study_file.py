@@ -13,11 +13,7 @@ from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
 from ...experiments.experiment import Experiment, ExperimentError, inputs_of, needs_simulation
 from ...experiments.files.inputs import objects_in, with_objects_named
-from ...experiments.files.loading import (
-    experiment_of,
-    load_experiment,
-    open_content,
-)
+from ...experiments.files.loading import experiment_of, load_experiment, open_content
 from ...experiments.files.overrides import Override
 from ...experiments.left_out import DEFAULT_KIND
 from ...experiments.sections.section import Section

@@ -50,9 +50,7 @@ from ..columns.measures.played import Played
 from ..columns.measures.section import built_in_measures, declared_columns, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
 from ..columns.trial_results import FAILED, PLAYER_CURVES, UNSCORED, Result
-from ..directory import (
-    REVIEW,
-)
+from ..directory import REVIEW
 from ..planning.trials import Trial
 from ..planning.within_budgets import prepare_trial
 from ..ranking.defaults import DEFAULTS, defaults_record
@@ -282,8 +280,7 @@ def _player_values(trace: Sequence[Record], places: Mapping[float, int], time: f
 
 
 def _training_times(played: Played) -> dict[float, float]:
-    return training_times(played.experiment, played.outcome.measurements, partial(_personal_model, played))
+    def model_of(player: Hashable) -> Any:
+        return untrained_personal(played.require_players().specs[player])
 
-
-def _personal_model(played: Played, player: Hashable) -> Any:
-    return untrained_personal(played.require_players().specs[player])
+    return training_times(played.experiment, played.outcome.measurements, model_of)

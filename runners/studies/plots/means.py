@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from ..columns.declarations import range_of
+from ..columns.declarations import declaration_of
 from ..ranking.mean_tests import critical_value, is_rounding
 from ..ranking.objective import Objective
 
@@ -98,9 +98,8 @@ def means_of(
         means[heights] = np.exp(means[heights])
     # Cutting keeps the coverage, because the true mean lies within the limits of its metric. A user's column may have
     # the name of a built-in one and other limits.
-    limits = range_of(column)
-    if values.y.between(*limits).all():
-        means[["low", "high"]] = means[["low", "high"]].clip(*limits)
+    if (metric := declaration_of(column)) and values.y.between(*metric.limits).all():
+        means[["low", "high"]] = means[["low", "high"]].clip(*metric.limits)
     return means, note
 
 

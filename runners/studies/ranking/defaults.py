@@ -7,13 +7,12 @@ from typing import Any, NamedTuple
 
 from ....games.exchange.settings import Exchange, merges_parameters
 from ....topology._support.values.mappings import by_key, only, without
-from ...experiments.derived.messages import USUAL_ROWS
 from ...experiments.experiment import Experiment
 from ...experiments.sections.play import PlaySection
 from ..columns.run_columns import DERIVED_SETTINGS, GENERATOR, derived_values
 from ..columns.trial_results import Result
 from ..definition.study_file import StudyFile
-from .objective import setting_text, trials_text
+from .objective import setting_text
 
 DEFAULTS = "defaults"
 """The optional key under which a trial's result holds its `defaults_record`."""
@@ -51,14 +50,13 @@ def default_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
     A budget replaces equal moves and message sizes, so these cause no warning in a study that has one.
     """
     trials = _trials_of(results)
-    varied = list(study.vary)
     unequal = _unequal_keys(trials)
     if study.budget:
         unequal = without(unequal, "play.moves", *_MESSAGE_KEYS)
-    if unequal:
-        remedy = ", ".join(f"{key}={value}" for key, value in _equal_settings(unequal, trials).items())
-        return [f"{_differences(unequal, varied)}. To make them equal, set {remedy}"]
-    return [] if study.budget else _small_message_notes(trials, varied)
+    if not unequal:
+        return []
+    remedy = ", ".join(f"{key}={value}" for key, value in _equal_settings(unequal, trials).items())
+    return [f"{_differences(unequal, list(study.vary))}. To make them equal, set {remedy}"]
 
 
 class _Trial(NamedTuple):
@@ -132,17 +130,6 @@ def _equal_settings(unequal: Mapping[str, Sequence[_Trial]], trials: Sequence[_T
     if "play.moves" in unequal:
         settings["play.moves"] = max((trial.values["play.moves"] for trial in unequal["play.moves"]), key=int)
     return settings
-
-
-def _small_message_notes(trials: Sequence[_Trial], varied: Sequence[str]) -> list[str]:
-    """Warns if messages of the general default size compete with parameters, which have no sampling noise."""
-    small = [trial.row for trial in trials if trial.value("play.samples") == str(_GENERAL_ROWS)]
-    if not small or not any(trial.record["merges"] for trial in trials):
-        return []
-    return [
-        f"{trials_text(varied, small)} send the default of only {_GENERAL_ROWS} rows per message, whereas others send "
-        f"parameters; choose a size, such as play.samples={USUAL_ROWS}, or give a study a budget of bytes"
-    ]
 
 
 def _written(value: Any) -> str:

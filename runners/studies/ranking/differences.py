@@ -52,7 +52,11 @@ class Comparisons:
     def difference(self, one: int, other: int) -> Difference:
         """Returns the mean at the point `one` minus that at the point `other`."""
         found = compare_means(self.settings[one], self.settings[other], max(self.count, 1))
-        adjusted_p = None if found.p is None else self._adjusted(one, other, found.p)
+        adjusted_p = found.p
+        if found.p is not None and self.count > _MOST_TESTS:
+            adjusted_p = min(1.0, found.p * self.count)
+        elif found.p is not None and one != other:
+            adjusted_p = self.holm_ps[min(one, other), max(one, other)]
         return replace(found, adjusted_p=adjusted_p, correction=self.correction)
 
     @cached_property
@@ -61,10 +65,3 @@ class Comparisons:
         pairs = list(itertools.combinations(sorted(self.settings), 2))
         ps = [compare_means(self.settings[one], self.settings[other]).p for one, other in pairs]
         return dict(zip(pairs, holm([1.0 if p is None else p for p in ps]), strict=True))
-
-    def _adjusted(self, one: int, other: int, p: float) -> float:
-        if one == other:
-            return p
-        if self.count > _MOST_TESTS:
-            return min(1.0, p * self.count)
-        return self.holm_ps[min(one, other), max(one, other)]

@@ -8,7 +8,7 @@ from ..columns.alone import leading_scores
 from ..columns.clock_columns import IN_SIMULATED_TIME
 from ..columns.column_checks import measure_columns, requested_columns
 from ..columns.curves import TRAINING_TIME
-from ..columns.trial_results import FAILED, Result
+from ..columns.trial_results import Result
 from ..definition.study_file import StudyFile
 from .budgets import budget_notes, budgets_of
 from .defaults import default_notes
@@ -30,7 +30,7 @@ _REMEDY = (
 def fairness_notes(study: StudyFile, results: Sequence[Result]) -> list[str]:
     """Returns the warnings about unequal rows, windows, simulated times and defaults, and about budgets."""
     results = sorted(results, key=lambda result: result["row"]["trial"])
-    simulated = [result for result in results if _has_simulated_time(result)]
+    simulated = [result for result in results if result["row"].get("simulated_time") is not None]
     varied = list(study.vary)
     rows = [result["row"] for result in results]
     score, *_ = leading_scores(rows) or ["accuracy"]
@@ -81,10 +81,6 @@ def _late_training_notes(study: StudyFile, results: Sequence[Result]) -> Iterato
             f"{trials_text(list(study.vary), late)}, but include training in other trials; budgets and accuracy "
             "curves include it in both"
         )
-
-
-def _has_simulated_time(result: Result) -> bool:
-    return result["row"]["outcome"] != FAILED and result["row"].get("simulated_time") is not None
 
 
 def _added_time(result: Result) -> float | None:

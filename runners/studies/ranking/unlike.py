@@ -73,12 +73,9 @@ def window_notes(varied: Sequence[str], rows: Sequence[_Values]) -> list[str]:
     problem = "the convergence rates cover different windows"
     if len(black_box) < len(rated):
         return [f"{problem}: the first moves in {trials_text(varied, black_box)}, and the slowest mode in the others"]
-    if unknown := [row for row in rated if row.get("mmd_rate_until") is None]:
-        return [
-            "the convergence rates may cover different windows: no window is recorded for "
-            f"{trials_text(varied, unknown)}; play these again in another directory"
-        ]
-    ends = by_key((setting_text(varied, row), row["mmd_rate_until"]) for row in rated)
+    ends = by_key((setting_text(varied, row), end) for row in rated if (end := row.get("mmd_rate_until")) is not None)
+    if len(ends) < 2:
+        return []
     (least, longest), *_, (most, shortest) = sorted((sum(ones) / len(ones), name) for name, ones in ends.items())
     if most - least <= _SAME_WINDOW:
         return []

@@ -6,11 +6,7 @@ from ..columns.measures.section import user_metrics
 from ..columns.metrics import loaded_metrics
 from ..definition.loading import load_study
 from ..definition.study_file import StudyError
-from ..directory import (
-    played_definition,
-    read_tuning,
-    write_definition,
-)
+from ..directory import played_definition, read_tuning, write_definition
 from ..log import warn
 from ..planning.plans import Plans
 from ..planning.study_plan import StudyPlan

@@ -200,8 +200,8 @@ def test_study_resumes_after_a_move_and_refuses_a_changed_input(project, tmp_pat
     assert files_that_name(moved / "results", str(tmp_path)) == []
 
 
-def test_study_names_the_places_of_a_missing_experiment(project):
-    with pytest.raises(StudyError, match=f"there is no file none.yaml in the working directory .*, {project}"):
+def test_study_names_a_missing_experiment(project):
+    with pytest.raises(ExperimentError, match="there is no file none.yaml"):
         study(write_yaml(project / "sweep.yaml", {"experiment": "none.yaml"}))
 
 

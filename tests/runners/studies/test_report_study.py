@@ -67,15 +67,12 @@ def columns_of(page: str, title: str) -> dict[str, list[str]]:
 
 
 def test_a_study_says_what_was_varied_and_what_happened(small: Path, page: str) -> None:
-    found = read_study(small)
+    read_study(small)
     assert "Three sizes &amp; a typing error. Varied: topology.arguments (mode: grid)." in page
     assert "3 points, each played with 2 seeds." in page
     assert "5 of 6 trials have ended, 2 of them failed. Outcomes: " in page
     assert "1 of 6 trials have not been played" in page
     assert "2 of the study's 5 trials failed, and no failed trial is shown" in html.unescape(page)
-    rates = found.summary()["rates"]
-    assert f"(measured in {rates['compared']} trials)" in page
-    assert f"and {100 * rates['largest_deviation']:.2g} % at most" in page
     assert page.count('<th scope="row">2</th>') == 1, "the failed trials are listed with their errors"
 
 

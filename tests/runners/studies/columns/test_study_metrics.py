@@ -106,7 +106,7 @@ def test_a_lambda_is_needed_again_only_to_play(tmp_path):
     ("result", "cause"),
     [
         (lambda: 1 / 0, r"it raised ZeroDivisionError: division by zero \(test_study_metrics.py, line"),
-        (lambda: float("inf"), "it returned inf, expected a dictionary, a finite number or None"),
+        (lambda: float("inf"), "it returned inf for .*, expected a finite number or None"),
         (lambda: {"a": "high"}, "it returned 'high' for 'a', expected a finite number or None"),
         (lambda: {3: 1.0}, "it returned the key 3, expected the name of a column"),
         (lambda: {"seed": 1}, "its column 'seed' clashes with the column 'seed'"),

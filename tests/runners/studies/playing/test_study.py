@@ -105,7 +105,7 @@ def test_a_study_is_played_read_back_drawn_and_gone_on_with(tmp_path: Path) -> N
     assert found.points.column("alpha.self_weight").to_pylist() == [0.2, 0.4, 0.6]
     assert found.points.column("predicted_rate_error").to_pylist() == pytest.approx([0, 0, 0], abs=1e-12)
     html = found._repr_html_()
-    assert "<p>small: 6 of 6 trials, 0 failed" in html
+    assert "<p>small: 6 of 6 trials;" in html
     assert html.count("<tr") == 4
     assert 2 <= html.count("<th>") <= 6
     drawn = {path.name for path in draw_study(found)}

@@ -91,13 +91,6 @@ def test_settings_that_the_user_gives_may_differ(table):
     assert notes(table, {}, SHORT | {"model.kind": "naive-bayes", "model.personal.kind": "same"}) == []
 
 
-def test_small_default_messages_against_parameters_are_reported(table):
-    model = {"model.kind": "naive-bayes"}
-    (note,) = notes(table, model, model | FEDAVG)
-    assert "method=0 send the default of only 100 rows" in note
-    assert notes(table, model | {"play.samples": 100}, model | FEDAVG) == []
-
-
 @pytest.mark.slow
 def test_a_comparison_names_the_methods_and_warns_its_caller(table, tmp_path, caplog):
     run_experiment(table, SHORT, out=tmp_path / "game")

@@ -110,7 +110,7 @@ def test_rows_are_compared_seed_by_seed(second, expected):
     [
         ({"mmd_rate_until": 0.27}, None),
         ({"mmd_rate_until": 0.6}, "25% of the distance is left with key=0, but 60% with key=1"),
-        ({"mmd_rate_until": None}, "no window is recorded for trials of key=1;"),
+        ({"mmd_rate_until": None}, None),
         ({"mmd_first": None}, "the first moves in trials of key=0, and the slowest mode"),
         ({"measured_rate": None}, None),
     ],

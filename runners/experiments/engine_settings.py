@@ -2,19 +2,11 @@
 
 from typing import Literal
 
-from ..engines.capabilities import ENGINE_SUPPORT, runner_uses
+from ..engines.capabilities import runner_uses
 from .capabilities import simulates_time
 from .experiment import Experiment
 from .files.loading import experiment_of, reloadable_content
 from .sections.section import given
-
-BUILT_IN = tuple(sorted(ENGINE_SUPPORT))
-"""The names of the built-in engines."""
-
-
-def is_built_in(experiment: Experiment) -> bool:
-    """Returns whether the engine of an experiment is one of `BUILT_IN`."""
-    return experiment.play.runner in BUILT_IN
 
 
 def engine_uses(experiment: Experiment, key: str) -> bool:

@@ -8,6 +8,7 @@ from pydantic import PrivateAttr, model_validator
 from ...agents.metrics.gains import CaresAbout
 from ...games import Gossip
 from ...games.data.spec import Preprocessing
+from ...topology._support.values.mappings import without
 from ..storage.paths import RunPath
 from .default_models import default_kind, exchange_of, with_table_models
 from .files.inputs import Inputs
@@ -92,66 +93,20 @@ class Experiment(Section):
     def __repr__(self) -> str:
         return f"<Experiment {self.name} on {self.play.runner}, seed {self.seed}>"
 
-    @model_validator(mode="before")
-    @classmethod
-    def _numbers_for_quantities(cls, value: Any) -> Any:
-        return without_units(value) if isinstance(value, dict) else value
-
-    @model_validator(mode="before")
-    @classmethod
-    def _default_model(cls, value: Any) -> Any:
-        """Chooses the default generator if the experiment names no kind or family.
-
-        A stored experiment always names its model, as `kind` or `DEFAULT_KIND`, so this default does not affect it.
-        """
-        if not isinstance(value, dict):
-            return value
-        value = without_default(value)
-        model = value.get("model", {})
-        if not isinstance(model, dict):
-            return value
-        if DEFAULT_KIND in model:
-            model = dict(model)
-            kind = model.pop(DEFAULT_KIND)
-            if model.get("family") is None:
-                model.setdefault("kind", kind)
-            return {**value, "model": model}
-        if "kind" in model or model.get("family") is not None:
-            return value
-        kind = default_kind(value)
-        if kind is None:
-            return value
-        value = with_table_models(value)
-        return {**value, "model": {**value.get("model", {}), "kind": kind}}
-
-    @model_validator(mode="before")
-    @classmethod
-    def _default_engine(cls, value: Any) -> Any:
-        """Chooses an engine that simulates a given network, and makes FedAvg synchronous unless a mode is named."""
-        if not isinstance(value, dict) or not isinstance(value.get("play", {}), dict):
-            return value
-        play = value.get("play", {})
-        if needs_simulation(value):
-            play = {"runner": runner_of(value), **play}
-        if exchange_of(value) == "fedavg" and play.get("runner") in ("virtual", "ray"):
-            play = {"mode": "synchronous", **play}
-        return {**value, "play": play} if play else value
-
-    @model_validator(mode="before")
-    @classmethod
-    def _cap_for_auto(cls, value: Any) -> Any:
-        if not isinstance(value, dict) or not says_auto(value):
-            return value
-        return {**value, "play": {**value["play"], "moves": PlaySection().moves}}
-
     @model_validator(mode="wrap")
     @classmethod
-    def _record_left_out(cls, value: Any, validate: Callable[[Any], Self]) -> Self:
-        """Records which keys the mapping lacks. As the last validator, it sees the mapping before all others."""
-        experiment = validate(value)
-        if isinstance(value, dict):
-            experiment._left_out = LeftOut.of(value, experiment)
+    def _with_defaults(cls, value: Any, validate: Callable[[Any], Self]) -> Self:
+        """Fills in the defaults that depend on other keys, converts units, and records which keys the mapping lacks."""
+        if not isinstance(value, dict):
+            return validate(value)
+        experiment = validate(without_units(_with_default_model(_with_default_play(value))))
+        experiment._left_out = LeftOut.of(value, experiment)
         return experiment
+
+
+def with_keys(experiment: Experiment, section: str, /, **keys: Any) -> Experiment:
+    """Returns a copy of an experiment with other values in a section. They are not validated."""
+    return experiment.model_copy(update={section: getattr(experiment, section).model_copy(update=keys)})
 
 
 def inputs_of(experiment: Experiment) -> Inputs:
@@ -240,7 +195,7 @@ def known_sites(experiment: Experiment) -> Mapping[str, str | None] | None:
 
 def read_in_driver(experiment: Experiment, preprocessing: Preprocessing | None) -> Experiment:
     """Returns an experiment whose rows are all read here, but with the `preprocessing` of the run that played it."""
-    here = experiment.model_copy(update={"data": experiment.data.model_copy(update={"where": "driver"})})
+    here = with_keys(experiment, "data", where="driver")
     here._preprocessing = preprocessing
     return here
 
@@ -248,3 +203,37 @@ def read_in_driver(experiment: Experiment, preprocessing: Preprocessing | None) 
 def stored_preprocessing(experiment: Experiment) -> Preprocessing | None:
     """Returns the preprocessing that `read_in_driver` has set, or None if it follows from the keys."""
     return experiment._preprocessing
+
+
+def _with_default_play(content: dict[str, Any]) -> dict[str, Any]:
+    """Chooses an engine that simulates a given network, the cap of `auto` moves, and synchronous play for FedAvg."""
+    if not isinstance(content.get("play", {}), dict):
+        return content
+    play = dict(content.get("play", {}))
+    if says_auto(content):
+        play["moves"] = PlaySection().moves
+    if needs_simulation(content):
+        play.setdefault("runner", "virtual")
+    if exchange_of(content) == "fedavg" and play.get("runner") in ("virtual", "ray"):
+        play.setdefault("mode", "synchronous")
+    return {**content, "play": play} if play else content
+
+
+def _with_default_model(content: dict[str, Any]) -> dict[str, Any]:
+    """Chooses the default generator if the experiment names no kind or family.
+
+    A stored experiment always names its model, as `kind` or `DEFAULT_KIND`, so this default does not affect it.
+    """
+    content = without_default(content)
+    model = content.get("model", {})
+    if not isinstance(model, dict):
+        return content
+    if "kind" in model or model.get("family") is not None:
+        return {**content, "model": without(model, DEFAULT_KIND)}
+    if DEFAULT_KIND in model:
+        return {**content, "model": {**without(model, DEFAULT_KIND), "kind": model[DEFAULT_KIND]}}
+    kind = default_kind(content)
+    if kind is None:
+        return content
+    content = with_table_models(content)
+    return {**content, "model": {**content.get("model", {}), "kind": kind}}

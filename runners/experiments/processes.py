@@ -25,7 +25,7 @@ from ...topology._support.phrases import Detail
 from ..engines.cluster.capacity import estimate_start
 from ..engines.cluster.deployment import Deployment
 from .building import build_engine
-from .experiment import Experiment
+from .experiment import Experiment, with_keys
 from .prepare import Prepared
 from .sections.model.kinds import built_in_description
 from .without_budget import has_comparable_scores, is_cheap
@@ -76,8 +76,7 @@ def with_chosen_engine(ready: Prepared, machine: Machine) -> tuple[Prepared, Eng
     keys = _ray_keys(ready, machine)
     if isinstance(keys, str):
         return _with_note(ready, Detail(f"engine: one process, because {keys}")), {}
-    sections = {name: getattr(ready.experiment, name).model_copy(update=values) for name, values in keys.items()}
-    experiment = ready.experiment.model_copy(update=sections)
+    experiment = with_keys(with_keys(ready.experiment, "play", **keys["play"]), "cluster", **keys["cluster"])
     try:
         engine = build_engine(experiment, ready.game)
     except ValueError as error:

@@ -6,7 +6,7 @@ the label is a numeric target, which must be declared under a privacy budget. Te
 """
 
 import logging
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable
 from functools import lru_cache, partial
 from threading import Lock
 
@@ -15,7 +15,7 @@ from ...games import PlayerSpec
 from ...games.data.sources.task import declared_task
 from ...games.data.spec import Task
 from ...games.specs.lean import with_release, without_rows
-from .experiment import Experiment, ExperimentError, releases_folder, with_sites
+from .experiment import Experiment, ExperimentError, releases_folder, with_keys, with_sites
 from .files.loading import parse_experiment, reloadable_text
 from .players import specs_and_data
 from .sections.data.entries import groups_of, label_name, reads_separately
@@ -72,7 +72,7 @@ def read_summaries(
         specs = summaries(experiment)
     classes, again = agreed_classes(experiment, specs)
     if classes is not None:
-        experiment = experiment.model_copy(update={"data": experiment.data.model_copy(update={"classes": classes})})
+        experiment = with_keys(experiment, "data", classes=classes)
     if again or draws:
         specs = summaries(experiment, draws=draws)
     if reads_separately(experiment):
@@ -89,8 +89,7 @@ def _declaring(experiment: Experiment, task: Task) -> Experiment:
             "categorical in data.options.kinds or data.schema"
         )
     logging.getLogger(__name__).warning(assumption_note(label, task))
-    keys = keys_declaring(dict(experiment.data), label, task)
-    return experiment.model_copy(update={"data": experiment.data.model_copy(update=keys)})
+    return with_keys(experiment, "data", **keys_declaring(dict(experiment.data), label, task))
 
 
 def summaries(experiment_yaml: str, draws: bool = True, checks: bool = True) -> list[PlayerSpec]:
@@ -102,7 +101,8 @@ def summaries(experiment_yaml: str, draws: bool = True, checks: bool = True) -> 
         ValueError: the experiment, a loader, the split or a model rejects a setting.
     """
     experiment, players, _ = _read_experiment(experiment_yaml)
-    return [_summary(spec, draws) for spec in _checked_specs(experiment, players, range(len(players)), checks).values()]
+    specs, _ = specs_and_data(experiment, players, range(len(players)), checks=checks)
+    return [_summary(spec, draws) for spec in specs.values()]
 
 
 def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True, checks: bool = True) -> PlayerSpec:
@@ -115,7 +115,8 @@ def summary_here(experiment_yaml: str, player: Hashable, draws: bool = True, che
     """
     experiment, players, _ = _read_experiment(experiment_yaml)
     node, members = _group_of(experiment_yaml, player)
-    return _summary(_checked_specs(experiment, players, members, checks)[node], draws)
+    specs, _ = specs_and_data(experiment, players, members, checks=checks)
+    return _summary(specs[node], draws)
 
 
 def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
@@ -157,13 +158,6 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
 def forget_specs() -> None:
     """Clears the rows that `spec_here` has cached in this process."""
     _spec_cache.cache_clear()
-
-
-def _checked_specs(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int], checks: bool
-) -> dict[Hashable, PlayerSpec]:
-    """Builds specifications, and checks their rows in this process."""
-    return specs_and_data(experiment, players, wanted, checks=checks)[0]
 
 
 def _summary(spec: PlayerSpec, draws: bool) -> PlayerSpec:

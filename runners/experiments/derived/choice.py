@@ -12,7 +12,7 @@ from ....games.exchange.settings import merges_parameters
 from ....games.model_traits import ModelFactory
 from ....games.personal import ENSEMBLE, SAME
 from ....topology._support.values.mappings import without
-from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out
+from ..experiment import Experiment, defaulted_keys, has_auto_moves, left_out, with_keys
 from ..sections.data.players import model_entries, names_in
 from ..sections.data.summaries import target_of
 from ..sections.model.entries import given_options, has_own_kinds, kind_tags, tags_in, with_own_messages
@@ -75,7 +75,7 @@ def derive_settings(experiment: Experiment, graph: Any, specs: _Specs) -> Derive
     if 0 < len(defaults) < len(specs):
         # These are the settings of a game of default generators, with exceptions for the players that name their own.
         entries = {name: entry for name, entry in experiment.model.players.items() if "kind" not in entry}
-        uniform = experiment.model_copy(update={"model": experiment.model.model_copy(update={"players": entries})})
+        uniform = with_keys(experiment, "model", players=entries)
         own = without(model_entries(experiment, specs), *defaults)
     recommended = recommendation(uniform, list(defaults.values()) or players, players)
     play, gossip, exceptions = _messages(uniform, graph, specs, recommended, own)

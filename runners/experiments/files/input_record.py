@@ -109,11 +109,6 @@ def verified_search(
                 f"{directory} was played with; restore the original, or delete its entry in {directory / _FILE} to "
                 "accept the change"
             )
-        elif with_cache_references(name) != name:
-            problems.append(
-                f"{entry['key']} was given as a Python object, and {Path(name).name} does not exist in "
-                f"{Path(name).parent}; {directory} needs it, so copy it there"
-            )
         elif is_absolute(name):
             problems.append(f"{entry['key']} is {name}, which does not exist; {directory} needs it, so put it back")
         else:

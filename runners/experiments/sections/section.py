@@ -7,7 +7,7 @@ from functools import cache
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationError
 
 if TYPE_CHECKING:
     from ....games import Game
@@ -118,6 +118,18 @@ def key(
     declared = Field(default, description=description or None, **constraints)
     declared.metadata.append(Key(description, conditions, label, unit, parts or {}))
     return declared
+
+
+def expecting(forms: str) -> Callable[[Any, Callable[[Any], Any]], Any]:
+    """Returns a wrapping validator that names all `forms` of a key in one error, instead of one error for each."""
+
+    def validated(value: Any, validate: Callable[[Any], Any]) -> Any:
+        try:
+            return validate(value)
+        except ValidationError:
+            raise ValueError(f"expected {forms}") from None
+
+    return validated
 
 
 def means_nothing(beside: str, name: str = "{name}") -> str:

@@ -277,7 +277,7 @@ def test_clocks_that_miss_contacts_are_reported():
             "no contact in the run, which lasts from 0 to 10; .* begin at 50",
         ),
         ("t,i,j\n0,1,2", ("topology={generator: ring, arguments: {n: 4}}",), "give the contact list as the topology"),
-        ("t,i,j\n0,1,2", ("changes.files=contacts.csv",), "a contact list is given as topology.file"),
+        ("t,i,j\n0,1,2", ("changes.files=contacts.csv",), "changes.files: Input should be a valid list"),
         ("t,i,j,alpha\n0,1,2,1", ("alpha.anchored=false",), "has alpha, which cannot hold for every window"),
         ("t,i,j\n0,1,2\n2,2,3\n4,1,3", (), "more than 2 different graphs, .* raise changes.every"),
     ],

@@ -11,7 +11,7 @@ from .....games import Game
 from .....topology import GraphSequence, sequence
 from .....topology.formats.assembly import player_names
 from .....topology.graph import is_nonnegative, isolated_players
-from ...experiment import Experiment, ExperimentError
+from ...experiment import Experiment, ExperimentError, with_keys
 from ..data.players import names_in
 from ..network.timeline import Contacts
 from ..topology.graph import file_graph, has_alpha, topology_roles, weighted_graph
@@ -70,13 +70,12 @@ def contact_graphs(experiment: Experiment, game: Game, contacts: Contacts, until
         if any("alpha" in data for _, _, data in contacts.content.edges):
             raise ExperimentError(f"{file} has alpha, which cannot hold for every window; set alpha.scheme=uniform")
         values = {data.get("weight") for j, i, data in game.graph.edges(data=True) if j != i} - {None}
-        alpha = alpha.model_copy(update={"scheme": "weight" if len(values) > 1 else "uniform"})
-        experiment = experiment.model_copy(update={"alpha": alpha})
+        experiment = with_keys(experiment, "alpha", scheme="weight" if len(values) > 1 else "uniform")
     if until / every > 2**53:
         raise ExperimentError(f"changes.every is {every:g}, which gives more windows than can be counted; raise it")
     times, graphs, entries = list[float](), list[Any](), 0
     distinct: dict[frozenset[Any], Any] = {}
-    for number, weights in _windows(experiment, contacts, until, weighted=alpha.scheme != "uniform"):
+    for number, weights in _windows(experiment, contacts, until, weighted=experiment.alpha.scheme != "uniform"):
         edges = frozenset(weights.items())
         if edges not in distinct:
             entries += len(game.players) + len(edges)

@@ -1,8 +1,6 @@
 """The keys of the section `changes`."""
 
-from typing import TYPE_CHECKING, Any, Literal
-
-from pydantic import field_validator
+from typing import TYPE_CHECKING, Literal
 
 from .....topology import RULES
 from .....topology.schemes import PUBLISHED_SCHEMES
@@ -152,13 +150,3 @@ class ChangesSection(Section):
     def recurring(self) -> bool:
         """Whether `kind` is one of `RECURRING_KINDS`."""
         return self.kind in RECURRING_KINDS
-
-    @field_validator("files", mode="before")
-    @classmethod
-    def _not_one_file(cls, value: Any) -> Any:
-        if isinstance(value, str):
-            raise ValueError(
-                "expected [[time, graph file], …]; a contact list is given as topology.file, and a table of joins and "
-                "leaves as changes.events_file"
-            )
-        return value

@@ -1,12 +1,11 @@
 """The keys of the section `data`."""
 
 import warnings
-from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from pydantic import Field, ValidationError, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from .....games import fleet
 from .....games.data.partition.splits import counts_rows
@@ -18,7 +17,7 @@ from .....topology._support.plugins import split_reference
 from .....topology._support.values.mappings import without
 from ...files.plain_yaml import read_yaml
 from ..input_path import InputPath
-from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, key, means_nothing
+from ..section import Conflict, Key, NoEffect, NoEffectInGame, Section, expecting, key, means_nothing
 
 _FILE_KEYS = ("file", "label", "player", "columns", "drop")
 _KEYS_OF_DATA_SETS = {"census": ("file", "label", "columns"), "medmnist": ("file", "label")}
@@ -462,25 +461,15 @@ class DataSection(_WithSchema):
         more = value.get("options", {})
         return {**value, "source": source, "options": {**options, **more} if isinstance(more, dict) else more}
 
-    @field_validator("holdout", mode="wrap")
-    @classmethod
-    def _one_error_for_both_forms(cls, value: Any, validate: Callable[[Any], Any]) -> Any:
-        try:
-            return validate(value)
-        except ValidationError:
-            raise ValueError("expected a fraction of at least 0 and less than 1, or `test`") from None
-
-    @field_validator("train_rows", mode="wrap")
-    @classmethod
-    def _one_error_for_all_forms(cls, value: Any, validate: Callable[[Any], Any]) -> Any:
-        try:
-            return validate(value)
-        except ValidationError:
-            came = f" (got: {value!r:.60})" if isinstance(value, dict) else ""  # other values are shown by the caller
-            raise ValueError(
-                "expected a whole number of at least 1, a list with one such number per player, or an ascending range "
-                f"such as {{min: 20, max: 500}}{came}"
-            ) from None
+    _holdout_forms = field_validator("holdout", mode="wrap")(
+        expecting("a fraction of at least 0 and less than 1, or `test`")
+    )
+    _train_rows_forms = field_validator("train_rows", mode="wrap")(
+        expecting(
+            "a whole number of at least 1, a list with one such number per player, or an ascending range such as "
+            "{min: 20, max: 500}"
+        )
+    )
 
     @model_validator(mode="after")
     def _schema_of_table(self) -> DataSection:

@@ -6,7 +6,7 @@ from importlib.util import find_spec
 from typing import Any
 
 from .....games.model_traits import is_accelerator
-from ...experiment import Experiment, ExperimentError
+from ...experiment import Experiment, ExperimentError, with_keys
 from .entries import all_generators_of
 from .kinds import find_kind
 
@@ -44,10 +44,10 @@ def on_present_devices(experiment: Experiment) -> tuple[Experiment, list[str]]:
 
     model = experiment.model
     personal = model.personal.model_copy(update={"options": on_cpu(model.personal.options)})
-    changed = {"options": on_cpu(model.options), "players": on_cpu(model.players), "personal": personal}
-    model = model.model_copy(update=changed)
     note = f"the run was played on {', '.join(absent)}, which is not available here, so the models use the CPU"
-    return experiment.model_copy(update={"model": model}), [note]
+    return with_keys(
+        experiment, "model", options=on_cpu(model.options), players=on_cpu(model.players), personal=personal
+    ), [note]
 
 
 def require_devices(experiment: Experiment) -> None:

@@ -1,9 +1,8 @@
 """The keys of the section `network`."""
 
-from collections.abc import Callable
 from typing import Any, Literal
 
-from pydantic import ValidationError, field_validator, model_validator
+from pydantic import field_validator, model_validator
 
 from .....topology._support.input_files import Given
 from ....network.durations import Duration
@@ -11,7 +10,7 @@ from ....network.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
 from ....network.settings import Churn
 from ....network.timetables import trace_times
 from ..input_path import InputName, InputPath
-from ..section import ColumnRoles, Key, NoEffect, Section, key, only_with_kind
+from ..section import ColumnRoles, Key, NoEffect, Section, expecting, key, only_with_kind
 
 
 def _duration(value: Any) -> Any:
@@ -161,13 +160,9 @@ class SitesSection(Section):
         name = str(value.get("file"))
         return {**value, "file": GENERATED + name} if name in PUBLIC_NETWORKS and not is_on_disk(name) else value
 
-    @field_validator("assignment", mode="wrap")
-    @classmethod
-    def _one_error_for_all_forms(cls, value: Any, validate: Callable[[Any], Any]) -> Any:
-        try:
-            return validate(value)
-        except ValidationError:
-            raise ValueError("expected auto, name, order, sample, even, or a mapping from players to sites") from None
+    _assignment_forms = field_validator("assignment", mode="wrap")(
+        expecting("auto, name, order, sample, even, or a mapping from players to sites")
+    )
 
     @model_validator(mode="after")
     def _one_source(self) -> SitesSection:

@@ -15,7 +15,7 @@ from .....games.families.base import Array
 from .....games.metadata.columns import column_of
 from .....games.privacy import PrivacyError
 from .....games.releases.selection import default_share, frequent_values, row_weight
-from ...experiment import Experiment
+from ...experiment import Experiment, with_keys
 from ..data.entries import selects_categories
 from ..data.loading import prepared_data
 from .budgets import budgets_of
@@ -36,7 +36,7 @@ def with_chosen_categories(experiment: Experiment, players: Sequence[Hashable], 
     section = experiment.privacy
     if not selects_categories(experiment):
         return experiment
-    unchosen = _with_privacy(experiment, categories={})
+    unchosen = with_keys(experiment, "privacy", categories={})
     budgets = budgets_of(unchosen, players)
     prepared = prepared_data(unchosen, players, wanted)
     sources = zip(prepared.datasets, prepared.preprocessors, strict=True)
@@ -54,11 +54,7 @@ def with_chosen_categories(experiment: Experiment, players: Sequence[Hashable], 
     share = section.selection or default_share(weights, sum(v.kind == "categorical" for v in found.values()))
     strictest = min(budgets.values(), key=lambda budget: budget.delta)
     chosen = _choose(prepared.datasets, list(found), prepared.spec, weights, strictest, share)
-    return _with_privacy(experiment, selection=share, categories=chosen)
-
-
-def _with_privacy(experiment: Experiment, **keys: object) -> Experiment:
-    return experiment.model_copy(update={"privacy": experiment.privacy.model_copy(update=keys)})
+    return with_keys(experiment, "privacy", selection=share, categories=chosen)
 
 
 def _row_weights(prepared: PreparedData, budgets: Mapping[int, Privacy | None]) -> Array:

@@ -22,7 +22,7 @@ from .....topology.formats.assembly import assembled, from_networkx, with_weight
 from .....topology.generators import generator_parameters
 from .....topology.graph import TOLERANCE, DiGraph, is_nonnegative, isolated_players, name_some, names_of
 from .....topology.schemes import PUBLISHED_SCHEMES
-from ...experiment import Experiment, ExperimentError, is_stored
+from ...experiment import Experiment, ExperimentError, is_stored, with_keys
 from ..data.players import names_in
 from ..player_names import PlayerNames
 from ..section import given, require_unused
@@ -229,8 +229,7 @@ def with_chosen_self_weight(experiment: Experiment) -> Experiment:
         return experiment
     if not _loops(graph):
         return experiment
-    alpha = alpha.model_copy(update={"self_weight": {"default": alpha.self_weight}})
-    return experiment.model_copy(update={"alpha": alpha})
+    return with_keys(experiment, "alpha", self_weight={"default": alpha.self_weight})
 
 
 def graph_notes(graph: Any, experiment: Experiment, *, own: bool) -> list[str]:

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from ...topology._support.values.mappings import by_key
 from ..reports.frame import PageTable, render_page, write_page
-from ..reports.numbers import MISSING, size_unit
+from ..reports.numbers import MISSING, size_text
 from ..storage.atomic import write_whole
 from ..storage.export import write_table
 from .quality import METRICS
@@ -70,7 +70,8 @@ def cells(row: Row) -> list[str]:
         for name in ("quality", "worst_gain", "membership_auc")
     )
     time = MISSING if row.simulated_time is None else f"{row.simulated_time:.1f}"
-    return [row.method, quality, gain, _size(row.bytes), time, auc]
+    size = MISSING if row.bytes is None else size_text(float(f"{row.bytes:.3g}"))
+    return [row.method, quality, gain, size, time, auc]
 
 
 def remarks(rows: list[Row]) -> list[str]:
@@ -95,10 +96,3 @@ def _reasons(rows: list[Row]) -> list[str]:
 def warnings_of(results: Results) -> list[str]:
     """Returns the warnings of a benchmark: a sentence on why each skipped task was skipped, then `results.notes`."""
     return [*(f"The task {name} was skipped: {why}." for name, why in results.skipped.items()), *results.notes]
-
-
-def _size(count: float | None) -> str:
-    if count is None:
-        return MISSING
-    unit, scale = size_unit(float(f"{count:.3g}"))
-    return f"{count / scale:.3g} {unit}"

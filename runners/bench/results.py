@@ -9,6 +9,7 @@ import numpy as np
 from pydantic import Field, FiniteFloat, ValidationError
 
 from ...topology._support.json_text import load_json
+from ...topology._support.values.mappings import by_key
 from ..experiments.sections.section import Section
 from ..studies.columns.curves import TRAINING_TIME
 from ..studies.columns.trial_results import FAILED
@@ -83,7 +84,7 @@ class Results(Section):
 
     def by_task(self) -> dict[str, list[Row]]:
         """Returns the rows of each task."""
-        return {task: [row for row in self.rows if row.task == task] for task in (row.task for row in self.rows)}
+        return by_key((row.task, row) for row in self.rows)
 
 
 def read_results(file: Path | None) -> Results:
@@ -116,16 +117,13 @@ def read_results(file: Path | None) -> Results:
 def rows_of(task: LoadedTask, methods: Mapping[str, Settings], study: Study) -> dict[str, Row]:
     """Summarises the trials of a task's study, by method."""
     table = study.table.to_pylist()
-    for trial, seconds in _training_times(study).items():
-        next(row for row in table if row["trial"] == trial)["simulated_time"] += seconds
+    points = [] if study.curves is None else study.curves.to_pylist()
+    training = {point["trial"]: point[TRAINING_TIME] for point in points if point.get(TRAINING_TIME)}
+    for row in table:
+        if row["trial"] in training:  # Personal networks are trained after play.
+            row["simulated_time"] += training[row["trial"]]
     trials = {method: rows for (method,), rows in rows_by(table, "method").items()}
     return {name: _row(task, name, settings, trials[name], trials.get(ALONE, ())) for name, settings in methods.items()}
-
-
-def _training_times(study: Study) -> dict[int, float]:
-    """Returns the simulated time for which personal networks are trained after play, by trial."""
-    points = [] if study.curves is None else study.curves.to_pylist()
-    return {point["trial"]: point[TRAINING_TIME] for point in points if point.get(TRAINING_TIME)}
 
 
 def _row(task: LoadedTask, method: str, settings: Settings, trials: Trials, alone: Trials) -> Row:

@@ -13,7 +13,7 @@ from typing import Any
 
 from ...topology._support.ignored import IgnoredSettingWarning
 from ...topology._support.machine_limits import usable_cpus
-from ...topology._support.values.mappings import without
+from ...topology._support.values.mappings import only, without
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
 from ..runs.provenance import about
@@ -54,7 +54,7 @@ def run_benchmark(
         KeyboardInterrupt: the benchmark was interrupted. Its message names the directory.
     """
     begun = time.monotonic()
-    machine = about(0)
+    machine = only(about(0), ("started", "python", "platform", "versions"))
     if jobs is not None and jobs < 1:
         raise BenchmarkError(f"jobs is {jobs}, expected at least 1")
     if method is None and against is not None:
@@ -67,12 +67,14 @@ def run_benchmark(
         out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
         earlier = open_directory(out, entry)
         benchmark = _Benchmark(suite, entry, reference, out, jobs, tasks_are_named=bool(tasks))
-        with _shared_session(jobs):
+        # One Ray session serves the studies of all tasks.
+        with ray_session(Deployment("local", workers=jobs)) if jobs > 1 else contextlib.nullcontext():
             results = benchmark.play(chosen, on_progress)
     if earlier is not None:
         results = _with_earlier(results, earlier, chosen)
     rows = [row for name in suite.tasks for row in results.rows if row.task == name]
-    results = results.model_copy(update={"rows": rows, "about": _about(machine, time.monotonic() - begun, jobs)})
+    facts = {"seconds": round(time.monotonic() - begun), "jobs": jobs} | machine
+    results = results.model_copy(update={"rows": rows, "about": facts})
     write_outputs(suite, results, out)
     return results, out
 
@@ -113,7 +115,10 @@ class _Benchmark:
             else:
                 rows += task_rows
                 notes += task_notes
-        return Results(suite=self.suite.version, rows=rows, skipped=skipped, entries=self._checksums(), notes=notes)
+        entries = {} if self.reference is None else dict(self.reference.entries)
+        if self.entry is not None:
+            entries[self.entry.name] = self.entry.checksum
+        return Results(suite=self.suite.version, rows=rows, skipped=skipped, entries=entries, notes=notes)
 
     def _play_task(self, name: str, report: Callable[[float], None]) -> tuple[list[Row], list[str]]:
         """Returns the rows of a task, including those of the reference, and its warnings."""
@@ -130,14 +135,6 @@ class _Benchmark:
         rows[compared] = rows[compared].compared_with(rows.get(BASELINE))
         return list(rows.values()), notes
 
-    def _checksums(self) -> dict[str, str]:
-        checksums: dict[str, str] = {}
-        if self.reference is not None:
-            checksums |= self.reference.entries
-        if self.entry is not None:
-            checksums[self.entry.name] = self.entry.checksum
-        return checksums
-
 
 @contextlib.contextmanager
 def _user_method(suite: Suite, file: Path | None) -> Iterator[Entry | None]:
@@ -148,13 +145,6 @@ def _user_method(suite: Suite, file: Path | None) -> Iterator[Entry | None]:
         if entry.name in suite.methods:
             raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {file}")
         yield entry
-
-
-def _shared_session(jobs: int) -> contextlib.AbstractContextManager[Any]:
-    """Returns the Ray session that serves the studies of all tasks. A single job needs none."""
-    if jobs > 1:
-        return ray_session(Deployment("local", workers=jobs))
-    return contextlib.nullcontext()
 
 
 def _with_earlier(results: Results, earlier: Results, chosen: Sequence[str]) -> Results:
@@ -222,8 +212,3 @@ def _comparison_notes(here: Row, recorded: Row | None) -> list[str]:
         "results that are compared, so the data or the numerical libraries differ. For an exact comparison, run "
         "`nashgossip bench` on this machine and pass its results.json to --against."
     ]
-
-
-def _about(machine: Mapping[str, Any], seconds: float, jobs: int) -> dict[str, Any]:
-    kept = ("started", "python", "platform", "versions")
-    return {"seconds": round(seconds), "jobs": jobs, **{key: machine[key] for key in kept}}

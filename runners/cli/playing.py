@@ -197,8 +197,6 @@ def _exiting_on_failure(directory: Run, term: Terminal) -> Iterator[None]:
     except ModelError as error:
         for note in getattr(error, "__notes__", ()):
             term.say(without_credentials(note), "dim")
-        if not directory.resumable:
-            term.fail(f"{error}; the run ended before its first record", 1)
         term.fail(f"{error}{_how_to_resume(directory)}", 1)
     except (TooLargeError, CheckpointError, RecordsError) as error:
         term.fail(str(error), 2)
@@ -210,10 +208,7 @@ def _exiting_on_failure(directory: Run, term: Terminal) -> Iterator[None]:
         if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built
             term.fail(str(error), 2)
         logging.getLogger(__name__).debug("the run failed", exc_info=True)
-        cause = error_text(error)
-        if not directory.resumable:
-            term.fail(f"the run failed before its first record: {cause}", 1)
-        term.fail(f"the run failed: {cause}{_how_to_resume(directory)}", 1)
+        term.fail(f"the run failed: {error_text(error)}{_how_to_resume(directory)}", 1)
 
 
 def _abandon(directory: Run, term: Terminal) -> None:
@@ -227,7 +222,7 @@ def _abandon(directory: Run, term: Terminal) -> None:
 def _how_to_resume(directory: Run) -> str:
     """Returns the end of the message about a run that has stopped early."""
     if not directory.resumable:
-        return " before its first record"
+        return "; the run ended before its first record"
     command = _resume_command(directory)
     if not directory.has_records:
         return f"; a new run would spend ε again, so resume with: {command}"

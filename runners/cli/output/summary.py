@@ -6,8 +6,6 @@ from rich.console import Group
 from rich.table import Table
 from rich.text import Text
 
-from ....games.theory import NoClosedFormError, expected_regrets
-from ....games.theory.covariance import MOST_SOLVED
 from ....topology._support.phrases import error_text
 from ...answers.content import GAIN_NOTE, Answer, score_columns
 from ...answers.ending import quotes_reason
@@ -32,9 +30,7 @@ def _lines(outcome: Outcome, answer: Answer) -> Table:
     """Returns the texts of the answer, with the explanations that only the outcome in memory can give."""
     texts = {**answer.lines, **answer.details}
     if "speed" in texts and outcome.rate is None:
-        texts["speed"] += f"; {_why_no_rate(outcome)}"
-    if "regret" in texts and (expected := _expected_regret(outcome)) is not None:
-        texts["regret"] += f"; message noise alone causes {expected:.3g}"
+        texts["speed"] += "; not measured"
     if outcome.outcome != "converged" and not quotes_reason(outcome):
         texts["reason"] = outcome.diagnosis.reasons[0]
     texts |= answer.warning_lines
@@ -62,26 +58,6 @@ def _table_quality(outcome: Outcome) -> list[Table | Text]:
         lines.add_row(title, Text(one_line(text, len(text))))
     notes = [Text(harmless(note), style="dim") for note in quality.notes]
     return [Text(), Text("Quality of the generated table", style="bold"), lines, *notes]
-
-
-def _why_no_rate(outcome: Outcome) -> str:
-    """States that the convergence rate was not measured, with the reason if it is known."""
-    if outcome.prediction.samples_factor is not None and outcome.honest_error is None:
-        return "it reaches the noise floor too soon to measure this"
-    if outcome.prediction.mode is None and outcome.graph is not None and len(outcome.players) > MOST_SOLVED:
-        return f"not measured for more than {MOST_SOLVED:,} players"
-    return "not measured"
-
-
-def _expected_regret(outcome: Outcome) -> float | None:
-    """Returns the mean regret that message noise causes at the equilibrium, or None if it is not known."""
-    if outcome.examiner is None or outcome.outcome != "converged" or outcome.changes or outcome.honest_error:
-        return None
-    try:
-        regrets = expected_regrets(outcome.examiner.game, outcome.prediction.schedule)
-    except NoClosedFormError:
-        return None
-    return None if regrets is None else float(regrets.mean())
 
 
 def short_summary(answer: Answer) -> Text:

@@ -7,7 +7,7 @@ from ..experiments.files.built_in import built_in_names
 _GROUPS = {
     "First steps": ("ring mixed-models demo digits", "alpha-sweep baselines"),
     "Images": (
-        "niid-bench data-or-parameters x-rays digits-hvae three-kinds painters crowd",
+        "niid-bench data-or-parameters x-rays three-kinds painters crowd",
         "niid-bench data-or-parameters x-rays",
     ),
     "Tables": ("census heart-disease hospitals tables", ""),
@@ -34,11 +34,16 @@ _GROUPS = {
         "curation writers-ecosystem neural-ecosystem",
     ),
     "The original paper": (
-        "mnist-split fashion polymnist",
+        "digits-hvae mnist-split fashion polymnist",
         "equilibrium split-digits few-labels figure-1-small figure-2-small figure-1 figure-2 figure-3",
     ),
 }
 """The names of the experiments and of the studies for each purpose, in the order in which they are listed."""
+
+
+_SHOWN_GROUPS = ("First steps", "The original paper")
+_IN_GUIDES = ("hospitals", "speech-and-images", "churn", "fleet", "poisoned")
+"""The experiments of the other groups that the README, the tutorials and the guides play."""
 
 
 class Group(TypedDict):
@@ -49,14 +54,17 @@ class Group(TypedDict):
     studies: dict[str, str]
 
 
-def catalogue() -> list[Group]:
-    """Returns the groups of built-in experiments and studies, beginning with those for new users."""
+def catalogue(*, complete: bool) -> list[Group]:
+    """Returns the groups of built-in experiments and studies, beginning with those for new users.
+
+    Unless the result is `complete`, it has only the first steps, the paper, and the experiments of the guides.
+    """
     experiments, studies = built_in_names("experiments"), built_in_names("studies")
-    return [
-        Group(
-            purpose=purpose,
-            experiments={name: experiments[name] for name in experiment_names.split()},
-            studies={name: studies[name] for name in study_names.split()},
-        )
-        for purpose, (experiment_names, study_names) in _GROUPS.items()
-    ]
+    groups = []
+    for purpose, (experiment_names, study_names) in _GROUPS.items():
+        is_whole = complete or purpose in _SHOWN_GROUPS
+        runs = {name: experiments[name] for name in experiment_names.split() if is_whole or name in _IN_GUIDES}
+        if runs or is_whole:
+            sweeps = {name: studies[name] for name in study_names.split() if is_whole}
+            groups.append(Group(purpose=purpose, experiments=runs, studies=sweeps))
+    return groups

@@ -4,6 +4,7 @@ import json
 import shutil
 import sys
 import textwrap
+from typing import Annotated
 
 import typer
 
@@ -14,14 +15,17 @@ _INDENT = 30
 """The column at which descriptions begin."""
 
 
-def list_experiments(as_json: AsJson = False) -> None:
-    """List the built-in experiments and studies by purpose."""
+def list_experiments(
+    complete: Annotated[bool, typer.Option("--all", help="List all of them, as --json does.")] = False,
+    as_json: AsJson = False,
+) -> None:
+    """List the main built-in experiments and studies by purpose."""
     if as_json:
-        typer.echo(json.dumps({"groups": catalogue()}))
+        typer.echo(json.dumps({"groups": catalogue(complete=True)}))
         return
     # In a pipe, each entry stays on one line, so that grep finds all of it.
     width = max(shutil.get_terminal_size((sys.maxsize, 0)).columns, 2 * _INDENT)
-    for group in catalogue():
+    for group in catalogue(complete=complete):
         typer.secho(group["purpose"], bold=True)
         for command, entries in (("run", group["experiments"]), ("study", group["studies"])):
             for name, description in entries.items():
@@ -29,3 +33,5 @@ def list_experiments(as_json: AsJson = False) -> None:
                 typer.echo(textwrap.fill(description, width, initial_indent=start, subsequent_indent=" " * _INDENT))
         typer.echo()
     typer.echo("Each entry is a command. Start with: nashgossip run ring")
+    if not complete:
+        typer.echo("For all experiments and studies: nashgossip list --all")

@@ -187,12 +187,21 @@ def test_each_built_in_is_listed_in_one_group(kind: str, names: Any) -> None:
 
 def test_list_begins_with_first_steps_and_fits_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    text = call("list").stdout
+    text = call("list", "--all").stdout
     assert text.startswith("First steps\n  run ring ")
     assert max(map(len, text.splitlines())) <= 80
     for verb, names in (("run", experiment_names()), ("study", study_names())):
         for name, description in names.items():
             assert f"{verb}{name}{description}".replace(" ", "") in "".join(text.split())
+
+
+def test_list_is_short_and_has_the_experiments_of_the_manual() -> None:
+    listed = re.findall(r"^  (?:run|study) (\S+)", call("list").stdout, re.MULTILINE)
+    root = Path(__file__).parents[3]
+    pages = [root / "README.md", *root.glob("docs/tutorials/*.md"), *root.glob("docs/guides/*.md")]
+    played = {name for page in pages for name in re.findall(r"nashgossip (?:run|study) (\S+)", page.read_text("utf-8"))}
+    assert len(listed) <= 25
+    assert played & experiment_names().keys() <= set(listed)
 
 
 def test_topology_of_an_experiment(desk: Path) -> None:

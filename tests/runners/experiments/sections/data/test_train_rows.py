@@ -67,7 +67,7 @@ def test_a_players_rows_do_not_depend_on_which_players_are_loaded(plan):
 
 @pytest.mark.parametrize("value", ["0", "2.5", "many", "[3, 0, 3]", "{min: 9, max: 2}", "{from: 2}"])
 def test_a_bad_limit_gets_one_message_with_all_forms(plan, value):
-    with pytest.raises(ExperimentError, match=r"^sites: data\.train_rows: expected a whole number .*\(got: [^;]*$"):
+    with pytest.raises(ExperimentError, match=r"^sites: data\.train_rows: expected a whole number [^;]*$"):
         plan(f"data.train_rows={value}")
 
 

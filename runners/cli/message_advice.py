@@ -20,6 +20,7 @@ from ..convergence.reference.prediction import predict_as_played
 from ..engines.base import BaseEngine
 from ..experiments.experiment import ExperimentError
 from ..experiments.prepare import Prepared
+from .output.cells import bare_table
 
 _SAMPLINGS: tuple[Literal["independent", "stratified"], ...] = ("independent", "stratified")
 
@@ -91,10 +92,7 @@ def advise_message_size(
 def advice_parts(advice: Mapping[str, Any]) -> Iterator[Table | str]:
     """Yields the result of `advise_message_size` as a table and sentences."""
     yield f"Messages for a distance of at most {advice['target_error']:g}, as played here"
-    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 2, 0, 0))
-    table.add_column("gossip.sampling")
-    for head in ("play.samples", f"bytes ({advice['encoding']})", "distance"):
-        table.add_column(head, justify="right")
+    table = bare_table("gossip.sampling", "play.samples", f"bytes ({advice['encoding']})", "distance")
     for sampling in _SAMPLINGS:
         if (size := advice[sampling]) is not None and size["meets_target"]:
             table.add_row(sampling, str(size["rows"]), f"{size['bytes']:,}", f"{size['noise_floor_rms']:.3g}")

@@ -15,7 +15,7 @@ from ..experiments.drafting.file_kinds import names_data
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.inputs import SEARCH
-from ..experiments.files.loading import experiment_of, load_experiment
+from ..experiments.files.loading import load_experiment
 from ..runs.run import Run
 from ..slurm.job import Work
 from ..slurm.preloading import preload
@@ -135,10 +135,10 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     if names_study_data(source):
         raise StudyError(f"{source} is data, but a job needs a study file; `nashgossip study` writes one for it")
     written = load_study(source, settings)
+    experiments: list[Experiment] = []
     with reporting_all_problems(source, written):
         file, (search, _) = written.whole(), study_search(source, written, None)
-        base = file.base() | {SEARCH: vars(search)}
-        trials = [trial for trial in plan_trials(file, base) if trial.replicate == 0]
+        plan_trials(file, file.base() | {SEARCH: vars(search)}, experiments.append)
     if out is not None:
         require_place(run_path(out))
     elif (run_path(source) / "study.yaml").is_file():
@@ -148,7 +148,6 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
     is_changed = settings or any(options.get(key) for key in ("measure", "objective", "target_pooled"))
     if out == source and (is_changed or options["seed"] is not None):
         raise ValueError(f"a job resumes the study in {out} as it was begun; leave out the options that change it")
-    experiments = [experiment_of(dict(base), settings=trial.settings) for trial in trials]
     if out != source and source not in study_names():
         require_effect(*map(review_settings, experiments))
     return _Checked(file.name, out, experiments)

@@ -1,6 +1,6 @@
 """The terminal tables of a study."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -16,10 +16,7 @@ from ...studies.columns.notes import derived_notes
 from ...studies.ranking.budgets import budgets_of
 from ...studies.ranking.claims import FINDING_HEADS, finding_cells, findings_note
 from ...studies.ranking.objective import setting_text
-from ...studies.results import (
-    Study,
-    objective_of,
-)
+from ...studies.results import Study, objective_of
 from ...studies.rows import ReadOnlyRows
 from ...studies.shown_columns import common_columns, required_columns, shown_columns
 from ...studies.table_texts import TableTexts
@@ -74,7 +71,8 @@ def study_table(study: Study, width: int) -> Group:
     that all trials share is stated only once. No word or number is split across lines.
     """
     texts = TableTexts(study)
-    rows = _shown_points(study, texts.points)
+    objective = objective_of(study)
+    rows = (texts.points if objective is None else objective.ranked(texts.points))[:_MOST_POINTS]
     columns = [_Column.of(name, texts, rows) for name in shown_columns(study, texts, _MOST_LEADING)]
     required = set(required_columns(study, texts, _MOST_LEADING))
     common = common_columns(study) - required
@@ -83,8 +81,9 @@ def study_table(study: Study, width: int) -> Group:
     notes = [
         *texts.notes([column.name for column in columns if column.name not in omitted]),
         *derived_notes(texts.trials),
-        *_common_notes([column for column in columns if column.name in common]),
     ]
+    if constants := [f"{column.heading} {column.cells[0]}" for column in columns if column.name in common]:
+        notes.append(f"in all trials: {'; '.join(constants)}")
     if names := texts.renamed([column.name for column in differing if column.name not in omitted]):
         notes.append(f"column names: {', '.join(names)}")
 
@@ -108,18 +107,18 @@ def differences_table(study: Study, rows: ReadOnlyRows, reference: Mapping[str, 
     texts = TableTexts(study)
     correction = next((row["correction"] for row in rows if row["correction"]), "")
     heads = (*rows[0]["setting"], "difference", "95 % interval", *(["adjusted p"] if correction else []), "test")
-    table = _folding_table(head.replace(".", ".\n") for head in heads)
+    cells = [[head.replace(".", ".\n") for head in heads]]
     for row in rows:
         mean, low, high = (
             texts.cell({column: row[name]}, column) for name in ("mean", "adjusted_low", "adjusted_high")
         )
         interval = low if row["adjusted_low"] is None else f"{low} to {high}"
         adjusted = [number_text(row["adjusted_p"], ".2g")] if correction else []
-        table.add_row(*(Text(str(cell)) for cell in (*row["setting"].values(), mean, interval, *adjusted, row["test"])))
+        cells.append([*map(str, row["setting"].values()), mean, interval, *adjusted, row["test"]])
     lines: list[Table | Text] = [
         Text(),
         Text(f"{texts.heading(column)} minus that with {setting_text(list(reference), reference)}", "italic"),
-        table,
+        _table_of_cells(cells),
     ]
     if correction:
         note = f"The adjusted p has {correction}, and the intervals have Bonferroni's. The p of each test has none."
@@ -134,26 +133,18 @@ def tuning_table(tuning: Tuning) -> Group:
 
 def claim_table(study: Study) -> Group:
     """Returns a table that compares the expectations of a published claim with the measured values."""
-    table = _folding_table(FINDING_HEADS)
-    for finding in study.findings:
-        table.add_row(*finding_cells(finding))
+    table = _table_of_cells([FINDING_HEADS, *map(finding_cells, study.findings)])
     note = findings_note(study.findings)
     return Group(table, Text(note, "dim italic")) if note else Group(table)
 
 
 def _table_of_cells(cells: Sequence[Sequence[str]]) -> Table:
-    """Returns a folding table whose headings are the first row of `cells`."""
-    table = _folding_table(cells[0])
+    """Returns a table whose headings are the first row of `cells`. Cells are folded if they are too wide."""
+    table = bare_table()
+    for head in cells[0]:
+        table.add_column(Text(head), overflow="fold")
     for row in cells[1:]:
         table.add_row(*map(Text, row))
-    return table
-
-
-def _folding_table(heads: Iterable[str]) -> Table:
-    """Returns an empty table whose cells are folded if they are too wide."""
-    table = bare_table()
-    for head in heads:
-        table.add_column(Text(head), overflow="fold")
     return table
 
 
@@ -175,12 +166,6 @@ class _Column:
         return _Column(name, heading, cells, max(map(len, [*heading.split(), *cells])))
 
 
-def _shown_points(study: Study, points: ReadOnlyRows) -> ReadOnlyRows:
-    if (objective := objective_of(study)) is not None:
-        points = objective.ranked(points)
-    return points[:_MOST_POINTS]
-
-
 def _heading(study: Study, rows: ReadOnlyRows) -> str:
     seeds = study.file.replicates
     if seeds == 1:
@@ -193,13 +178,6 @@ def _heading(study: Study, rows: ReadOnlyRows) -> str:
     if objective is not None and study.varied:
         text += f", ranked by {objective}"
     return f"{study.file.name}: {text}"
-
-
-def _common_notes(columns: Sequence[_Column]) -> list[str]:
-    """Returns a list with a note that states the single value of each column, if there are any columns."""
-    if not columns:
-        return []
-    return [f"in all trials: {'; '.join(f'{column.heading} {column.cells[0]}' for column in columns)}"]
 
 
 def _divide(

@@ -101,15 +101,7 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
     `source` names the origin in error messages. `settings` are applied as in `load_study`. Invalid content raises
     `StudyError`.
     """
-    if isinstance(content, str):
-        try:
-            content = read_yaml(content)
-        except YamlError as error:
-            raise StudyError(f"{source} is not YAML: {error}") from None
-    if not isinstance(content, Mapping):
-        what = "nothing" if content is None else type(content).__name__
-        raise StudyError(f"{source} holds {what}, expected keys such as experiment and vary")
-    tree = plain_study(content)
+    tree = plain_study(_read_mapping(content, source) if isinstance(content, str) else content)
     for setting in overrides_of(settings):
         apply_setting(tree, setting)
     try:
@@ -123,20 +115,21 @@ def dump_study(study: StudyFile) -> str:
     return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
 
 
-def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
-    """Parses the text of a study file into a mapping.
-
-    If the text is an experiment file, the result is a study of that experiment.
-
-    Invalid text is returned unchanged, so that `parse_study` reports the error.
-    """
-    stored = is_stored_file(where)
+def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
     try:
         content = read_yaml(text, stored=stored)
-    except YamlError:
-        return text
+    except YamlError as error:
+        raise StudyError(f"{source} is not YAML: {error}") from None
     if not isinstance(content, dict):
-        return text
+        what = "nothing" if content is None else type(content).__name__
+        raise StudyError(f"{source} holds {what}, expected keys such as experiment and vary")
+    return content
+
+
+def _file_content(text: str, where: RunPath) -> dict[str, Any]:
+    """Parses the text of a study file into a mapping. An experiment file gives a study of that experiment."""
+    stored = is_stored_file(where)
+    content = _read_mapping(text, str(where), stored=stored)
     name = content.get("name", file_name(where))
     sections = {str(key).partition(".")[0] for key in content}
     if "experiment" not in content and not sections.isdisjoint({"topology", "data"}):

@@ -99,8 +99,9 @@ class StudyAnswer:
         names = [name for name in self._columns if any(point[name] is not None for point in shown)]
         counts = ["trials"] if any(point["trials"] < self._study.replicates for point in shown) else []
         names = [*self._varied, *self._texts.run_columns, *counts, *names]
-        headings = {POOLED: "final distance", "pooled_first": "first distance"} if self.approach else {}
+        headings: dict[str, str] = {}
         if self.approach:
+            headings = {POOLED: "final distance", "pooled_first": "first distance"}
             headings |= {TIME_TO_POOLED: f"time to target ({self.approach.unit})", BYTES_TO_POOLED: "bytes to target"}
         heads = [headings.get(name) or self._texts.heading(name) for name in names]
         named = {point["point"]: point for point in self._texts.points}

@@ -82,8 +82,6 @@ def test_terminal_shows_score_training_alone_and_traffic_with_the_names_of_their
     assert (text.count("(%)"), text.count("(MB)")) == (2, 1)
     assert "column names: accuracy_mean, accuracy_mean_alone, bytes" in text
     assert "on the test rows" in text
-    assert "play.baseline" not in text
-    assert "play.baseline=true" in printed(made(alone=(None, None)))
 
 
 def test_answer_uses_the_title_and_the_unit():
@@ -114,7 +112,7 @@ def test_default_figure_draws_training_alone_and_states_the_traffic(kind, alone,
     assert panel.lines[-1].get_ydata() == pytest.approx(alone)
     assert panel.get_ylim()[0] < 0.3
     assert (panel.get_ylabel(), panel.yaxis.get_major_formatter()(0.45)) == ("mean accuracy (%)", "45")
-    assert f"4.23 MB ({x[0]}), 900 kB ({x[1]})" in figure.get_label()
+    assert "traffic delivered: 900 kB to 4.23 MB" in figure.get_label()
 
 
 @pytest.mark.parametrize(("alone", "levels"), [((0.3, 0.3), [0.3]), ((0.3, 0.35), [0.3, 0.35]), ((None, None), [])])

@@ -318,9 +318,7 @@ def test_a_trial_that_raises_is_a_row_with_its_error() -> None:
 def test_the_columns_of_a_study_are_known_before_it_plays(measure: dict[str, Any], changes: dict[str, Any]) -> None:
     found = played(measure, **changes)
     study = parse_study({**SMALL, **changes, "measure": measure})
-    prefixes = "honest_error_", "consensus_", "privacy_faithful"
-    optional = {name for name in table_columns(study) if name.startswith(prefixes)}
-    assert {*found["row"]} == {*table_columns(study)} - optional
+    assert {*found["row"]} == {*table_columns(study)}
     assert ("trial", *found["curve"]) == CURVE_COLUMNS
 
 
@@ -328,8 +326,7 @@ def test_the_columns_of_dishonest_players_are_known_too() -> None:
     conduct = {"conduct.players": {"1": {"kind": "poisoner", "how": "shift", "by": 2.0}}}
     row = played({}, set={**SMALL["set"], **conduct, "alpha.rule": "learned"})["row"]
     assert row["error"] is None
-    prefixes = "consensus_", "privacy_faithful"
-    assert {*row} == {name for name in table_columns(parse_study(SMALL)) if not name.startswith(prefixes)}
+    assert {*row} == {*table_columns(parse_study(SMALL))}
 
 
 @pytest.mark.parametrize(

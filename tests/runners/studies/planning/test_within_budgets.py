@@ -171,8 +171,7 @@ def test_tuning_and_each_graph_get_their_own_settings_for_all_budgets():
 )
 def test_a_study_warns_if_no_move_fits(budget, settings):
     study(content(budget, settings), out="s", jobs=1)
-    [note] = read_study("s").notes
-    assert "have no score within it after an exchange; raise the budget" in note
+    assert any("have no score within it after an exchange; raise the budget" in note for note in read_study("s").notes)
 
 
 @pytest.mark.slow

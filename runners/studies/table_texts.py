@@ -5,7 +5,6 @@ from functools import cached_property
 from typing import final
 
 from ..answers.wording import unit_notes
-from .columns.alone import alone_column
 from .columns.cells import NAMING, ColumnTexts
 from .columns.declarations import DECLARED, declaration_of
 from .columns.notes import column_notes
@@ -44,9 +43,4 @@ class TableTexts(ColumnTexts):
         method = "; ".join(f"{DECLARED[name].meaning}: {self.points[0][name]}" for name in shared)
         terms = unit_notes(self._titles.column(name).unit for name in names)
         terms += dict.fromkeys(metric.note for metric in map(declaration_of, names) if metric)
-        return list(filter(None, [method, *column_notes(names, self.trials), *terms, self._no_baseline_note(names)]))
-
-    def _no_baseline_note(self, names: Sequence[str]) -> str:
-        filled = {name for row in self.trials for name, value in row.items() if value is not None}
-        alone = {alone_column(name) for name in filled.intersection(names)}.intersection(self._study.table.column_names)
-        return "play.baseline=true adds the scores of training alone" if alone and not alone & filled else ""
+        return list(filter(None, [method, *column_notes(names, self.trials), *terms]))

@@ -13,11 +13,7 @@ from ...engines.clocks import Axis
 from ...experiments.default_models import DEFAULTS, exchanges_models
 from ...experiments.experiment import Experiment, ExperimentError, inputs_of, needs_simulation
 from ...experiments.files.inputs import objects_in, with_objects_named
-from ...experiments.files.loading import (
-    experiment_of,
-    load_experiment,
-    open_content,
-)
+from ...experiments.files.loading import experiment_of, load_experiment, open_content
 from ...experiments.files.overrides import Override
 from ...experiments.left_out import DEFAULT_KIND
 from ...experiments.sections.section import Section
@@ -261,10 +257,9 @@ class StudyFile(Section):
 
     @model_validator(mode="after")
     def _curves_for_budget(self) -> StudyFile:
-        if self.budget is not None and not self.curves:
-            raise ValueError("a budget is read from the curves, but curves is false; leave one of them out")
-        if self.target_pooled is not None and not self.curves:
-            raise ValueError("target_pooled is read from the curves, but curves is false; leave one of them out")
+        if not self.curves and (self.budget or self.target_pooled):
+            key = "a budget" if self.budget else "target_pooled"
+            raise ValueError(f"{key} is read from the curves, but curves is false; leave one of them out")
         return self
 
     @model_validator(mode="after")

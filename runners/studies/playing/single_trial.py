@@ -50,12 +50,9 @@ from ..columns.measures.played import Played
 from ..columns.measures.section import built_in_measures, declared_columns, measured, measures_at, user_metrics
 from ..columns.metrics import StudyMetricError, metric_columns
 from ..columns.trial_results import FAILED, PLAYER_CURVES, UNSCORED, Result
-from ..directory import (
-    REVIEW,
-)
+from ..directory import REVIEW
 from ..planning.trials import Trial
 from ..planning.within_budgets import prepare_trial
-from ..ranking.budgets import LEAST_USE
 from ..ranking.defaults import DEFAULTS, defaults_record
 from ..ranking.fairness import SECRET_NOISE
 from ..ranking.unlike import ROWS
@@ -135,7 +132,7 @@ def play_trial(
         quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
         with here, quiet, threadpool_limits(1):  # one thread keeps the results bitwise reproducible
             applied = measures_at(measures, trial.values)
-            ready, least_use = prepare_trial(base, trial)
+            ready = prepare_trial(base, trial)
             optional[ROWS] = ready._rows
             review |= ready.review
             with _keeping_function_warnings(review):
@@ -157,8 +154,6 @@ def play_trial(
             optional[SECRET_NOISE] = played.experiment.privacy.secret
         optional |= _unscored(played)
         optional[DEFAULTS] = defaults_record(played.experiment, played.derived.left_out)
-        if least_use is not None:
-            optional[LEAST_USE] = least_use._asdict()
         if curves:
             curve, optional[PLAYER_CURVES] = _curves(played)
         elif row["personal_models"]:
@@ -285,8 +280,7 @@ def _player_values(trace: Sequence[Record], places: Mapping[float, int], time: f
 
 
 def _training_times(played: Played) -> dict[float, float]:
-    return training_times(played.experiment, played.outcome.measurements, partial(_personal_model, played))
+    def model_of(player: Hashable) -> Any:
+        return untrained_personal(played.require_players().specs[player])
 
-
-def _personal_model(played: Played, player: Hashable) -> Any:
-    return untrained_personal(played.require_players().specs[player])
+    return training_times(played.experiment, played.outcome.measurements, model_of)

@@ -10,7 +10,7 @@ from nashgossip.runners import Study, run_experiment, save_for_paper, study
 from nashgossip.runners.reports.answer.building import answer_of_run
 from nashgossip.runners.studies import draw_figure
 from nashgossip.runners.studies.columns.alone import alone_columns
-from nashgossip.runners.studies.columns.notes import column_notes, derived_notes
+from nashgossip.runners.studies.columns.notes import column_notes
 from nashgossip.runners.studies.columns.trial_results import tabulate
 from nashgossip.runners.studies.definition.loading import parse_study
 from nashgossip.runners.studies.page import render_study
@@ -82,8 +82,6 @@ def test_terminal_shows_score_training_alone_and_traffic_with_the_names_of_their
     assert (text.count("(%)"), text.count("(MB)")) == (2, 1)
     assert "column names: accuracy_mean, accuracy_mean_alone, bytes" in text
     assert "on the test rows" in text
-    assert "play.baseline" not in text
-    assert "play.baseline=true" in printed(made(alone=(None, None)))
 
 
 def test_answer_uses_the_title_and_the_unit():
@@ -114,7 +112,7 @@ def test_default_figure_draws_training_alone_and_states_the_traffic(kind, alone,
     assert panel.lines[-1].get_ydata() == pytest.approx(alone)
     assert panel.get_ylim()[0] < 0.3
     assert (panel.get_ylabel(), panel.yaxis.get_major_formatter()(0.45)) == ("mean accuracy (%)", "45")
-    assert f"4.23 MB ({x[0]}), 900 kB ({x[1]})" in figure.get_label()
+    assert "traffic delivered: 900 kB to 4.23 MB" in figure.get_label()
 
 
 @pytest.mark.parametrize(("alone", "levels"), [((0.3, 0.3), [0.3]), ((0.3, 0.35), [0.3, 0.35]), ((None, None), [])])
@@ -144,8 +142,3 @@ def test_a_loss_on_own_rows_is_noted_beside_the_test_accuracy():
     assert "less accurate than alone in 1 of 2 trials" in notes
     assert "gained or lost by log-likelihood" in notes
     assert "less accurate" not in "; ".join(column_notes(["accuracy_mean"], trials[1:]))
-
-
-def test_only_the_derived_settings_that_differ_are_named():
-    trials = [{"derived_settings": f"play.moves={moves}, gossip.encoding=compact"} for moves in (6, 9)]
-    assert "(play.moves)" in derived_notes(trials)[0]

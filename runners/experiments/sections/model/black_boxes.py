@@ -10,7 +10,7 @@ from .....agents.models.texts.text_judge import TextJudge
 from .....agents.models.wrapping.on_release import TrainedOnRelease
 from .....games import Dataset, Space, StepSize
 from .....games.data.preprocessing.conversion import unbounded
-from .....games.model_traits import ModelFactory, ModelTraits, is_accelerator
+from .....games.model_traits import ModelFactory, ModelTraits, building_on_cpu, declared_tags, is_accelerator
 from .....games.privacy import PrivacyError
 from .....games.variables.variable import is_text
 from .....topology import require_name
@@ -73,6 +73,9 @@ def black_box(
         raise ExperimentError(
             f"model {kind!r} needs {' and '.join(lacking)}; see docs/reference/models.md for the options of each kind"
         )
+    is_undeclared = chosen.tags is not declared_tags(chosen.model) and not chosen.has_label_switch
+    if is_undeclared and chosen.tags.label and options.get("variables") is None and dataset.label in space:
+        space = _accepted_space(chosen, space, str(dataset.label), arguments)
     factory = _factory(chosen, space, arguments)
     if private is None or not on_release:
         return factory
@@ -105,6 +108,28 @@ def _space(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> Spa
     names = _variable_names(kind, options, dataset)
     modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
     return Space(tuple(v for v in modelled if v.gap_of is None or kind.tags.gaps))
+
+
+def _accepted_space(kind: ModelKind, space: Space, label: str, arguments: Mapping[str, Any]) -> Space:
+    """Leaves out a label that an undeclared model rejects. Only a stored run continues after the report of this."""
+    features = tuple(v for v in space if v.name != label)
+    if not features or _builds(kind, space, arguments) or not _builds(kind, Space(features), arguments):
+        return space
+    report_ignored(
+        "model.kind",
+        f"model {kind.name!r} does not get the label, because its constructor rejects it; add "
+        "`model_tags = ModelTags()` to the class, or list its `variables`",
+    )
+    return Space(features)
+
+
+def _builds(kind: ModelKind, space: Space, arguments: Mapping[str, Any]) -> bool:
+    try:
+        with building_on_cpu():
+            kind.build(space, **arguments)
+    except Exception:  # The game reports the error if it builds this model.
+        return False
+    return True
 
 
 def _variable_names(kind: ModelKind, options: Mapping[str, Any], dataset: Dataset) -> list[str]:

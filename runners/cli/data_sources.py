@@ -4,6 +4,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from ...games import Dataset
+from ...topology._support.json_text import load_json
+from ...topology._support.notes import Note, has_kind
 from ..experiments.data_view import DataView, view_data, view_file
 from ..experiments.drafting.draft import draft_experiment
 from ..experiments.experiment import ExperimentError
@@ -11,7 +14,7 @@ from ..experiments.files.loading import experiment_names, load_experiment, load_
 from ..experiments.files.overrides import with_settings
 from ..runs.continuing import require_same_rules
 from ..runs.run import Run
-from ..storage.paths import run_path
+from ..storage.paths import RunPath, run_path
 
 
 def view_source(source: str, settings: Sequence[str], *, for_schema: bool) -> DataView:
@@ -20,8 +23,7 @@ def view_source(source: str, settings: Sequence[str], *, for_schema: bool) -> Da
     With `for_schema`, no role is assumed for the columns of a single table, so that its schema lists them all.
     """
     if (run_path(source) / "experiment.yaml").is_file():
-        require_same_rules(Run.existing(source))
-        return view_data(load_stored(run_path(source), settings, needs=("data.", "topology.")))
+        return _view_run(run_path(source), settings)
     path = Path(source)
     if source in experiment_names() or path.suffix.lower() in (".yaml", ".yml"):
         return view_data(load_experiment(source, settings, to_play=False))
@@ -46,3 +48,24 @@ def _view_refused(path: Path, settings: Sequence[str], refusal: ValueError) -> D
             raise refusal from None
         raise ExperimentError(f"{error}\n`nashgossip run` would stop too: {refusal}") from error
     return replace(view, drafted=(f"only the columns are shown, because `nashgossip run` would stop: {refusal}",))
+
+
+def _view_run(directory: RunPath, settings: Sequence[str]) -> DataView:
+    """Describes the data of a run, with the reasons that it has stored for leaving columns out."""
+    require_same_rules(Run.existing(directory))
+    view = view_data(load_stored(directory, settings, needs=("data.", "topology.")))
+    file = directory / "columns.json"
+    if not file.is_file():
+        return view
+    omitted = [column for column in load_json(file, list) if column["variable"] is None]
+    reasons = {column["name"]: column["note"] for column in omitted if column.get("note")}
+    return replace(view, datasets=tuple(_with_reasons(dataset, reasons) for dataset in view.datasets))
+
+
+def _with_reasons(dataset: Dataset, reasons: Mapping[str, str]) -> Dataset:
+    columns = list(dataset.columns)
+    for k, column in enumerate(columns):
+        if has_kind(column.note, "not selected") and (name := column.name) in reasons:
+            # The file stores a note as the text `name: description`.
+            columns[k] = replace(column, note=Note(reasons[name].removeprefix(f"{name}: "), about=name))
+    return replace(dataset, columns=tuple(columns))

@@ -2,9 +2,12 @@
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import cached_property
 from pathlib import Path
 from typing import Any
+
+import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.errors import PICKLE_SUFFIXES
@@ -16,11 +19,13 @@ from ...games.data.pipeline import PreparedData, preprocess
 from ...games.data.preprocessing.classes import classes_of
 from ...games.data.preprocessing.columns.columns import left_out, listed
 from ...games.data.preprocessing.conversion import are_joined
+from ...games.data.preprocessing.schemas.rules import find_rules
 from ...games.data.readers.media.parquet_images import has_images
 from ...games.data.sources.cells import TABLE_SUFFIXES
 from ...games.data.spec import OWN_FILES, Source
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import site_titles, title_of
+from ...games.metadata.grid import UNKNOWN, Grid
 from ...games.specs.classes import label_of
 from ...topology._support.notes import Note, Remedy, as_note, has_kind
 from ...topology._support.phrases import Detail, counted
@@ -38,8 +43,6 @@ from .sections.topology.graph import topology_graph
 _MOST_NAMED = 12
 """The largest number of players whose row counts `rows_line` lists individually."""
 
-
-_MOST_LINES = 9
 
 _WIDE = 79
 """The line width of `data_lines`, in characters."""
@@ -59,7 +62,7 @@ class DataView:
         unplayed: for each data owner that is not assigned to any player, the number of its rows.
         spare: the number of rows that are test rows, or that the split assigns to no player.
         source: the value of `data.source`.
-        standardised: whether numeric columns are scaled by their rows, and not within a privacy budget.
+        preparation: the fields of the `DataSpec` that decide how rows are converted and divided.
         inferred: what was taken from the rows, and was not declared.
         joined: whether the data sets were read as one table, so that their columns describe all rows together.
         drafted: the lines on what a draft has found and assumed.
@@ -71,10 +74,18 @@ class DataView:
     unplayed: Mapping[str, int]
     spare: int
     source: str = ""
-    standardised: bool = True
+    preparation: Mapping[str, Any] = field(default_factory=dict)
     inferred: tuple[str, ...] = ()
     joined: bool = False
     drafted: tuple[str, ...] = ()
+
+    @cached_property
+    def rules(self) -> tuple[str, ...]:
+        """Sentences that state the significant rules between the columns of each table.
+
+        See `games.data.preprocessing.schemas.rules`.
+        """
+        return tuple(dict.fromkeys(rule for dataset in self.datasets if dataset.columns for rule in _rules(dataset)))
 
     def as_json(self) -> dict[str, Any]:
         """Returns the description as plain values for JSON."""
@@ -91,12 +102,13 @@ class DataView:
                     "columns": columns,
                 }
             )
+        rows, unplayed = dict(self.rows), dict(self.unplayed)
+        notes = [*self.drafted, *self.notes]
+        described = {"data": data, "notes": notes, "rows": rows, "unplayed": unplayed, "spare": self.spare}
         return {
-            "data": data,
-            "notes": [*self.drafted, *self.notes],
-            "rows": dict(self.rows),
-            "unplayed": dict(self.unplayed),
-            "spare": self.spare,
+            **described,
+            "rules": list(self.rules),
+            "preparation": dict(self.preparation),
             "inferred": list(self.inferred),
         }
 
@@ -144,7 +156,7 @@ def _view_data(experiment: Experiment) -> DataView:
         dict(unplayed),
         spare,
         experiment.data.source,
-        prepared.spec.preprocessing.standardises,
+        prepared.spec.switches(),
         tuple(inferred),
         joined=are_joined(prepared.spec.sources, prepared.spec),
     )
@@ -255,10 +267,10 @@ def _has_unlabelled_rows(part: Part) -> bool:
     return gaps is not None and bool(gaps[:, names.index(str(part.dataset.label))].any())
 
 
-def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str) -> list[str]:
+def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
     """Returns the lines of text that describe the data before a run starts.
 
-    The description has at most `_MOST_LINES` lines. The description of an ordinary column is a `Detail`.
+    The description has at most `most` lines. The description of an ordinary column is a `Detail`.
 
     If the notes do not all fit, the label's comes first, and those on omissions and decisions take precedence over
     descriptions of ordinary columns. Every column that is left out is at least named.
@@ -274,7 +286,7 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str) -> list[
     leading = {note for note in notes if as_note(note).about in labels or has_kind(note, "task")}
     columns = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
     plain = {note for note in notes if note in columns and not has_kind(note, "guess")} - leading
-    room = _MOST_LINES - (1 if len(notes) < _MOST_LINES else 2)  # one line is for the rows, and one for "and more"
+    room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"
     ranks = [(note not in leading, note in columns, note in plain) for note in notes]
     first = sorted(range(len(notes)), key=ranks.__getitem__)[:room]
     lines = [Detail(shorten(notes[k], _WIDE)) if notes[k] in plain else notes[k] for k in sorted(first)]
@@ -306,6 +318,34 @@ def rows_line(rows: Mapping[str, int]) -> str:
     low, high = min(rows.values()), max(rows.values())
     each = f"{low:,}" if low == high else f"{low:,} to {high:,}"
     return f"rows: {sum(rows.values()):,} in all, {each} for each of {len(rows):,} players"
+
+
+def _rules(dataset: Dataset) -> list[str]:
+    """Returns a sentence for each significant rule between two columns of a table.
+
+    An example of a rule is that one column never exceeds another.
+    """
+    grid, space = Grid(dataset.batch.space), dataset.batch.space
+    cells = grid.cells([dataset.batch])
+    for name, place in grid.places.items() if dataset.gaps is not None else ():
+        cells.states[np.asarray(dataset.gaps)[:, space.names.index(name)], place] = UNKNOWN
+    titles = {column.variable: column.name for column in dataset.columns}
+    rules = {rule[:3] for rule in find_rules(grid.fields, cells) if rule.significant}
+    sentences = []
+    for kind, i, j in sorted(rules, key=lambda rule: rule[1:]):
+        first, second = (titles.get(name, name) for name in (grid.fields[k].variable.name for k in (i, j)))
+        mutual = (kind, j, i) in rules
+        if kind == "precedes":
+            later = "after" if grid.fields[i].units.unit == "date" else "above"
+            sentence = f"{first} equals {second}" if mutual else f"{first} is never {later} {second}"
+        elif kind in ("rises", "falls"):
+            sentence = f"{second} {kind} as {first} rises"
+        elif kind == "bands":
+            sentence = f"{second} names intervals of {first}"
+        else:
+            sentence = f"{first} and {second} determine each other" if mutual else f"{first} determines {second}"
+        sentences += [] if mutual and i > j else [sentence]
+    return sentences
 
 
 def _source_of(path: Path) -> str:

@@ -56,6 +56,7 @@ def draft_schema(view: DataView) -> str:
     """
     if view.source != "table":
         raise ExperimentError(f"data.source is {view.source!r}, expected a table: only tables have a schema")
+    bounded = bool(view.preparation.get("standardises", True))
     lines = []
     for column in view.datasets[0].columns:
         if column.most is not None or column.public:
@@ -63,8 +64,8 @@ def draft_schema(view: DataView) -> str:
                 Note("this table has a schema already; add ", Remedy("data.schema", None), " to draft another one")
             )
         if column.kind not in ("player", "dropped"):
-            lines += _column_lines(column, view.datasets, bounded=view.standardised)
-    if view.standardised:
+            lines += _column_lines(column, view.datasets, bounded=bounded)
+    if bounded:
         return _HEADER.format(_WITH_BOUNDS) + "\n".join([*lines, _RULES])
     return _HEADER.format(_WITHOUT_BOUNDS) + "\n".join(lines)
 

@@ -1,10 +1,12 @@
 """The terminal tables that show how data was interpreted."""
 
+import json
 from collections.abc import Iterator
 
 from rich.table import Table
 
 from ....games import Dataset
+from ....games.data.spec import DataSpec
 from ...experiments.data_view import DataView, rows_line
 from .cells import bare_table, one_line
 
@@ -33,10 +35,15 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
             yield f"and {len(dataset.views) - _MOST_COLUMNS:,} columns more: --json has them all"
         yield ""
     yield from data.notes
+    yield from (f"rule: {one_line(rule, _LONGEST)}" for rule in data.rules[:_MOST_COLUMNS])
+    if len(data.rules) > _MOST_COLUMNS:
+        yield f"and {len(data.rules) - _MOST_COLUMNS:,} rules more: --json has them all"
     if data.rows:
         yield rows_line(data.rows)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to no player"
+    if changed := _changed_switches(data):
+        yield f"preparation: {changed}; --json has all settings"
 
 
 def _headed_datasets(data: DataView) -> list[tuple[str, Dataset]]:
@@ -45,3 +52,11 @@ def _headed_datasets(data: DataView) -> list[tuple[str, Dataset]]:
         return [(f"{one_line(one.name, _LONGEST)}: {len(one):,} rows", one) for one in data.datasets]
     names = one_line(", ".join(one.name for one in data.datasets), _LONGEST)
     return [(f"{names}: {sum(map(len, data.datasets)):,} rows, described together", data.datasets[0])]
+
+
+def _changed_switches(data: DataView) -> str:
+    defaults = DataSpec(sources=()).switches()
+    defaults |= {name: data.preparation.get(name) for name in ("task", "task_is_assumed")}  # A note reports these.
+    return ", ".join(
+        f"{name}={json.dumps(value)}" for name, value in data.preparation.items() if value != defaults[name]
+    )

@@ -66,7 +66,8 @@ def columns_of(page: str, title: str) -> dict[str, list[str]]:
     return {head.replace("<wbr>", ""): cells[k :: len(heads)] for k, head in enumerate(heads)}
 
 
-def test_a_study_says_what_was_varied_and_what_happened(page: str) -> None:
+def test_a_study_says_what_was_varied_and_what_happened(small: Path, page: str) -> None:
+    read_study(small)
     assert "Three sizes &amp; a typing error. Varied: topology.arguments (mode: grid)." in page
     assert "3 points, each played with 2 seeds." in page
     assert "5 of 6 trials have ended, 2 of them failed. Outcomes: " in page

@@ -1,15 +1,18 @@
 """Orders the settings of a study, and detects settings that overwrite each other."""
 
 import copy
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from ....topology._support.values.mappings import without
+from ...experiments.experiment import DESCRIPTIVE_KEYS
 from ...experiments.files.overrides import dotted_settings, full_key, overlap, put_key
-from ..rows import ReadOnlyRows
+from ..rows import ReadOnlyRows, Rows
 from .experiment_settings import variant_settings
 from .study_file import StudyError, StudyFile
+
+_NOT_OF_TRIALS = ("name", *DESCRIPTIVE_KEYS, "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")
+"""The keys of an experiment that do not affect the result of a trial."""
 
 
 def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
@@ -18,14 +21,14 @@ def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
     This is the order of the study file, except that a varied section comes before any varied key inside it.
 
     Raises:
-        StudyError: two varied keys are names of the same setting.
+        StudyError: two varied keys are names of the same setting, and have different values.
         ExperimentError: a key is unknown.
     """
     full = {key: full_key(key) for key in study.vary if key not in variants}
     order: list[str] = []
     for key in study.vary:
         for other in order:
-            if key in full and full[key] == full.get(other):
+            if key in full and full[key] == full.get(other) and not _is_one_value(study.vary[key], study.vary[other]):
                 raise StudyError(f"vary.{other} and vary.{key} both set {full[key]}; leave one of them out")
         inside = [k for k, other in enumerate(order) if key in full and full.get(other, "").startswith(f"{full[key]}.")]
         order.insert(min(inside, default=len(order)), key)
@@ -33,24 +36,26 @@ def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
 
 
 def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: ReadOnlyRows) -> list[str]:
-    """Returns warnings about study settings that are overwritten by other settings.
+    """Returns warnings about study settings that are overwritten by other settings, or that have no effect.
 
     A varied key is reported if any part of its value is overwritten at any point of the study, because the table would
-    still show the original value. A key of `set` is reported if it is completely overwritten at every point.
+    still show the original value. A key of `set` is reported if it is completely overwritten at every point. A varied
+    key is also reported if all of its values give the same trials.
 
     Arguments:
         base: the experiment of the study.
         points: the value of each varied key at each point, in `applying_order`.
     """
     variants = base.get("variants") or {}
-    effective = set[str]()
+    effective = set()
     losses = Counter[tuple[str, str, str]]()
+    results = Rows()
     for point in points:
         writes = list(_writes(study, base, point))
         tree: dict[str, Any] = {}
         for _, key, value in writes:
             put_key(tree, key, copy.deepcopy(value))
-        result = dotted_settings(tree)
+        results.append(result := dotted_settings(tree))
         for source, section, given in writes:
             for key, value in dotted_settings({section: given}).items():
                 winner = next(other for other, name, _ in reversed(writes) if overlap(name, key))
@@ -73,8 +78,13 @@ def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: ReadOn
         elif not is_intended and (name not in variants or _tells_apart(variants[name], study.vary[name], key)):
             text = f"{source} does not determine {key}: {winner} replaces it; leave one of them out"
             warnings.setdefault(source, text)
-    for source, winner in without(winners, *effective).items():
-        warnings[source] = f"{source} has no effect: {winner} replaces it in every trial; leave one of them out"
+    for source, winner in winners.items():
+        if source not in effective:
+            warnings[source] = f"{source} has no effect: {winner} replaces it in every trial; leave one of them out"
+    for name in study.vary:
+        if _changes_nothing(name, points, results):
+            text = f"vary.{name} has no effect: trials are the same for all of its values; vary another key"
+            warnings.setdefault(f"vary.{name}", text)
     return list(warnings.values())
 
 
@@ -108,3 +118,20 @@ def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str
     names = [str(name) for name in varied] if isinstance(varied, list) else list(choices)
     groups = ({full_key(k): v for k, v in variant_settings(choices.get(name, {}))} for name in names)
     return len({repr(dotted_settings(group).get(key)) for group in groups}) > 1
+
+
+def _changes_nothing(name: str, points: ReadOnlyRows, results: ReadOnlyRows) -> bool:
+    """Returns whether the varied key `name` has no effect.
+
+    The key has no effect if changing only this key between points leaves the experiment settings the same.
+    """
+    groups = defaultdict[str, dict[str, str]](dict)
+    for point, result in zip(points, results, strict=True):
+        relevant = sorted((k, repr(v)) for k, v in result.items() if not any(overlap(k, n) for n in _NOT_OF_TRIALS))
+        groups[repr([value for key, value in point.items() if key != name])][repr(point[name])] = repr(relevant)
+    compared = [group for group in groups.values() if len(group) > 1]
+    return bool(compared) and all(len(set(group.values())) == 1 for group in compared)
+
+
+def _is_one_value(one: Any, other: Any) -> bool:
+    return isinstance(one, list) and len(one) == 1 and one == other

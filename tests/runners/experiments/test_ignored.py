@@ -263,6 +263,7 @@ SHAPES = {"shape": {"five": {"topology": {"generator": "path", "arguments": {"n"
         ({"alpha.self_weight": [0.2]}, {"settings": ["self_weight=0.5"]}, "set.self_weight has no effect: vary.alpha"),
         ({"alpha": [{"scheme": "degree"}]}, {"fixed": {"alpha.self_weight": 0.5}}, "set.alpha.self_weight has no"),
         ({"privacy.epsilon": [1, float("inf")]}, {"fixed": {"privacy.clip": 3}}, None),
+        ({"description": ["a", "b"]}, {}, "vary.description has no effect: trials are the same for all of its values"),
     ],
 )
 def test_a_study_warns_once_of_a_setting_that_is_replaced(tmp_path, vary, more, expected):

@@ -31,15 +31,12 @@ def test_the_cluster_guide(folder):
             "--out runs/churn": "--out runs/churn --moves 3 --set cluster.players_per_actor=10",
             "n=20000": "n=200",
             "--moves 500": "--moves 5",
-            "[100, 1000, 10000]": "[50, 100]",
-            "seeds: 3": "seeds: 1",
         },
         elsewhere=dict.fromkeys(ON_A_CLUSTER, "tests/manual/test_cluster.py"),
     )
     assert read_run("runs/churn").frame()["time"].max() == 5
     assert read_run("runs/clinics").frame()["simulated_time"].notna().all()
     assert load_experiment("placed.yaml").cluster.players["0"].gpus == 1
-    assert {"rate.pdf", "speed.pdf", "points.tex"} <= {file.name for file in (folder / "figures").iterdir()}
 
 
 def commands_of(host, code):

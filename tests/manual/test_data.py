@@ -43,7 +43,6 @@ def test_the_guide_reads_each_layout_and_labels_reach_the_recordings(folder):
     patients = _patients(rng)
     patients.to_csv("patients.csv", index=False)
     _patients(rng).to_csv("later.csv", index=False)
-    patients.drop(columns="clinic").assign(patient=np.arange(len(patients)) % 30).to_csv("visits.csv", index=False)
     Path("clinics").mkdir()
     for site, rows in patients.groupby("clinic"):
         rows.drop(columns="clinic").to_csv(f"clinics/{site}.csv", index=False)

@@ -23,9 +23,9 @@ def stored(path):
 
 
 @pytest.mark.slow
-def test_choosing_wrapping_and_writing_a_generator(folder):
+def test_wrapping_and_writing_a_generator(folder):
     copy_clinics("Oslo", "Kiel", "Gent")
-    walk("guides/models.md", smaller={"--moves 5": "--moves 1", "moves: 10": "moves: 2"})
+    walk("guides/models.md", smaller={"moves: 10": "moves: 2"})
     assert min(player["accuracy"] for player in read_run("runs/gan").players) > 0.8
     assert "closeness" in stored(folder / "runs/normal/quality.json")["metrics"]
     assert read_run("runs/normal").frame()["predicted_error_rms"].notna().all()

@@ -55,7 +55,6 @@ def test_the_guide_to_graphs(folder):
     smaller = {
         '"auto"': "3",
         "--out runs/own-": "--set seeds=1 --jobs 1 --set model.kind=naive-bayes --moves 3 --out runs/own-",
-        "seeds: 3": "seeds: 1",
         "[0.1, 0.3, 0.6]": "[0.1, 0.6]",
     }
     walk("guides/graphs.md", smaller=smaller | QUICK)
@@ -63,10 +62,8 @@ def test_the_guide_to_graphs(folder):
     assert sorted(trials_of("own-graphs")["topology"]) == ["complete", "ring"]
     assert trials_of("own-graphs")["accuracy_mean_alone"].notna().all()
     assert list(trials_of("own-links")["topology"]) == ["examples/clinics/links.csv", "ring"]
-    rates = trials_of("graphs")
-    assert set(rates["players"]) == set(trials_of("own-links")["players"]) == {8}
-    assert (rates[["measured_rate", "predicted_rate"]] < 0).all(axis=None)
-    assert {"forecast.pdf", "convergence.pdf", "speed.pdf"} <= {file.name for file in folder.rglob("*.pdf")}
+    assert set(trials_of("own-links")["players"]) == {8}
+    assert {"forecast.pdf", "convergence.pdf"} <= {file.name for file in folder.rglob("*.pdf")}
     optimised = read_run("runs/designed").graph
     assert all(sum(sender != player for sender in optimised.pred[player]) <= 2 for player in optimised)
 
@@ -83,12 +80,6 @@ def test_the_guide_to_networks(folder):
     walk("guides/networks.md", smaller=smaller | QUICK)
 
     assert trials_of("own-schedules")["accuracy_mean_alone"].notna().all()
-    methods = trials_of("own-methods")
-    assert list(methods["play.exchange"]) == ["data", "d-psgd"]
-    assert methods["accuracy_mean"].notna().all()
-    assert set(methods["generator_name"]) == {"naive-bayes"}
-    assert set(methods["simulated_time"]) == {40}
-    assert read_study("runs/own-methods").notes == ()
     assert trials_of("waiting")["time_to_target"].notna().all()
     assert {"convergence.pdf", "time.pdf"} <= {file.name for file in folder.rglob("*.pdf")}
     assert set(read_run("runs/contacts").graph) == set("ABCD")

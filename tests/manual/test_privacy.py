@@ -64,7 +64,6 @@ def test_the_audit_guide(folder):
         "--out runs/patients": f"--out runs/patients {SHORT}",
         "--moves 20": "--moves 2 --set topology.arguments.n=5",
         "--shadows 32": "--shadows 8",
-        "play.moves=8": "play.moves=2 --set seeds=1 --jobs 1",
     }
     walk("guides/audits.md", smaller=smaller)
 

@@ -15,23 +15,5 @@ tables:
 figures:
   data-or-parameters:
     - 'pooled {100 * accuracy_within_budget("fashion", "base", "pooled"):.1}'
-    - 'relay {100 * (accuracy_within_budget("fashion", "ring", "relay") - accuracy_within_budget("fashion", "ring", "game")):.1±}'
-    - 'short game {100 * (accuracy_within_budget("fashion", "ring", "game") - accuracy_within_budget("fashion", "ring", "short-game")):.1±}'
-    - 'D-PSGD reaches {100 * accuracy_mean("fashion", "base", "d-psgd"):.1} with {bytes("fashion", "base", "d-psgd") / 1e6:.0} MB'
-  hundred:
-    - 'game {100 * accuracy_mean("game"):.1} % with {bytes("game") / 1e6:.0} MB, leak {membership_auc_1_hop("game"):.2}'
-    - 'relay {100 * accuracy_mean("relay"):.1} % with {bytes("relay") / 1e6:.0} MB, leak {membership_auc_1_hop("relay"):.2}'
-    - 'flooding {100 * accuracy_mean("flooding"):.1} % with {bytes("flooding") / 1e6:.0} MB, leak {membership_auc_1_hop("flooding"):.2}'
-    - 'pooled {100 * accuracy_mean("pooled"):.1}'
-    - 'no mean AUC exceeds {max([np.mean(auc(m)) for auc in (membership_auc_2_hops, membership_auc_3_hops, membership_auc_4_hops) for m in ("short-game", "game", "relay", "flooding")]):.2}'
-  ablation:
-    - 'game {accuracy_mean("averaging") - accuracy_mean("game"):.3±}, PPCA {accuracy_mean("averaging") - accuracy_mean("ppca"):.3±}'
-    - 'averaging {accuracy_mean("averaging"):.3}'
-  audit-ppca:
-    - 'AUC {membership_auc():.2±}'
-  false-differences:
-    - 'at most {max(trials.percent()):.1} %'
-timings:
-  python benchmarks/timing/fedavg_peer.py --seeds 1: 54 63
 constants: 0.5 0.2
 checked_tables: ['| task | quality | alone |']  # tests/runners/bench/test_recorded.py

@@ -24,29 +24,10 @@ tables:
       | Ames houses, R² | {sklearn_alone("houses", "unlimited"):.1} | {own_score("houses", "unlimited"):.1} | {sklearn_pooled("houses", "unlimited"):.1} | {own_gain("houses", "unlimited"):+.1±} | {own_gain("houses", "private"):+.1±} |
       | salaries, R² | {sklearn_alone("salaries", "unlimited"):.1} | {own_score("salaries", "unlimited"):.1} | {sklearn_pooled("salaries", "unlimited"):.1} | {own_gain("salaries", "unlimited"):+.1±} | {own_gain("salaries", "private"):+.1±} |
       | schools, R² | {sklearn_alone("schools", "unlimited"):.1} | {own_score("schools", "unlimited"):.1} | {sklearn_pooled("schools", "unlimited"):.1} | {own_gain("schools", "unlimited"):+.1±} | {own_gain("schools", "private"):+.1±} |
-  quality:
-    record: tables-quality
-    text: |
-      | table | method | detector AUC | TSTR AUC | impossible (%) | closeness |
-      |---|---|---|---|---|---|
-      | Adult | real rows | {real_detector("adult"):.3} | {real_tstr("adult"):.3} | {100 * real_impossible("adult"):.2} | |
-      | Adult | `trees` | {detector("adult"):.3} | {tstr("adult"):.3} | {100 * impossible("adult"):.2} | {closeness("adult"):.3} |
-      | Adult | CART | {cart_detector("adult"):.3} | {cart_tstr("adult"):.3} | {100 * cart_impossible("adult"):.2} | {cart_closeness("adult"):.3} |
-      | census | real rows | {real_detector("census"):.3} | {real_tstr("census"):.3} | {100 * real_impossible("census"):.2} | |
-      | census | `trees` | {detector("census"):.3} | {tstr("census"):.3} | {100 * impossible("census"):.2} | {closeness("census"):.3} |
-      | census | CART | {cart_detector("census"):.3} | {cart_tstr("census"):.3} | {100 * cart_impossible("census"):.2} | {cart_closeness("census"):.3} |
 figures:
-  hospitals-heart:
-    - '{own_accuracy("all", "game"):.3} against {logistic_accuracy("all", "alone"):.3}'
-    - '{own_auc("all", "game"):.3} against {logistic_auc("all", "alone"):.3}'
-    - '{own_accuracy("few", "game"):.3} against {logistic_accuracy("few", "alone"):.3}'
   tables-private:
-    - 'TSTR {tstr("adult"):.3} and {tstr("census"):.3}'
-    - 'impossible {100 * impossible("census"):.1}, {100 * impossible("districts"):.1} and {100 * impossible("code book"):.1}'
-  column-pairs:
-    - 'default {100 * min(points.kept("default")):.0} to {100 * max(points.kept("default")):.0} %, worst {max(points.worst("default")):.2}'
-    - 'trees {100 * min(points.kept("trees")):.0} to {100 * max(points.kept("trees")):.0} %, worst {max(points.worst("trees")):.2}'
-  default-tables:
-    - 'own gain from {min(points.own_gain()):+.1} to {max(points.own_gain()):+.1}'
+    - 'TSTR {tstr("adult"):.3}'
+    - 'impossible {100 * impossible("census"):.1} and {100 * impossible("districts"):.1}'
+  tables-quality:
+    - '{tstr("adult"):.3} against {cart_tstr("adult"):.3} and {real_tstr("adult"):.3}'
 constants: 0.5
-further_records: [hospitals-flamby, hospitals, tables-game]

@@ -1,10 +1,8 @@
 """Writes the pages of the reference from the list of public names."""
 
 import ast
-import re
 import textwrap
 from importlib import import_module
-from importlib.util import find_spec
 from inspect import isroutine
 from pathlib import Path
 from typing import Any
@@ -17,17 +15,14 @@ PUBLIC = [line for line in (ROOT / "docs/reference/public-names.txt").read_text(
 
 
 def _package_of(name: str) -> str:
-    """The innermost package that a dotted name passes through; empty for the names of `nashgossip` itself."""
+    """The innermost package that a dotted name passes through."""
     while name and not ROOT.joinpath(*name.split("."), "__init__.pyi").is_file():
         name = name.rpartition(".")[0]
     return name
 
 
-PACKAGES = tuple(sorted({_package_of(name.rpartition(".")[0]) for name in PUBLIC} - {""}))
+PACKAGES = tuple(sorted({_package_of(name.rpartition(".")[0]) for name in PUBLIC}))
 """Every package that has public names."""
-_INTERNAL = """\
-Functions of `nashgossip.games.theory` that hold an equation of the :doc:`theory </explanation/theory>` and are no part
-of the public interface: they may change without notice."""
 
 
 def setup(app: Sphinx) -> dict[str, Any]:
@@ -46,22 +41,10 @@ def public_names(package: str) -> dict[str, list[str]]:
     return dict(sorted(found.items()))
 
 
-def internal_names(page: str) -> dict[str, list[str]]:
-    """Module of games.theory → its functions that a page names as `module.function` and that are not public."""
-    found: dict[str, list[str]] = {}
-    public = {n for package in ("games", "games.theory") for names in public_names(package).values() for n in names}
-    for module, name in re.findall(r"`(\w+)\.(\w+)`", page):
-        if find_spec(f"nashgossip.games.theory.{module}") and name not in public | set(found.get(module, [])):
-            found.setdefault(module, []).append(name)
-    return dict(sorted(found.items()))
-
-
 def _write_all(app: Sphinx) -> None:
     folder = Path(app.srcdir) / "reference" / "packages"
     folder.mkdir(parents=True, exist_ok=True)
     pages = {folder / f"{package}.rst": _page(package, public_names(package)) for package in PACKAGES}
-    internal = internal_names((Path(app.srcdir) / "explanation" / "theory.md").read_text("utf-8"))
-    pages[folder / "internal.rst"] = _page("games.theory", internal, "Inside the mathematics", _INTERNAL)
     for old in set(folder.iterdir()) - set(pages):
         old.unlink()
     for path, text in pages.items():
@@ -69,10 +52,10 @@ def _write_all(app: Sphinx) -> None:
             path.write_text(text, "utf-8")
 
 
-def _page(package: str, modules: dict[str, list[str]], title: str = "", says: str = "") -> str:
+def _page(package: str, modules: dict[str, list[str]]) -> str:
     """A section for each module: what it is for, then its names."""
-    title = title or f"nashgossip.{package}"
-    says = says or (import_module(f"nashgossip.{package}").__doc__ or "").strip()
+    title = f"nashgossip.{package}"
+    says = (import_module(f"nashgossip.{package}").__doc__ or "").strip()
     parts = [f"{title}\n{'=' * len(title)}", says]
     for module, names in modules.items():
         parts.append(f"{module}\n{'-' * len(module)}")

@@ -49,7 +49,7 @@ def test_the_reference_holds_every_public_name(extensions):
     pages = import_module("reference_pages")
     assert {"topology", "games.theory", "agents.models.neural"} <= set(pages.PACKAGES)
     shown = [n for package in pages.PACKAGES for names in pages.public_names(package).values() for n in names]
-    assert sorted(shown) == sorted(name.rpartition(".")[2] for name in pages.PUBLIC if "." in name)
+    assert sorted(shown) == sorted(name.rpartition(".")[2] for name in pages.PUBLIC)
 
 
 def test_each_page_is_in_a_table_of_contents():

@@ -24,8 +24,9 @@ def surface():
 
 
 def public_names():
-    """The dotted name of each object in the list of public names → the object."""
+    """Returns the objects in the list of public names, and those that `nashgossip` exports, by their dotted names."""
     names = [f"nashgossip.{line}" for line in PUBLIC.read_text("utf-8").splitlines() if not line.startswith("#")]
+    names += [f"nashgossip.{name}" for name in importlib.import_module("nashgossip").__all__]
     return {name: found(name) for name in names}
 
 

@@ -16,9 +16,10 @@ def imported_in(text):
         yield from (f"{module}.{name.split()[0]}" for name in names.split(","))
 
 
-def test_each_public_name_exists():
-    names = public_names()
-    assert {name for name in names if name.count(".") == 1} == {f"nashgossip.{name}" for name in nashgossip.__all__}
+def test_the_list_has_at_most_100_names_and_all_that_the_package_itself_exports():
+    listed = [value for name, value in public_names().items() if name.count(".") > 1]
+    assert len(listed) <= 100
+    assert [name for name in nashgossip.__all__ if getattr(nashgossip, name) not in listed] == []
 
 
 def test_guides_and_examples_import_only_public_names():

@@ -43,4 +43,4 @@ figures:
     - 'share of the class {trials.share_of_class("fashion-mnist", "rare class", "game", fakes=20, edges=1):.1}'
     - 'after a departure {trials.class_recall("fashion-mnist", "departure", "game", fakes=0, edges=1):.1±}'
 constants: 0.1 0.2 0.9 95
-further_records: [byzantine-limits]
+further_records: [byzantine-limits, fakes-tuning]

@@ -57,7 +57,8 @@ def main() -> None:
     table = pd.concat(patients_of(clinic, rng) for clinic in CLINICS)
     table.to_csv(ROOT / "examples/clinics/patients.csv", index=False)
 
-    first, second, *_ = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)
+    first, *others = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)
+    (second,) = (code for code in others if "nn.Module" in code)
     names = vars(sys.modules["__main__"])  # Ray can send the classes of a script to its actors.
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         Path("examples").symlink_to(ROOT / "examples")

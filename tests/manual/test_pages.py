@@ -10,6 +10,8 @@ from types import ModuleType
 import pytest
 
 from nashgossip import games
+from nashgossip.runners import Experiment
+from nashgossip.runners.experiments.sections.section import all_keys
 from nashgossip.runners.experiments.sections.topology.keys import TopologySection
 
 from .inputs import copy_clinics
@@ -49,7 +51,9 @@ def test_the_readme_shows_no_command_that_is_not_tried():
             ("Oslo", "Kiel", "Gent"),
             {
                 '"steps": 150}': '"steps": 20}, "play.moves": 2',
-                "advance(moves=2)": "advance(moves=0)",
+                '"play.moves": 12}).advance(moves=3)': '"play.moves": 2}).advance(moves=1)',
+                '"play.moves": 6, "play.samples": 1000': '"play.moves": 1, "play.samples": 300',
+                '"n": 1000': '"n": 20',
                 '"play.moves": 4': '"play.moves": 1, "play.samples": 300',
             },
             marks=pytest.mark.slow,
@@ -65,11 +69,20 @@ def test_the_readme(clinics, smaller):
 
     page = sys.modules["page"]
     assert Path("convergence.png").is_file()
-    assert Path("smokers.pdf").is_file()
     assert Path("forks.png").is_file()
-    assert list(page.synthetic) == list(page.patients)
+    assert set(page.design.graph) == set(page.graph)
     assert page.study.frame("answer")["trials"].tolist() == [3, 3]
-    assert (page.guesses.idxmax(axis=1) == page.y[1200:]).mean() > 0.5
+
+
+def test_the_manual_has_at_most_40000_words():
+    assert sum(len(page.read_text("utf-8").split()) for page in PAGES[1:]) <= 40_000
+
+
+def test_the_page_of_common_keys_names_30_existing_keys():
+    common = re.findall(r"^\| `([\w.]+)` \|", (DOCS / "reference/common-keys.md").read_text("utf-8"), re.MULTILINE)
+    existing = {name for name, _, _ in all_keys(Experiment)}
+    assert len(set(common)) == 30
+    assert set(common) <= existing
 
 
 def test_the_files_of_the_readme_are_in_a_clone():

@@ -1,7 +1,7 @@
 """What the numbers in a source stood for, so that several sources can be compared after they were read."""
 
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -141,16 +141,20 @@ class Coding:
     orders: ColumnOrders = ()
     limits: Mapping[str, Sequence[float]] = field(default_factory=dict)
 
+    @property
+    def pixels(self) -> dict[str, Scale]:
+        """The `scales` of the images that were scaled to [0, 1]."""
+        return {name: scale for name, scale in self.scales.items() if scale.intensities}
+
 
 def numbered_alike(numberings: Sequence[Mapping[str, int]]) -> bool:
     """Returns whether each class name has one label in all numberings, and each label one name."""
     pairs = {pair for numbering in numberings for pair in numbering.items()}
-    names = {name for name, _ in pairs}
-    labels = {label for _, label in pairs}
-    return len(pairs) == len(names) == len(labels)
+    merged = dict(pairs)
+    return len(pairs) == len(set(merged.values()))
 
 
-def common_numbering(numberings: Iterable[Mapping[str, int]], listed: object) -> Mapping[str, int]:
+def common_numbering(numberings: Sequence[Mapping[str, int]], listed: object) -> Mapping[str, int]:
     """Returns one number for each class name that any source publishes. `listed` is the value of `data.classes`.
 
     The numbering is alphabetical only if neither that list nor a given numbering has all names.
@@ -158,16 +162,15 @@ def common_numbering(numberings: Iterable[Mapping[str, int]], listed: object) ->
     >>> common_numbering([{"elm": 0, "oak": 1}, {"ash": 0}], None)
     {'ash': 0, 'elm': 1, 'oak': 2}
     """
-    given = list(numberings)
-    merged = {name: label for numbering in given for name, label in numbering.items()}
+    merged = {name: label for numbering in numberings for name, label in numbering.items()}
     if merged and isinstance(listed, list | tuple) and merged.keys() <= set(listed):
         return by_position(listed)
-    if numbered_alike(given):
+    if numbered_alike(numberings):
         return merged
-    common = max(given, key=len)
+    common = max(numberings, key=len)
     if len(common) < len(merged):
         common = by_position(sorted(merged))
-    if all(len(set(map(str.casefold, numbering))) == len(numbering) for numbering in given):  # `Ash` is `ash`.
+    if all(len(set(map(str.casefold, numbering))) == len(numbering) for numbering in numberings):  # `Ash` is `ash`.
         positions = by_position(sorted(set(map(str.casefold, common))))
         if len(positions) < len(common):
             common = {name: positions[name.casefold()] for name in common}

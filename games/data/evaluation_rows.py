@@ -77,18 +77,16 @@ def _source_tests(prepared: PreparedData) -> list[Dataset | None]:
         if (test := preprocessor.source.test) is None:
             continue
         template = preprocessor.template
-        pixels = [name for name, scale in template.coding.scales.items() if scale.intensities]
-        key = template.batch.space, template.columns, repr((test, template.coding.classes, pixels))
+        coding = template.coding
+        key = template.batch.space, template.columns, repr((test, coding.classes, list(coding.pixels)))
         if key not in transformed:
             transformed[key] = _scorable(preprocessor.transform(read(test, spec)))
             if spec.finds_repeats(preprocessor.source):
                 transformed[key] = _without_repeats(transformed[key], prepared)
         found[k] = transformed[key] or None
 
-    if spec.partitioning.test_share and not any(found):
-        raise DataSpecError("data.test_share leaves no labelled row to test on; raise it, or label more rows")
-    if transformed and not any(found):
-        raise DataSpecError("no row of data.test has a label; label some, or use data.test_share")
+    if (spec.partitioning.test_share or transformed) and not any(found):
+        raise DataSpecError("no test row has a label; label more rows, or raise data.test_share")
     return found
 
 
@@ -133,8 +131,7 @@ def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
 
 def _by_player(tests: Sequence[Dataset | None], spec: DataSpec, imputation: str) -> list[Dataset | None]:
     """Returns the test rows of each player's source, and reports their missing cells."""
-    incomplete = [rows for rows in tests if rows and rows.missing_cells]
-    for note in dict.fromkeys(note for rows in incomplete for note in imputation_notes(rows, imputation)):
+    for note in dict.fromkeys(note for rows in filter(None, tests) for note in imputation_notes(rows, imputation)):
         _LOG.warning("test rows: %s", note)
     by_position = {k: rows for source, rows in zip(spec.sources, tests, strict=True) for k in source.players}
     return [by_position[k] for k in range(len(spec.players))]

@@ -1,6 +1,5 @@
 """Divides one data set among simulated sites."""
 
-import inspect
 from dataclasses import replace
 from typing import Any
 
@@ -56,11 +55,11 @@ def split_dataset(
     """
     split = named("split", kind, SPLITS)
     parameters = parameters_of(split)
-    keywords = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
+    keywords = {name: p for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY}
     for option in options:
         require_name(f"option of split {kind!r},", option, keywords)
-    for name in keywords:
-        if parameters[name].default is inspect.Parameter.empty and name not in options:
+    for name, parameter in keywords.items():
+        if parameter.default is parameter.empty and name not in options:
             raise SplitError(f"split {kind!r} needs the option {name!r}")
     if isinstance(options.get("assignment"), list | tuple):
         options["assignment"] = [_classes_named(dataset, owned) for owned in options["assignment"]]

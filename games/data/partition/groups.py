@@ -9,6 +9,7 @@ from typing import Any, final
 
 import numpy as np
 
+from ....topology._support.values.mappings import by_key
 from ..dataset import Dataset, keys_of_rows
 from .shards import Rows, SplitError, holdout
 
@@ -30,15 +31,13 @@ class Groups:
         self._sides = sides
         self._keys = keys_of_rows(dataset, name).tolist()
         owners = [""] * len(dataset) if dataset.owners is None else dataset.owners.tolist()
-        numbers: dict[Any, int] = {}
-        names = [row if key == "" else (owners[row], key) for row, key in enumerate(self._keys)]
-        group_of = np.array([numbers.setdefault(one, len(numbers)) for one in names], np.int64)
-        self._members = np.split(np.argsort(group_of, kind="stable"), np.cumsum(np.bincount(group_of)))
+        members = by_key((row if key == "" else (owners[row], key), row) for row, key in enumerate(self._keys))
+        self._members = list(members.values())
 
         order = rng.permutation(len(dataset))
         order = order[np.argsort(~dataset.labelled[order], kind="stable")]  # Splits by class omit unlabelled rows.
-        self._chosen = order[np.unique(group_of[order], return_index=True)[1]]
-        self.representatives = dataset.select(self._chosen)
+        places = np.argsort(order)
+        self.representatives = dataset.select(np.array([min(rows, key=places.item) for rows in self._members], int))
 
     def divided(
         self, groups: Rows, fraction: float, rng: np.random.Generator, *, stratified: bool
@@ -50,9 +49,10 @@ class Groups:
 
         sides: dict[bool, list[int]] = {False: [], True: []}
         for some, is_held in ((kept, False), (held, True)):
-            for group in some.tolist():
-                key = self._keys[self._chosen[group]]
-                sides[is_held if key == "" else self._sides.setdefault(key, is_held)].extend(self._members[group])
+            for group in some:
+                rows = self._members[group]
+                key = self._keys[rows[0]]
+                sides[is_held if key == "" else self._sides.setdefault(key, is_held)] += rows
         if not sides[False]:
             raise SplitError(
                 f"all groups of a player in {self.representatives.name} are held out, because others hold them out"

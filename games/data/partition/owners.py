@@ -1,12 +1,13 @@
 """Gives each player its rows in a data set that names the owner of each row."""
 
-from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
+from statistics import mode
 
 import numpy as np
 
 from ....topology._support.notes import Note
 from ....topology._support.phrases import Detail
+from ....topology._support.values.mappings import without
 from ....topology.graph import name_some
 from ..dataset import Dataset, rows_by_owner
 from ..errors import abridged
@@ -47,12 +48,11 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     """
     assert dataset.owners is not None  # checked by the caller
     owners = list(dict.fromkeys(dataset.owners.tolist()))
-    names = set(owners)
+    exact = set(owners)
     alike = {key_of(owner): owner for owner in owners}
-    matches = [player if player in names else alike.get(key_of(player)) for player in players]
+    matches = [player if player in exact else alike.get(key_of(player)) for player in players]
     lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
-    matched = set(matches)
-    others = sorted((owner for owner in owners if owner not in matched), key=natural_key)
+    others = sorted(without(dict.fromkeys(owners), *matches), key=natural_key)
     takes_others = not any(matches) or _are_numbered(players)
     if lacking and not (takes_others and len(others) == len(lacking)):
         hint = f" and its rows of {name_some(others)} belong to no player;" if others else ""
@@ -62,9 +62,8 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
         )
     remaining = iter(others)
     found = [next(remaining) if owner is None else owner for owner in matches]
-    twice = [owner for owner, count in Counter(found).items() if count > 1]
-    if twice:
-        raise SplitError(f"several players are called {name_some(twice)}, ignoring letter case; rename them")
+    if len(set(found)) < len(found):
+        raise SplitError(f"several players are called {mode(found)!r}, ignoring letter case; rename them")
     return found
 
 

@@ -46,6 +46,9 @@ from .splits import counts_rows
 BLIND_SPLITS = ("iid", "indices", "quantity")
 """The kinds of split that assign each row to at most one player, independently of the row's values."""
 
+type _Division = tuple[dict[int, Part], dict[int, Rows]]
+"""The part of each player by position, and the test rows of each data set."""
+
 
 @dataclass(frozen=True, eq=False)
 class Part:
@@ -95,8 +98,7 @@ class Part:
     def pixels(self) -> tuple[str, ...]:
         """The names of the user's images that were scaled to [0, 1]. Built-in images have that scale by definition."""
         dataset = self.dataset
-        scaled = [name for name, scale in dataset.coding.scales.items() if scale.intensities]
-        own = [name for name in scaled if self.source.kind in OWN_FILES or dataset.origin(name).bounds]
+        own = [name for name in dataset.coding.pixels if self.source.kind in OWN_FILES or dataset.origin(name).bounds]
         return tuple(name for name in own if name not in dataset.encoders)
 
     @cached_property
@@ -203,8 +205,8 @@ class _Splitter:
                 self._tested |= dict.fromkeys(large_groups(keys, players[number]), False)
         self._held_out = dict(self._tested)
 
-    def divide(self, preprocessors: Mapping[int, Preprocessor]) -> tuple[dict[int, Part], dict[int, Rows]]:
-        """Returns the part of each player by position, and the test rows of each data set."""
+    def divide(self, preprocessors: Mapping[int, Preprocessor]) -> _Division:
+        """Divides all data sets among their players."""
         spec = self._spec
         parts: dict[int, Part] = {}
         tests: dict[int, Rows] = {}
@@ -213,12 +215,14 @@ class _Splitter:
         set_aside = {number: self.set_aside(number) for number in labelled_first}
         for number, dataset in self.datasets.items():
             pool, tests[number] = set_aside[number]
-            shards = self._shards(_labels_alone(dataset).select(pool), number)
+            names = [spec.players[k].name for k in spec.sources[number].players]
+            shards = self._shards(_labels_alone(dataset).select(pool), number, names)
+            if self._how.ordered_sites and dataset.owners is not None:
+                shards = in_order_of_owners(shards, names)
             if self._how.holdout == "test":
                 tests[number] = np.sort(np.concatenate([shard.holdout_indices for shard in shards]))
             notes = _unowned_notes(dataset, pool, shards)
-            if dataset.missing_cells:
-                notes += imputation_notes(dataset, spec.preprocessing.imputation)
+            notes += imputation_notes(dataset, spec.preprocessing.imputation)
             for note in notes if spec.preprocessing.at_players and not spec.preprocessing.private else ():
                 logging.getLogger(__name__).warning(note)  # The driver gets no notes from the players.
             for k, shard in zip(spec.sources[number].players, shards, strict=True):
@@ -236,9 +240,8 @@ class _Splitter:
         if how.test_share == 0 or how.holdout == "test":
             return np.arange(len(dataset)), np.arange(0)
         if lacks_labels(dataset, self._spec):
-            return np.flatnonzero([not self._tested.get(key) for key in keys_of_rows(dataset, str(group))]), np.arange(
-                0
-            )
+            is_untested = [not self._tested.get(key) for key in keys_of_rows(dataset, str(group))]
+            return np.flatnonzero(is_untested), np.arange(0)
         rng = spawned_rng(self._spec.seed, Purpose.TESTS)
         if group is None:
             return holdout(np.arange(len(dataset)), how.test_share, rng, dataset.strata if how.stratified else None)
@@ -248,9 +251,8 @@ class _Splitter:
             everything = np.arange(len(groups.representatives))
             return groups.divided(everything, how.test_share, rng, stratified=how.stratified)
 
-    def _shards(self, dataset: Dataset, number: int) -> list[Shard]:
+    def _shards(self, dataset: Dataset, number: int, names: Sequence[str]) -> list[Shard]:
         """Splits the data set of a source among its players, and holds out some rows of each."""
-        spec = self._spec
         how = self._how
         if dataset.held_out is not None and (how.group is not None or (how.holdout and "holdout" in how.given)):
             raise DataSpecError(
@@ -259,12 +261,12 @@ class _Splitter:
             )
         if dataset.owners is not None and "split" in how.given:
             raise DataSpecError("option 'split' means nothing with data.player; leave it out")
-        names = [spec.players[k].name for k in spec.sources[number].players]
-        rng = spawned_rng(spec.seed, Purpose.SPLIT, number) if number else spawned_rng(spec.seed, Purpose.SPLIT)
+        stream = [number] if number else []
+        rng = spawned_rng(self._spec.seed, Purpose.SPLIT, *stream)
         fraction = how.test_share if how.holdout == "test" else how.holdout
         options = dict(how.split_options)
         if (group := self._group[number]) is None:
-            return self._in_order(self._split(dataset, names, fraction, rng, options), names)
+            return self._split(dataset, names, fraction, rng, options)
 
         groups = Groups(dataset, group, self._held_out, rng)
         if how.group is None and isinstance(rows := options.get("minimum"), int):  # It was meant to count rows.
@@ -274,10 +276,7 @@ class _Splitter:
             for own in self._split(groups.representatives, names, 0.0, rng, options):
                 train, held = groups.divided(own.indices, fraction, rng, stratified=how.stratified)
                 shards.append(shard_of(dataset, train, held, own.owner))
-        return self._in_order(shards, names)
-
-    def _in_order(self, shards: list[Shard], names: Sequence[str]) -> list[Shard]:
-        return in_order_of_owners(shards, names) if self._how.ordered_sites and shards[0].owner else shards
+        return shards
 
     def _split(
         self, dataset: Dataset, names: Sequence[str], fraction: float, rng: np.random.Generator, options: dict[str, Any]
@@ -300,9 +299,7 @@ class _Splitter:
                 dataset, len(names), rng, kind=kind, holdout_fraction=fraction, holdout_gaps=True, **options
             )
 
-    def _without_repeats(
-        self, parts: dict[int, Part], tests: dict[int, Rows]
-    ) -> tuple[dict[int, Part], dict[int, Rows]]:
+    def _without_repeats(self, parts: dict[int, Part], tests: dict[int, Rows]) -> _Division:
         """Leaves out the test rows and held-out rows that repeat training rows. No training row changes."""
         searched = [part for part in parts.values() if self._spec.finds_repeats(part.source)]
         training = training_rows(searched)
@@ -349,14 +346,14 @@ def _limited(part: Part) -> Part:
 
 def _unowned_notes(dataset: Dataset, pool: Rows, shards: Sequence[Shard]) -> list[str]:
     """Returns a note on the rows of the `pool` that a split gave to no player, if there are any."""
-    owned = np.isin(np.arange(len(pool)), np.concatenate([shard.indices for shard in shards]))
-    if owned.all() or dataset.owners is not None:
+    lost = np.delete(pool, np.concatenate([shard.indices for shard in shards]))
+    if not len(lost) or dataset.owners is not None:
         return []
-    note = f"the split gives {np.sum(~owned):,} of {len(pool):,} rows ({100 * np.mean(~owned):.3g} %) to no player"
-    classes = row_classes(dataset)[pool]
-    if lost := sorted(set(classes) - {"", *classes[owned]}):
-        note += f"; no player owns the class{'es' * (len(lost) > 1)} {abridged(lost, 8)}"
-    if dataset.predicted is not None and (unlabelled := np.sum(~dataset.labelled[pool] & ~owned)):
+    note = f"the split gives {len(lost):,} of {len(pool):,} rows ({100 * len(lost) / len(pool):.3g} %) to no player"
+    classes = row_classes(dataset)
+    if unowned := sorted(set(classes[lost]) - {"", *classes[np.setdiff1d(pool, lost)]}):
+        note += f"; no player owns the class{'es' * (len(unowned) > 1)} {abridged(unowned, 8)}"
+    if dataset.predicted is not None and (unlabelled := np.sum(~dataset.labelled[lost])):
         note += f"; {unlabelled:,} of the omitted rows have no {dataset.predicted}"
     return [note]
 

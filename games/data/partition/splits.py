@@ -11,6 +11,8 @@ from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
 from ....topology._support.json_text import parse_json
+from ....topology._support.values.counts import require_count
+from ....topology._support.values.mappings import by_key
 from ....topology.graph import name_some
 from ..errors import DatasetCorrupt, refuse_pickle, unreadable
 from ..preprocessing.columns.columns import array_of_cells, key_of
@@ -71,37 +73,32 @@ def split_by_label(
     [array([0, 2]), array([3, 4]), array([1, 5])]
     """
     labels = _check_labels(labels)
-    _check_players(players)
+    require_count("players is", players, error=SplitError)
     number = int(labels.max()) + 1
     classes = number if classes is None else classes
     if classes < number:
         raise SplitError(f"the labels hold class {number - 1}, expected 0 to {classes - 1}; correct classes")
-    if isinstance(assignment, str):
-        draw, present = _ASSIGNMENTS[require_name("assignment", assignment, _ASSIGNMENTS)], np.unique(labels)
-        if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= len(present):
-            raise SplitError(
-                f"classes_per_player is {classes_per_player}, expected 1 to {len(present)} (classes with rows) for a "
-                "random assignment"
-            )
-        assignment = draw(present, players, classes_per_player, rng)
-    elif assignment is None and classes_per_player is not None:
-        if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= classes:
-            raise SplitError(f"classes_per_player is {classes_per_player}, expected 1 to {classes} (classes)")
-        assignment = [[(i + k) % classes for k in range(classes_per_player)] for i in range(players)]
-    elif assignment is None or classes_per_player is not None:
+    if assignment is None or isinstance(assignment, str):
+        available = np.arange(classes) if assignment is None else np.unique(labels)
+        if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= len(available):
+            raise SplitError(f"classes_per_player is {classes_per_player}, expected 1 to {len(available)} (classes)")
+        if assignment is None:
+            assignment = [[(i + k) % classes for k in range(classes_per_player)] for i in range(players)]
+        else:
+            draw = _ASSIGNMENTS[require_name("assignment", assignment, _ASSIGNMENTS)]
+            assignment = draw(available, players, classes_per_player, rng)
+    elif classes_per_player is not None:
         raise SplitError("give exactly one of classes_per_player and assignment, unless assignment is random")
-    owners = _class_owners(assignment, players, classes)
+
     parts: list[list[Rows]] = [[] for _ in range(players)]
-    for label, owning in enumerate(owners):
+    for label, owning in sorted(_class_owners(assignment, players, classes).items()):
         rows = np.flatnonzero(labels == label)
         if len(rows) < len(owning):
             raise SplitError(
-                f"class {label} has {len(rows)} rows, fewer than its {len(owning)} owners, the players"
-                f" {name_some(owning)}; give it to fewer players"
+                f"class {label} has {len(rows)} rows, fewer than its {len(owning)} owners; give it to fewer players"
             )
-        if owning:
-            for player, some in zip(owning, np.array_split(rng.permutation(rows), len(owning)), strict=True):
-                parts[player].append(some)
+        for player, some in zip(owning, np.array_split(rng.permutation(rows), len(owning)), strict=True):
+            parts[player].append(some)
     return [np.sort(np.concatenate(part)) for part in parts]
 
 
@@ -148,7 +145,7 @@ def split_dirichlet(
     if not isinstance(capped, bool):
         raise SplitError(f"capped is {capped!r}, expected true or false")
     totals = np.unique(labels, return_counts=True)[1]
-    counts = _draw_counts(_capped_counts if capped else _free_counts, totals, players, rng, concentration, minimum)
+    counts = _draw_counts(totals, players, rng, concentration, minimum, capped=capped)
     order = rng.permutation(len(labels))
     order = order[np.argsort(labels[order], kind="stable")]  # by class, shuffled within
     owner = np.concatenate([np.repeat(np.arange(players), row) for row in counts])
@@ -200,7 +197,7 @@ def split_quantity(
         if sizes.min() < minimum:
             raise _too_few(sizes, minimum, "lower exponent")
     elif concentration is not None and exponent is None:
-        sizes = _draw_counts(_free_counts, np.array([n]), players, rng, concentration, minimum)[0]
+        sizes = _draw_counts(np.array([n]), players, rng, concentration, minimum, capped=False)[0]
     else:
         raise SplitError("give exactly one of exponent and concentration")
     return [np.sort(part) for part in np.split(rng.permutation(n), np.cumsum(sizes)[:-1])]
@@ -223,9 +220,9 @@ def split_iid(n: int, players: int, rng: np.random.Generator, *, rows: int | Non
     >>> split_iid(5, 2, np.random.default_rng(0))
     [array([2, 3, 4]), array([0, 1])]
     """
-    _check_share(n, players, 1 if rows is None else rows)
-    if rows is not None and rows < 1:
-        raise SplitError(f"rows is {rows}, expected at least 1 for each player")
+    if rows is not None:
+        require_count("rows is", rows, error=SplitError)
+    _check_share(n, players, rows or 1)
     dealt = rng.permutation(n)[: None if rows is None else players * rows]
     return [np.sort(part) for part in np.array_split(dealt, players)]
 
@@ -245,8 +242,8 @@ def split_few(labels: ArrayLike, players: int, rng: np.random.Generator, *, rows
     [array([2, 5]), array([0, 4])]
     """
     labels = np.asarray(labels)
-    if rows_per_class < 1 or players < 1:
-        raise SplitError(f"rows_per_class is {rows_per_class} for {players} players, expected at least 1 of both")
+    require_count("rows_per_class is", rows_per_class, error=SplitError)
+    _check_share(len(labels), players, 1)
     dealt = []  # one array per class, `[players, rows_per_class]`
     for label in np.unique(labels):
         rows = rng.permutation(np.flatnonzero(labels == label))
@@ -284,10 +281,9 @@ def split_sizes(labels: ArrayLike, players: int, rng: np.random.Generator, *, si
         rows = order[labels[order] == label]
         turn[rows] = np.arange(len(rows))
     dealt = order[np.argsort(turn[order], kind="stable")]
-    parts: dict[int, Rows] = {}
-    for player in sorted(range(players), key=lambda k: sizes[k]):  # smallest first, before classes run out
-        parts[player], dealt = np.sort(dealt[: sizes[player]]), dealt[sizes[player] :]
-    return [parts[player] for player in range(players)]
+    parts = np.split(dealt, np.cumsum(sorted(sizes)))  # The smallest come first, before classes run out.
+    ranks = np.argsort(np.argsort(sizes, kind="stable"))
+    return [np.sort(parts[rank]) for rank in ranks]
 
 
 def split_indices(
@@ -321,16 +317,10 @@ def split_indices(
     names = [str(k) for k in range(players)] if names is None else names
     where = "indices" if file is None else str(file)
     lists = _lists_in_order(where, indices if file is None else _read_lists(Path(file).expanduser()), names)
-    owner, parts = np.full(n, -1), []
-    for k, (name, listed) in enumerate(zip(names, lists, strict=True)):
-        rows = _checked_indices(f"{where}: player {name}", listed, n)
-        if len(taken := rows[owner[rows] >= 0]):
-            raise SplitError(
-                f"{where}: players {names[owner[taken[0]]]} and {name} both have row {taken[0]}, expected one owner "
-                "for each row; remove it from one list"
-            )
-        owner[rows] = k
-        parts.append(rows)
+    parts = [_checked_indices(f"{where}: player {name}", listed, n) for name, listed in zip(names, lists, strict=True)]
+    counts = np.bincount(np.concatenate(parts))
+    if counts.max() > 1:
+        raise SplitError(f"{where} has row {counts.argmax()} more than once, expected one owner for each row")
     return parts
 
 
@@ -351,10 +341,9 @@ def _read_lists(path: Path) -> Any:
 
 def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
     """Returns the index lists in the order of the players `names`; see `split_indices`."""
-    if isinstance(lists, str) or not (isinstance(lists, Mapping | Sequence) or np.ndim(lists)):
-        raise SplitError(f"{where} is {lists!r:.40}, expected a list of row indices for each player")
-    if len(lists) != len(names):
-        raise SplitError(f"{where} has {len(lists)} entries, expected a list for each of the {len(names)} players")
+    is_collection = isinstance(lists, Mapping | list | tuple) or np.ndim(lists)
+    if not is_collection or len(lists) != len(names):
+        raise SplitError(f"{where} is {lists!r:.40}, expected a list of indices for each of the {len(names)} players")
     if not isinstance(lists, Mapping):
         return list(lists)
     keys, wanted = {key_of(str(key)): key for key in lists}, [key_of(name) for name in names]
@@ -367,23 +356,16 @@ def _lists_in_order(where: str, lists: Any, names: Sequence[str]) -> list[Any]:
 
 
 def _checked_indices(whose: str, listed: Any, n: int) -> Rows:
-    """Returns one player's indices in sorted order, after checking that they are distinct rows out of `n`."""
+    """Returns one player's indices in sorted order, after checking that they are rows out of `n`."""
     try:
         rows = array_of_cells(listed, whose) if isinstance(listed, list) else np.asarray(listed)
     except ValueError:  # lists of different lengths, or a very long text
         rows = np.asarray(None)
-    if not rows.size:
-        raise SplitError(f"{whose} has no rows, expected at least one; give it rows, or take fewer players")
-    if rows.ndim != 1 or rows.dtype.kind not in "iu":
-        raise SplitError(f"{whose} has {listed!r:.40}, expected a list of integers")
-    if len(outside := rows[(rows < 0) | (rows >= n)]):
-        raise SplitError(
-            f"{whose} has index {outside[0]}, expected 0 to {n - 1}; load the rows for which the lists were made"
-        )
-    distinct, counts = np.unique(rows.astype(np.int64), return_counts=True)
-    if counts.max() > 1:
-        raise SplitError(f"{whose} has row {distinct[counts.argmax()]} more than once; remove the repetition")
-    return distinct
+    if rows.ndim != 1 or not rows.size or rows.dtype.kind not in "iu":
+        raise SplitError(f"{whose} has {listed!r:.40}, expected a list of integers, at least one")
+    if rows.min() < 0 or rows.max() >= n:
+        raise SplitError(f"{whose} has an index outside 0 to {n - 1}; load the rows for which the lists were made")
+    return np.sort(rows.astype(np.int64))
 
 
 def split_whole(n: int, players: int, rng: np.random.Generator) -> list[Rows]:
@@ -411,9 +393,11 @@ SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
 }
 
 
-def natural_key(name: str) -> list[tuple[int, int, str]]:
+def natural_key(name: str) -> list[Any]:
     """Returns a key for natural sorting, in which clinic 9 comes before clinic 10."""
-    return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]
+    return [
+        int(part) if part.isdecimal() else part for part in re.split(r"(\d+)", name)
+    ]  # Texts and numbers alternate.
 
 
 def _random_assignment(
@@ -439,52 +423,42 @@ def _niid_bench_assignment(
 _ASSIGNMENTS = {"random": _random_assignment, "niid-bench": _niid_bench_assignment}
 
 
-def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:
+def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> dict[int, list[int]]:
     """Validates `assignment`, which lists the classes of each player, and returns the players that own each class."""
     if len(assignment) != players:
         raise SplitError(f"assignment lists the classes of {len(assignment)} players, expected {players}")
-    empty = [player for player, owned in enumerate(assignment) if not len(owned)]
-    if empty:
-        raise SplitError(f"players {name_some(empty)} get no class, expected at least one each")
-    owners: list[list[int]] = [[] for _ in range(classes)]
     for player, owned in enumerate(assignment):
-        for label in owned:
-            if not 0 <= label < classes:
-                raise SplitError(f"player {player} is given class {label}, expected 0 to {classes - 1}")
-            if player in owners[label]:
-                raise SplitError(f"player {player} is given class {label} twice")
-            owners[label].append(player)
-    return owners
+        valid = {label for label in owned if label in range(classes)}
+        if not 0 < len(valid) == len(owned):
+            raise SplitError(f"player {player} is given {owned}, expected different classes from 0 to {classes - 1}")
+    return by_key((label, player) for player, owned in enumerate(assignment) for label in owned)
 
 
 def _draw_counts(
-    draw: Callable[[NDArray[np.int64], int, np.random.Generator, float], NDArray[np.int64]],
     totals: NDArray[np.int64],
     players: int,
     rng: np.random.Generator,
     concentration: float,
     minimum: int,
+    *,
+    capped: bool,
 ) -> NDArray[np.int64]:
     """Divides each row count in `totals` among the players, in proportions drawn from a Dirichlet distribution.
 
-    Returns the numbers of rows, `[len(totals), players]`. `draw` is repeated until every player has at least
+    Returns the numbers of rows, `[len(totals), players]`. The draw is repeated until every player has at least
     `minimum` rows.
     """
     if not isinstance(concentration, int | float) or not 0 < concentration <= _MOST_CONCENTRATION:
         raise SplitError(f"concentration is {concentration!r}, expected above 0, at most {_MOST_CONCENTRATION:g}")
     for _ in range(_ATTEMPTS):
-        counts = draw(totals, players, rng, concentration)
+        if capped:
+            counts = _capped_counts(totals, players, rng, concentration)
+        else:
+            counts = rng.multinomial(totals, rng.dirichlet(np.full(players, concentration), size=len(totals)))
         sizes = counts.sum(axis=0)
         if sizes.min() >= minimum:
             return counts
     raise _too_few(sizes, minimum, f"all {_ATTEMPTS} random draws failed: raise concentration")
-
-
-def _free_counts(
-    totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float
-) -> NDArray[np.int64]:
-    """Divides each total among all players, independently of the other totals."""
-    return rng.multinomial(totals, rng.dirichlet(np.full(players, concentration), size=len(totals)))
 
 
 def _capped_counts(
@@ -501,31 +475,20 @@ def _capped_counts(
 
 
 def _too_few(sizes: NDArray[np.int64], minimum: int, remedy: str) -> SplitError:
-    short = np.flatnonzero(sizes < minimum).tolist()
-    what = "no rows" if minimum <= 1 else f"fewer than {minimum} rows"
-    return SplitError(f"players {name_some(short)} get {what}; {remedy}, or take fewer players")
+    short = name_some(np.flatnonzero(sizes < minimum).tolist())
+    return SplitError(f"players {short} get fewer rows than the minimum {minimum}; {remedy}, or take fewer players")
 
 
 def _check_labels(labels: ArrayLike) -> NDArray[Any]:
     array = np.asarray(labels)
     if array.ndim != 1 or array.dtype.kind not in "iu" or not len(array) or array.min() < 0:
-        raise SplitError(
-            f"the labels have shape {array.shape} and dtype {array.dtype}, expected [n] of integers 0, 1, …"
-        )
+        raise SplitError(f"the labels are {array!r:.60}, expected [n] of integers 0, 1, …")
     return array
 
 
-def _check_players(players: int) -> None:
-    if players < 1:
-        raise SplitError(f"there are {players} players, expected at least 1")
-
-
 def _check_share(n: int, players: int, minimum: int) -> None:
-    _check_players(players)
-    if not isinstance(minimum, int) or minimum < 0:
-        raise SplitError(f"minimum is {minimum!r}, expected a whole number of at least 0")
-    if n < players * max(minimum, 1):
-        raise SplitError(
-            f"{n} rows are too few for {players} players with at least {max(minimum, 1)} each;"
-            f" players {name_some(range(n // max(minimum, 1), players))} would get too few"
-        )
+    require_count("players is", players, error=SplitError)
+    require_count("minimum is", minimum, least=0, error=SplitError)
+    least = max(minimum, 1)
+    if n < players * least:
+        raise SplitError(f"{n} rows are too few for {players} players with at least {least} each")

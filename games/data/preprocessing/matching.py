@@ -48,7 +48,7 @@ def in_agreement(datasets: Sequence[Dataset], sources: Sequence[Source], spec: D
     if how.compares_sources and any(numbering != numberings[0] for numbering in numberings):
         common = common_numbering(numberings, None)
         datasets = [with_numbering(one, common) for one in datasets]
-    pixels = {name: scale for one in datasets for name, scale in one.coding.scales.items() if scale.intensities}
+    pixels = {name: scale for one in datasets for name, scale in one.coding.pixels.items()}
     if pixels and how.compares_sources and not how.noise:
         datasets = [with_scales(one, pixels) for one in datasets]
 

@@ -58,12 +58,22 @@ def require_option(name: str, value: object, valid: bool, expected: str) -> None
         raise DatasetOptionError(f"{name} is {value!r}, expected {expected}")
 
 
+def require_whole(name: str, value: object, low: int, high: int) -> None:
+    """Raises `DatasetOptionError` unless an option is an integer from `low` to `high`, inclusive."""
+    require_option(name, value, is_whole(value, low, high), f"a whole number from {low} to {high:,}")
+
+
+def require_flag(name: str, value: object) -> None:
+    """Raises `DatasetOptionError` unless an option is a Boolean."""
+    require_option(name, value, isinstance(value, bool), "true or false")
+
+
 def is_whole(value: object, low: float = -math.inf, high: float = math.inf) -> bool:
     """Returns whether a value is an integer from `low` to `high`, inclusive. Booleans are not accepted."""
     return isinstance(value, int) and not isinstance(value, bool) and low <= value <= high
 
 
-def unreadable(path: Path, error: Exception) -> DatasetNotFound:
+def unreadable(path: object, error: Exception) -> DatasetNotFound:
     """Returns the error for a file that cannot be opened."""
     return DatasetNotFound(f"{path} cannot be read: {getattr(error, 'strerror', None) or error}")
 
@@ -127,13 +137,9 @@ def require_few_classes(
         one_row_each: the number of classes up to which the number of rows does not matter.
     """
     classes = len(set(labels))
-    if classes > most:
-        expected = f"at most {most:,}"
-    elif classes > max(one_row_each, _NEARLY_ALL * len(labels)):
-        expected = "several rows of each"
-    else:
-        return
-    raise DatasetCorrupt(
-        f"the label {label!r} of {place} has {classes:,} classes in {len(labels):,} rows, expected {expected}; choose "
-        "another label, or group its values into fewer classes. If it is an amount, declare it real in the option kinds"
-    )
+    if classes > min(most, max(one_row_each, _NEARLY_ALL * len(labels))):
+        raise DatasetCorrupt(
+            f"the label {label!r} of {place} has {classes:,} classes in {len(labels):,} rows, expected at most "
+            f"{most:,}, with several rows of each; choose another label, or group its values into fewer classes. If it "
+            "is an amount, declare it real in the option kinds"
+        )

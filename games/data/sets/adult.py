@@ -4,10 +4,9 @@ import os
 from pathlib import Path
 from typing import Any
 
-from ....topology._support.cache import own_folders
 from ..dataset import Dataset, dataset_of
-from ..errors import DatasetCorrupt, require_option
-from .downloads import locate
+from ..errors import DatasetCorrupt, require_flag
+from .downloads import local_folders, locate
 
 _URL = "https://archive.ics.uci.edu/ml/machine-learning-databases/adult/"
 
@@ -86,9 +85,8 @@ def load_adult(*, declared: bool = False, root: str | Path | None = None, base_u
     """
     import pandas as pd
 
-    require_option("declared", declared, isinstance(declared, bool), "true or false")
-    folders = own_folders("adult") if root is None else [Path(root).expanduser() / "adult", Path(root).expanduser()]
-    merged = [path for folder in folders if os.path.isfile(path := folder / "adult.csv.gz")]
+    require_flag("declared", declared)
+    merged = [path for folder in local_folders("adult", root) if os.path.isfile(path := folder / "adult.csv.gz")]
     paths = merged[:1] or locate("adult", _CHECKSUMS, base_url or _URL, root=root)
     frame = pd.concat(map(_read, paths)).drop_duplicates().sort_values(_COLUMNS, ignore_index=True)
     schema = _schema() if declared else None
@@ -109,11 +107,10 @@ def _read(path: Path) -> Any:
 
     try:
         frame = pd.read_csv(path, dtype=str, header=None, skipinitialspace=True, comment="|", keep_default_na=False)
+        frame.columns = _COLUMNS
     except (ValueError, EOFError, OSError) as error:
-        raise DatasetCorrupt(f"{path} cannot be read as a table ({error}); fetch it again") from error
-    if frame.shape[1] != len(_COLUMNS):
-        raise DatasetCorrupt(f"{path} has {frame.shape[1]} columns, expected {len(_COLUMNS)}; fetch it again")
-    frame = frame.set_axis(_COLUMNS, axis=1).query("age != 'age'").replace("?", "unknown").replace({"income": _INCOMES})
+        raise DatasetCorrupt(f"{path} is no table of 15 columns ({error}); fetch it again") from error
+    frame = frame.query("age != 'age'").replace("?", "unknown").replace({"income": _INCOMES})
     if unknown := set(frame["income"]).difference(_INCOMES.values()):
         raise DatasetCorrupt(f"{path} has the income {min(unknown)!r}, expected >50K or <=50K; fetch it again")
     return frame

@@ -1,7 +1,7 @@
 """Data sets that need no download."""
 
+import math
 from collections.abc import Mapping
-from dataclasses import replace
 
 import numpy as np
 
@@ -9,7 +9,7 @@ from ...families.discrete import MOST_CELLS, Cells
 from ...space import Space
 from ...variables.variable import Units, Variable
 from ..dataset import Dataset
-from ..errors import DatasetOptionError
+from ..errors import is_whole, require_option, require_whole
 from .images import image_dataset
 
 
@@ -99,14 +99,14 @@ def load_breast_cancer(*, standardize: bool = True, declared: bool = False) -> D
         values = (values - values.mean(axis=0)) / values.std(axis=0)
     names = [name.removeprefix("mean ").replace(" ", "_") for name in records.feature_names[:10].tolist()]
     blocks = values.reshape(len(values), 3, len(names))  # the published order: all means, all errors, all worst
-    features = [Variable(name, "real", (3,), low=None if standardize else 0.0) for name in names]
-    if declared:
-        ends = [(-1.0, 1.0) if standardize else (0.0, float(np.max(ranges))) for ranges in _TUMOUR_RANGES]
-        # Black-box models drop `low` and `high`, but keep the bounds in `units`.
-        features = [
-            replace(v, low=low, high=high, units=Units(low=low, high=high))
-            for v, (low, high) in zip(features, ends, strict=True)
-        ]
+    features = []
+    for name, ranges in zip(names, _TUMOUR_RANGES, strict=True):
+        if declared:
+            low, high = (-1.0, 1.0) if standardize else (0.0, float(np.max(ranges)))
+            # Black-box models drop `low` and `high`, but keep the bounds in `units`.
+            features.append(Variable(name, "real", (3,), low=low, high=high, units=Units(low=low, high=high)))
+        else:
+            features.append(Variable(name, "real", (3,), low=None if standardize else 0.0))
     space = Space((Variable("diagnosis", "categorical", categories=2), *features))
     arrays = {name: blocks[:, :, k] for k, name in enumerate(names)}
     malignant = 1 - records.target  # scikit-learn has 1 for benign
@@ -147,19 +147,12 @@ def load_random_tables(
     (6, ('table', 'a', 'b'), array([0, 0, 0, 1, 1, 1], dtype=int32))
     """
     sizes = dict(_SIZES if sizes is None else sizes)
-    if not 1 <= tables <= _MOST_ROWS or not 1 <= rows <= _MOST_ROWS // tables or not 0 < concentration < np.inf:
-        raise DatasetOptionError(
-            f"tables is {tables}, rows {rows}, concentration {concentration}, expected at least 1, 1, and above 0, "
-            f"and at most {_MOST_ROWS:,} rows in all"
-        )
-    if not sizes or "table" in sizes or any(not isinstance(k, int) or k < 2 for k in sizes.values()):
-        raise DatasetOptionError(
-            f"sizes is {sizes}, expected names other than `table` with whole numbers of at least 2 values"
-        )
-    if np.prod(np.array(list(sizes.values()), float)) > MOST_CELLS:
-        raise DatasetOptionError(
-            f"sizes {sizes} make more than {MOST_CELLS} cells; take fewer variables, or smaller ones"
-        )
+    require_whole("tables", tables, 1, _MOST_ROWS)
+    require_whole("rows", rows, 1, _MOST_ROWS // tables)
+    require_option("concentration", concentration, 0 < concentration < np.inf, "a number above 0")
+    are_valid = all(name != "table" and is_whole(size, 2) for name, size in sizes.items())
+    expected = f"names other than `table` with whole numbers of at least 2 values, and at most {MOST_CELLS} cells"
+    require_option("sizes", sizes, are_valid and 1 < math.prod(sizes.values()) <= MOST_CELLS, expected)
     variables = [
         Variable(name, "binary") if k == 2 else Variable(name, "categorical", categories=k) for name, k in sizes.items()
     ]
@@ -194,11 +187,10 @@ def load_zipf(
     >>> load_zipf(words=3, shift=0.0, rows=5).batch["word"].tolist()
     [1, 0, 0, 0, 1]
     """
-    if not (2 <= words <= MOST_CELLS and 1 <= rows <= _MOST_ROWS and 0 <= exponent <= 100 and 0 <= shift < np.inf):
-        raise DatasetOptionError(
-            f"words is {words}, rows {rows}, exponent {exponent}, shift {shift}, expected 2 to {MOST_CELLS:,} words, "
-            f"at most {_MOST_ROWS:,} rows, an exponent from 0 to 100, and a shift of at least 0"
-        )
+    require_whole("words", words, 2, MOST_CELLS)
+    require_whole("rows", rows, 1, _MOST_ROWS)
+    require_option("exponent", exponent, 0 <= exponent <= 100, "a number from 0 to 100")
+    require_option("shift", shift, 0 <= shift < np.inf, "a number of at least 0")
     shares = (np.arange(1, words + 1) + shift) ** -exponent
     drawn = np.random.default_rng(seed).choice(words, size=rows, p=shares / shares.sum())
     vocabulary, word = np.unique(drawn, return_inverse=True)

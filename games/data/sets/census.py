@@ -7,7 +7,7 @@ from typing import Any
 
 from ....topology import require_name
 from ..dataset import Dataset, dataset_of
-from ..errors import DatasetCorrupt, DatasetOptionError, require_option
+from ..errors import DatasetCorrupt, DatasetOptionError, require_flag, require_option
 from ..sources.cells import read_cells
 from .census_schema import WITH_GAPS, census_schema
 from .downloads import locate
@@ -82,9 +82,12 @@ def load_census(
     """
     listed = isinstance(columns, list | tuple) and len(columns) > 0
     require_option("columns", columns, listed, "a list of column names, such as [SEX, EDU]")
-    require_option("declared", declared, isinstance(declared, bool), "true or false")
+    require_flag("declared", declared)
     if file is None:
-        file = _published_file(2019 if year is None else year, region or "national", root, base_url)
+        region = require_name("region of the census,", region or "national", _PREFIXES)
+        name = f"{_PREFIXES[region]}{2019 if year is None else year}.csv"
+        require_option("year", year, name in _SHA256, "2018 or 2019; give the table of another year in the option file")
+        [file] = locate("census", {name: f"sha256:{_SHA256[name]}"}, base_url or f"{_URL}/{region}", root=root)
     elif any(option is not None for option in (year, region, root, base_url)):
         raise DatasetOptionError("file names the table itself; leave out year, region, root and base_url, or file")
     table = read_cells(file, header=True)
@@ -94,15 +97,9 @@ def load_census(
             "tables with data.source=table"
         )
     if declared:
-        schema = census_schema([table.find(name) for name in (*columns, *([] if label is None else [label]))])
+        schema = census_schema([table.find(name) for name in (*columns, label) if name])
         frame = table.frame.replace({name: {"N": None} for name in WITH_GAPS})
         options: dict[str, Any] = {"schema": schema if schema["columns"] else None, "decimal": ".", "model_gaps": True}
         return dataset_of(replace(table, frame=frame), label, player=_DISTRICT, columns=columns, **options)
     kinds = {column: "categorical" for column in map(table.find, columns) if column in _CATEGORICAL}
     return dataset_of(table, label, player=_DISTRICT, columns=columns, kinds=kinds)
-
-
-def _published_file(year: int, region: str, root: str | Path | None, base_url: str | None) -> Path:
-    name = f"{_PREFIXES[require_name('region of the census,', region, _PREFIXES)]}{year}.csv"
-    require_option("year", year, name in _SHA256, "2018 or 2019; give the table of another year in the option file")
-    return locate("census", {name: f"sha256:{_SHA256[name]}"}, base_url or f"{_URL}/{region}", root=root)[0]

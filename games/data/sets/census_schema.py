@@ -5,6 +5,7 @@ codes are those of the Census Bureau's 2017 classification.
 """
 
 from collections.abc import Collection
+from itertools import product
 from typing import Any
 
 from ....topology._support.values.mappings import only
@@ -104,15 +105,12 @@ def census_schema(names: Collection[str]) -> dict[str, Any]:
     columns = dict(_NUMBERS)
     for name, words in codes.items():
         columns[name] = {"kind": "categorical", "categories": sorted([*words, "N"]) if name in _WITH_N else words}
-    pairs = [
-        (first, second)
-        for firsts, seconds in (*((group, group) for group in _EQUIVALENT), *_IMPLIED)
-        for first in firsts
-        for second in seconds
-    ]
+    pairs: list[tuple[str, ...]] = [pair for group in _EQUIVALENT for pair in product(group, group)]
+    pairs += [pair for groups in _IMPLIED for pair in product(*groups)]
     pairs += [(f"INDP_CAT is {k}", f"INDP in [{', '.join(some.split())}]") for k, some in enumerate(_INDUSTRIES)]
     rules = ["NOC < NPF"] if "NOC" in names and "NPF" in names else []
     for first, second in dict.fromkeys(pairs):
         a, b = first.split()[0], second.split()[0]
-        rules += [f"if {first} then {second}"] if a != b and a in names and b in names else []
+        if a != b and a in names and b in names:
+            rules.append(f"if {first} then {second}")
     return {"columns": only(columns, names), "rules": rules}

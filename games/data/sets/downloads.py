@@ -42,42 +42,38 @@ def locate(
     """
     if not str(base_url).startswith(("http://", "https://")):
         raise DatasetOptionError(f"base_url is {base_url!r}, expected an address with http:// or https://")
-    folders = [*own_folders(name), *folders]
-    if root is not None:
-        folders = [Path(root).expanduser() / name, Path(root).expanduser()]
-    tried = []
-    for folder in folders:
+    searched = local_folders(name, root, folders)
+    for folder in searched:
         candidates = ((file, folder / form) for file in checksums for form in (file.removesuffix(".gz"), file))
         paths = {file: path for file, path in candidates if os.path.isfile(path)}
         if len(paths) == len(checksums):
             return list(paths.values())
-        tried.append(f"{folder} (no {next(file for file in checksums if file not in paths)})")
+
+    places = " or ".join(map(str, searched)) or "the cache"
+    missing = f"the files of {name!r} ({', '.join(checksums)}) are not in {places}"
     if root is not None:
-        raise DatasetNotFound(f"the files of {name!r} are not in {' or '.join(tried)}; correct root, or leave it out")
-    return _download(name, checksums, base_url, tried, remedy)
+        raise DatasetNotFound(f"{missing}; correct root, or leave it out")
 
-
-def _download(
-    name: str, checksums: Mapping[str, str | None], base_url: str, tried: list[str], remedy: str
-) -> list[Path]:
-    """Returns the paths of the files in the user's cache, after downloading any file that is missing or damaged."""
     import pooch
 
     cache = cache_folder(name)
     fetcher = pooch.create(path=cache, base_url=f"{base_url.rstrip('/')}/", registry=dict(checksums))
-    paths = []
-    for file, checksum in checksums.items():
-        try:
-            paths.append(Path(fetcher.fetch(file, downloader=pooch.HTTPDownloader(timeout=30))))
-        except OSError as error:  # requests' exceptions are OSErrors, the ValueErrors among them too
-            raise DatasetNotFound(
-                f"the files of {name!r} are not in {', '.join([*tried, str(cache)])}, and {file} cannot be downloaded"
-                f" from {base_url} ({error_text(error)}); set NASHGOSSIP_DATA to a folder that has them in"
-                f" its subfolder {name}, {remedy}or connect to the network once (needed: {', '.join(checksums)})"
-            ) from error
-        except ValueError as error:
-            raise DatasetCorrupt(
-                f"{file} from {base_url} does not have the published checksum {checksum}, and was discarded;"
-                " try again, or use another base_url"
-            ) from error
-    return paths
+    try:
+        return [Path(fetcher.fetch(file, downloader=pooch.HTTPDownloader(timeout=30))) for file in checksums]
+    except OSError as error:  # requests' exceptions are OSErrors, the ValueErrors among them too
+        raise DatasetNotFound(
+            f"{missing}, and cannot be downloaded from {base_url} to {cache} ({error_text(error)}); set "
+            f"NASHGOSSIP_DATA to a folder that has them in its subfolder {name}, {remedy}or connect to the network once"
+        ) from error
+    except ValueError as error:
+        raise DatasetCorrupt(
+            f"a file from {base_url} does not have the published checksum ({error}); try again, or use another base_url"
+        ) from error
+
+
+def local_folders(name: str, root: str | Path | None, further: Sequence[Path] = ()) -> list[Path]:
+    """Returns the folders that are searched before the cache; see `locate`."""
+    if root is None:
+        return [*own_folders(name), *further]
+    folder = Path(root).expanduser()
+    return [folder / name, folder]

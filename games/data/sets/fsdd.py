@@ -7,8 +7,6 @@ import zlib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-import numpy as np
-
 from ....topology import require_name
 from ....topology._support.cache import cache_folder
 from ...space import Space
@@ -29,6 +27,9 @@ _NAME = re.compile(r"(?:^|/)recordings/((\d)_([a-z]+)_(\d+)\.wav)$")
 
 _PARTS = {"all": (0, 49), "test": (0, 4), "train": (5, 49), "validation": (5, 9), "fit": (10, 49)}
 """The first and the last take of each part."""
+
+type _Key = tuple[int, str, int]
+"""The digit, the speaker and the take of a recording."""
 
 
 def load_fsdd(
@@ -66,9 +67,9 @@ def load_fsdd(
     """
     first, last = _PARTS[require_name("part of fsdd,", part, _PARTS)]
     if takes is not None and part not in ("test", "validation"):
-        valid = isinstance(takes, list | tuple) and len(takes) == 2 and all(is_whole(k, first, last) for k in takes)
-        expected = f"[first, last] from {first} to {last} for part {part}"
-        require_option("takes", takes, valid and takes[0] <= takes[1], expected)
+        is_pair = isinstance(takes, list | tuple) and len(takes) == 2
+        valid = is_pair and is_whole(takes[0], first) and is_whole(takes[1], takes[0], last)
+        require_option("takes", takes, valid, f"[first, last] from {first} to {last} for part {part}")
         first, last = takes
     listed = speakers is None or (isinstance(speakers, list | tuple) and len(speakers) > 0)
     require_option("speakers", speakers, listed, "a list of names, such as [george, theo]")
@@ -81,16 +82,16 @@ def load_fsdd(
         raise DatasetOptionError(f"{archive} has none of the takes {first} to {last}; choose another part")
     raw = RawValues("audio", [recordings[key] for key in keys], lambda k: f"{_name(keys[k])} in {archive}", public=True)
     dataset = converted(variable, raw, (encoders or {}).get(variable))
-    digits = np.array([digit for digit, _, _ in keys], np.int32)
+    digits = [digit for digit, _, _ in keys]
     labels = Space((Variable("label", "categorical", categories=10),)).batch({"label": digits})
     return joined(Dataset("fsdd", labels, "label"), dataset)
 
 
-def _name(key: tuple[int, str, int]) -> str:
-    return f"{'_'.join(map(str, key))}.wav"
+def _name(key: _Key) -> str:
+    return "{}_{}_{}.wav".format(*key)
 
 
-def _recordings(archive: Path) -> dict[tuple[int, str, int], bytes]:
+def _recordings(archive: Path) -> dict[_Key, bytes]:
     """Returns the content of each recording by its digit, speaker and take. Nothing is extracted to the disk."""
     recordings = {}
     try:
@@ -101,9 +102,7 @@ def _recordings(archive: Path) -> dict[tuple[int, str, int], bytes]:
     except (tarfile.TarError, EOFError, OSError, zlib.error) as error:
         raise DatasetCorrupt(f"{archive} is damaged ({error!s:.100}); delete it, and try again") from error
     if archive.is_relative_to(cache_folder("fsdd")):
-        checksum = hashlib.sha256()
-        for key in sorted(recordings, key=_name):
-            checksum.update(_name(key).encode() + recordings[key])
-        if checksum.hexdigest() != _SHA256:
+        content = b"".join(_name(key).encode() + recordings[key] for key in sorted(recordings, key=_name))
+        if hashlib.sha256(content).hexdigest() != _SHA256:
             raise DatasetCorrupt(f"{archive} does not hold the published recordings; delete it, and try again")
     return recordings

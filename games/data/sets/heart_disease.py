@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..dataset import Dataset, dataset_of
-from ..errors import DatasetCorrupt, require_option
+from ..errors import DatasetCorrupt, require_flag
 from ..sources.cells import read_cells
 from .downloads import locate
 
@@ -70,8 +70,8 @@ def load_heart_disease(
     """
     import pandas as pd
 
-    for name, value in (("one_hot", one_hot), ("flamby_split", flamby_split)):
-        require_option(name, value, isinstance(value, bool), "true or false")
+    require_flag("one_hot", one_hot)
+    require_flag("flamby_split", flamby_split)
     hospitals = [_read_hospital(path) for path in locate("heart-disease", _CHECKSUMS, base_url or _URL, root=root)]
     frame = pd.concat(hospitals, ignore_index=True)
     columns: dict[str, dict[str, Any]] = {"disease": {"kind": "categorical", "categories": [0, 1]}}
@@ -95,19 +95,13 @@ def load_heart_disease(
 def _read_hospital(path: Path) -> Any:
     """Returns the complete rows of one file as a pandas frame of numbers, with the hospital's name in a column."""
     cells = read_cells(path, header=False).frame
-    remedy = "fetch it again"
-    if cells.shape[1] != len(_FILE_COLUMNS):
-        raise DatasetCorrupt(f"{path} has {cells.shape[1]} columns, expected {len(_FILE_COLUMNS)}; {remedy}")
-    cells = cells.set_axis(_FILE_COLUMNS, axis=1).drop(columns=_MOSTLY_MISSING)
     try:
+        cells = cells.set_axis(_FILE_COLUMNS, axis=1).drop(columns=_MOSTLY_MISSING)
         frame = cells.mask(cells == "?").dropna().astype(float)
     except ValueError as error:
-        raise DatasetCorrupt(f"{path} has a cell that is neither a number nor '?' ({error}); {remedy}") from error
-    if len(frame) < 2:
-        raise DatasetCorrupt(f"{path} has {len(frame)} complete rows, expected at least 2; {remedy}")
-    for name, categories in _CATEGORIES.items():
-        if unknown := sorted(set(frame[name]).difference(categories)):
-            raise DatasetCorrupt(f"{path} has {name} = {unknown[0]:g}, expected one of {categories}; {remedy}")
+        raise DatasetCorrupt(f"{path} is no table of 14 columns of numbers or '?' ({error}); fetch it again") from error
+    if len(frame) < 2 or not frame[list(_CATEGORIES)].isin(_CATEGORIES).all(axis=None):
+        raise DatasetCorrupt(f"{path} has too few complete rows, or codes outside {_CATEGORIES}; fetch it again")
     return frame.assign(disease=(frame["disease"] > 0).astype(int), hospital=path.name.split(".")[1])
 
 

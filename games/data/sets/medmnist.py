@@ -11,13 +11,11 @@ from ....topology._support.cache import own_folders
 from ..dataset import Dataset
 from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 from ..readers.arrays.npz import read_archive
-from ..readers.media.images import check_binarize
 from .downloads import locate
 from .images import image_dataset
 
 _MedicalPart = Literal["all", "train", "val", "test", "train+val"]
 _LUMA = np.array([0.299, 0.587, 0.114])
-_WHERE = "https://medmnist.com lists the files and where to download them"
 _URL = "https://zenodo.org/record/6496656/files/"
 _MD5 = {"pneumoniamnist.npz": "28209eda62fecd6e6a2d98b1501bb15f"}
 
@@ -63,18 +61,16 @@ def load_medmnist(
     classification, 2023.
     """
     require_name("part", part, get_args(_MedicalPart))
-    check_binarize(binarize)
     if image == label:
         raise DatasetOptionError(f"image and label are both called {image!r}, expected two names")
     folders = [Path(), *own_folders(""), *own_folders("medmnist"), Path.home() / ".medmnist"]
-    places = dict.fromkeys(folder / file for folder in folders)
-    path = next((place for place in places if place.is_file()), None)
+    path = next(filter(Path.is_file, (folder / file for folder in folders)), None)
     if path is None and (md5 := _MD5.get(str(file))):
         [path] = locate("medmnist", {str(file): f"md5:{md5}"}, _URL)
     if path is None:
         raise DatasetNotFound(
-            f"there is no file {Path(file)} (searched for {', '.join(map(str, places))}); put it into the working "
-            f"directory, $NASHGOSSIP_DATA, its subfolder medmnist, or ~/.medmnist; {_WHERE}"
+            f"there is no file {file}; put it into the working directory, $NASHGOSSIP_DATA, its subfolder medmnist, or "
+            "~/.medmnist; https://medmnist.com lists the files and where to download them"
         )
     arrays = read_archive(path)
     parts = {name: _read_part(path, arrays, name) for name in ("train", "val", "test")}
@@ -84,8 +80,7 @@ def load_medmnist(
     if len({images.shape[1:] for images, _ in parts.values()}) > 1:
         raise DatasetCorrupt(f"{path}: images for training, validation and tests differ in size")
     chosen = [parts[name] for name in (parts if part == "all" else part.split("+"))]
-    levels: NDArray[Any] = np.concatenate([images for images, _ in chosen])
-    labels = np.concatenate([labels for _, labels in chosen])
+    levels, labels = map(np.concatenate, zip(*chosen, strict=True))
     white = 255
     if gray and levels.ndim == 4:
         levels = np.clip(levels / white @ _LUMA, 0.0, 1.0)
@@ -96,27 +91,18 @@ def load_medmnist(
 
 def _read_part(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArray[np.uint8], NDArray[np.int64]]:
     """Validates and returns the images and the labels of one part of a MedMNIST file: `train`, `val` or `test`."""
-    names = f"{part}_images", f"{part}_labels"
-    missing = [name for name in names if name not in arrays]
-    if missing:
+    images = arrays.get(f"{part}_images")
+    labels = arrays.get(f"{part}_labels")
+    if images is None or labels is None:
+        raise DatasetCorrupt(f"{path} is not a MedMNIST file: it lacks {part}_images or {part}_labels")
+    if images.dtype != np.uint8 or images.ndim < 3 or images.shape[3:] not in ((), (3,)):
         raise DatasetCorrupt(
-            f"{path} is not a MedMNIST file: it lacks {', '.join(missing)} and holds {', '.join(arrays)}; {_WHERE}"
-        )
-    images, labels = (arrays[name] for name in names)
-    if images.dtype != np.uint8 or images.ndim not in (3, 4) or (images.ndim == 4 and images.shape[3] != 3):
-        raise DatasetCorrupt(
-            f"{path}: {names[0]} has shape {images.shape} and dtype {images.dtype}, expected bytes"
+            f"{path}: {part}_images has shape {images.shape} and dtype {images.dtype}, expected bytes"
             " [n, rows, columns] or [n, rows, columns, 3]; volumes (the 3D files) are not read"
         )
-    if labels.ndim == 2 and labels.shape[1] > 1:
+    if not 0 < labels.size == len(images) or labels.dtype.kind not in "iu" or labels.min() < 0:
         raise DatasetCorrupt(
-            f"{path}: {names[1]} has {labels.shape[1]} labels per row, expected one class per row; multi-label files"
-            " such as ChestMNIST are not supported"
+            f"{path}: {part}_labels has shape {labels.shape} and dtype {labels.dtype}, expected one class 0, 1, … for "
+            "each image; multi-label files such as ChestMNIST are not supported"
         )
-    flat = labels.reshape(-1)
-    if len(flat) != len(images) or not len(flat) or flat.dtype.kind not in "iu" or flat.min() < 0:
-        raise DatasetCorrupt(
-            f"{path}: {names[1]} has shape {labels.shape} and dtype {labels.dtype}, expected one class 0, 1, … for each"
-            f" of {len(images)} images"
-        )
-    return images, flat.astype(np.int64)
+    return images, labels.ravel().astype(np.int64)

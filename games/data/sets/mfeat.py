@@ -11,7 +11,7 @@ from ....topology import require_name
 from ...space import Space
 from ...variables.variable import Variable
 from ..dataset import Dataset
-from ..errors import DatasetCorrupt, DatasetOptionError
+from ..errors import DatasetCorrupt, require_option
 from .downloads import locate
 
 _URL = (
@@ -67,8 +67,7 @@ def load_mfeat(
     Source: R. P. W. Duin, Multiple Features, UCI Machine Learning Repository.
     """
     require_name("part of data set 'mfeat',", part, _PARTS)
-    if isinstance(shuffled, str):
-        raise DatasetOptionError(f"shuffled is {shuffled!r}, expected a list of views, such as [{shuffled}]")
+    require_option("shuffled", shuffled, not isinstance(shuffled, str), "a list of views, such as [contour]")
     for view in shuffled:
         require_name("view of data set 'mfeat',", view, _VIEWS)
     checksums = {f"mfeat-{short}.csv": f"sha256:{checksum}" for short, _, checksum in _VIEWS.values()}
@@ -94,8 +93,5 @@ def _read(path: Path, size: int) -> NDArray[np.float64]:
         raise DatasetCorrupt(f"{path} cannot be read as a table ({error}); fetch it again") from error
     labels = np.repeat(np.arange(_CLASSES), _ROWS_PER_CLASS)
     if table.shape != (len(labels), size + 1) or (table[:, -1] != labels).any():
-        raise DatasetCorrupt(
-            f"{path} has {len(table)} rows of {table.shape[1]} columns, expected {len(labels)} rows of {size + 1}, "
-            "sorted by the label in the last; fetch it again"
-        )
+        raise DatasetCorrupt(f"{path} is not the published table, sorted by its last column; fetch it again")
     return table[:, :-1]

@@ -15,12 +15,14 @@ from numpy.typing import NDArray
 from ....topology import require_name
 from ....topology._support.values.blocks import blocks_of
 from ..dataset import Dataset
-from ..errors import DatasetCorrupt, is_whole, require_option, unreadable
-from ..readers.media.images import check_binarize
+from ..errors import DatasetCorrupt, require_whole, unreadable
 from .downloads import locate
 from .images import image_dataset
 
 MnistPart = Literal["all", "train", "test", "fit", "validation"]
+
+type _Labelled = tuple[NDArray[np.uint8], NDArray[np.uint8]]
+"""Images as bytes, `[n, rows, columns]`, and their labels 0 to 9, `[n]`."""
 
 
 @dataclass(frozen=True)
@@ -100,20 +102,18 @@ def load_mnist_format(
     Sources: Y. LeCun, C. Cortes and C. J. C. Burges, The MNIST database of handwritten digits, 1998; H. Xiao, K. Rasul
     and R. Vollgraf, Fashion-MNIST: a novel image dataset for benchmarking machine learning algorithms, 2017.
     """
-    check_binarize(binarize)
     paths = _idx_files(name, root, part, base_url)
-    if isinstance(size, int) and isinstance(crop, int):
-        checksums = tuple(map(_checksum, paths))
-        levels, labels = (array.copy() for array in _downsampled(paths, checksums, part, crop, size))
-    else:
+    if size is None:
         images, labels = _read_idx_files(paths, part)
-        levels = _reduced(images, crop, size)
-    return image_dataset(name, levels, labels, binarize)
+        return image_dataset(name, _cropped(images, crop), labels, binarize)
+    checksums = tuple(zlib.crc32(_content(path)) for path in paths)
+    images, labels = _downsampled(paths, checksums, part, crop, size)
+    return image_dataset(name, images.copy(), labels.copy(), binarize)
 
 
 def read_mnist_format(
     name: str, *, root: str | Path | None = None, part: MnistPart = "all", base_url: str | None = None
-) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
+) -> _Labelled:
     """Returns the images as bytes, `[n, rows, columns]`, and the labels 0 to 9, `[n]`; see `load_mnist_format`."""
     return _read_idx_files(_idx_files(name, root, part, base_url), part)
 
@@ -121,18 +121,22 @@ def read_mnist_format(
 @lru_cache(maxsize=4, typed=True)
 def _downsampled(
     paths: tuple[Path, ...], checksums: tuple[int, ...], part: MnistPart, crop: int, size: int
-) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
+) -> _Labelled:
     """Returns small images and their labels, which each trial of a study would otherwise compute for a second.
 
     The `checksums` of the files are only a part of the cache's key, so that a changed file is read again.
     """
     images, labels = _read_idx_files(paths, part)
-    return _reduced(images, crop, size), labels
+    images = _cropped(images, crop)
+    require_whole("size", size, 1, min(images.shape[1:]))
+    down, across = (_areas(length, size) for length in images.shape[1:])
+    blocks = [np.rint(down @ block @ across.T) for block in blocks_of(images, 10_000)]
+    return np.concatenate(blocks).astype(np.uint8), labels
 
 
-def _checksum(path: Path) -> int:
+def _content(path: Path) -> bytes:
     try:
-        return zlib.crc32(path.read_bytes())
+        return path.read_bytes()
     except OSError as error:
         raise unreadable(path, error) from error
 
@@ -144,37 +148,32 @@ def _idx_files(name: str, root: str | Path | None, part: MnistPart, base_url: st
     stems = {"test": _TEST, "all": _TRAIN + _TEST}.get(part, _TRAIN)
     published = PUBLISHED[name]
     checksums = {f"{stem}.gz": f"md5:{published.md5[stem]}" for stem in stems}
-    url = published.url if base_url is None else base_url
+    url = base_url or published.url
     return tuple(locate(name, checksums, url, root=root, folders=[_SYSTEM / name], remedy=published.remedy))
 
 
-def _read_idx_files(paths: Sequence[Path], part: MnistPart) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
+def _read_idx_files(paths: Sequence[Path], part: MnistPart) -> _Labelled:
     pairs = [_read_pair(*pair) for pair in blocks_of(paths, 2)]
     if len({images.shape[1:] for images, _ in pairs}) > 1:
-        sizes = [f"{images.shape[1:]} in {path}" for (images, _), path in zip(pairs, paths[::2], strict=True)]
-        raise DatasetCorrupt(f"images for training and for tests differ in size: {' and '.join(sizes)}")
-    images, labels = (np.concatenate(arrays) for arrays in zip(*pairs, strict=True))
+        raise DatasetCorrupt(f"the images for training and for tests in {paths[0].parent} differ in size")
+    images, labels = map(np.concatenate, zip(*pairs, strict=True))
     cut = len(labels) - math.ceil(len(labels) / 6)
     rows = {"fit": slice(cut), "validation": slice(cut, None)}.get(part, slice(None))
     return images[rows], labels[rows]
 
 
-def _read_pair(images_path: Path, labels_path: Path) -> tuple[NDArray[np.uint8], NDArray[np.uint8]]:
+def _read_pair(images_path: Path, labels_path: Path) -> _Labelled:
     """Reads and validates a file of images, `[n, rows, columns]`, and its file of labels, `[n]`."""
     images, labels = read_idx(images_path), read_idx(labels_path)
-    for path, array, expected in ((images_path, images, 3), (labels_path, labels, 1)):
-        if array.ndim != expected:
-            raise DatasetCorrupt(f"{path} holds {array.ndim} dimensions, expected {expected}")
-    if len(images) != len(labels):
+    if images.ndim != 3 or labels.shape != (len(images),) or labels.max() > 9:
         raise DatasetCorrupt(
-            f"{images_path} holds {len(images)} images and {labels_path} {len(labels)} labels, expected as many"
+            f"{images_path} has the shape {images.shape} and {labels_path} {labels.shape}, expected images with one "
+            "label from 0 to 9 each"
         )
-    if labels.max() > 9:
-        raise DatasetCorrupt(f"{labels_path} holds label {labels.max()}, expected 0 to 9")
     return images, labels
 
 
-def read_idx(path: str | Path) -> NDArray[np.uint8]:
+def read_idx(path: Path) -> NDArray[np.uint8]:
     """Reads an array of bytes from an IDX file, which may be gzipped.
 
     The format consists of the bytes 00 00 08, the number d of dimensions, d big-endian sizes of four bytes, and the
@@ -186,15 +185,12 @@ def read_idx(path: str | Path) -> NDArray[np.uint8]:
 
     Source: Y. LeCun, C. Cortes and C. J. C. Burges, The MNIST database of handwritten digits, 1998.
     """
-    path = Path(path)
+    data = _content(path)
     try:
-        data = path.read_bytes()
         if data.startswith(b"\x1f\x8b"):  # the gzip magic number, regardless of the suffix
             data = gzip.decompress(data)
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise DatasetCorrupt(f"{path} is a damaged gzip file ({error}); download it again") from error
-    except OSError as error:
-        raise unreadable(path, error) from error
     if data[:3] != b"\0\0\x08" or data[3:4] not in (b"\1", b"\2", b"\3"):
         raise DatasetCorrupt(f"{path} does not begin with the magic number of an IDX file of bytes; download it again")
     begin = 4 + 4 * data[3]
@@ -204,18 +200,11 @@ def read_idx(path: str | Path) -> NDArray[np.uint8]:
     return np.frombuffer(data, np.uint8, offset=begin).reshape(shape)
 
 
-def _reduced(images: NDArray[np.uint8], crop: int, size: int | None) -> NDArray[np.uint8]:
-    """Crops `crop` pixels from each side of the images, and downsamples them to `size` by area averaging."""
-    widest = (min(images.shape[1:]) - 1) // 2
-    require_option("crop", crop, is_whole(crop, 0, widest), f"pixels from 0 to {widest}")
-    images = images[:, crop : images.shape[1] - crop, crop : images.shape[2] - crop]
-    if size is None:
-        return images
-    side = min(images.shape[1:])
-    require_option("size", size, is_whole(size, 1, side), f"rows and columns from 1 to {side}")
-    down, across = (_areas(length, size) for length in images.shape[1:])
-    parts = [np.rint(down @ part @ across.T) for part in np.array_split(images, len(images) // 10_000 + 1)]
-    return np.concatenate(parts).astype(np.uint8)
+def _cropped(images: NDArray[np.uint8], crop: int) -> NDArray[np.uint8]:
+    """Removes `crop` pixels from each side of the images."""
+    _, rows, columns = images.shape
+    require_whole("crop", crop, 0, (min(rows, columns) - 1) // 2)
+    return images[:, crop : rows - crop, crop : columns - crop]
 
 
 def _areas(length: int, size: int) -> NDArray[np.float64]:

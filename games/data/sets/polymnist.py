@@ -1,6 +1,7 @@
 """Loaders for the published PolyMNIST, and for a variant that is built locally."""
 
 import hashlib
+import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal, get_args
@@ -16,7 +17,7 @@ from ...space import Space
 from ...variables.pixels import Pixels
 from ...variables.variable import Variable
 from ..dataset import Dataset
-from ..errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option
+from ..errors import DatasetCorrupt, DatasetNotFound, require_option, require_whole
 from ..readers.media.images import read_pictures
 from .mnist import MnistPart, read_mnist_format
 
@@ -67,8 +68,7 @@ def load_built_polymnist(
         DatasetNotFound: scikit-image, one of its photographs, or MNIST is missing.
         UnknownNameError: the part or a variable is unknown.
     """
-    require_name("part", part, get_args(MnistPart))
-    chosen = _check_options(rows, variables, [v.name for v in _VARIABLES])
+    chosen = _chosen_variables(variables, [v.name for v in _VARIABLES])
     images, labels = read_mnist_format("mnist", root=root, part=part)
     if images.shape[1:] != (_SIDE, _SIDE):
         raise DatasetCorrupt(f"images of MNIST have sides {images.shape[1:]}, expected {(_SIDE, _SIDE)}")
@@ -113,20 +113,16 @@ def load_published_polymnist(
     Source: Sutter, Daunhawer & Vogt, *Generalized Multimodal ELBO*, 2021.
     """
     require_name("part", part, get_args(Part))
-    chosen = _check_options(rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
+    chosen = _chosen_variables(variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
     files = _published_files(part, root)
-    kept = [files[k] for k in _draw_rows(len(files), rows, seed)]
-    arrays: dict[str, Any] = {
-        "c": np.array([digit for _, _, digit in kept]),
-        "d": np.array([style for _, style, _ in kept]),
-    }
+    paths, styles, digits = zip(*(files[k] for k in _draw_rows(len(files), rows, seed)), strict=True)
+    arrays: dict[str, Any] = {"c": np.array(digits), "d": styles}
     if "x" in chosen:
-        paths = [path for path, _, _ in kept]
         arrays["x"] = read_pictures(paths, lambda k: str(paths[k]), None, None, colour=True)
     if "s" in chosen:
         images, labels = read_mnist_format("mnist", part=part)
         rng = np.random.default_rng([seed, 2])
-        arrays["s"] = np.empty((len(kept), _SIDE, _SIDE), np.uint8)
+        arrays["s"] = np.empty((len(paths), _SIDE, _SIDE), np.uint8)
         for digit in np.unique(arrays["c"]):
             same = np.flatnonzero(arrays["c"] == digit)
             arrays["s"][same] = images[rng.choice(np.flatnonzero(labels == digit), len(same))] > _STROKE
@@ -181,16 +177,11 @@ def load_photographs() -> list[NDArray[np.uint8]]:
     return [getattr(skimage.data, name)()[:, :, :3] for name in PHOTOGRAPHS]
 
 
-def _check_options(rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
-    """Validates the options of a PolyMNIST loader, and returns the names of the variables to keep.
-
-    `names` lists the available variables. All of them are kept if `variables` is None.
-    """
-    require_option("rows", rows, rows is None or is_whole(rows, 1), "a whole number of at least 1, or None for all")
+def _chosen_variables(variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
+    """Returns the `variables` after checking that they are among the `names`. None stands for all."""
     if variables is None:
         return names
-    if isinstance(variables, str) or not variables:
-        raise DatasetOptionError(f"variables is {variables!r}, expected a list of some of {', '.join(names)}")
+    require_option("variables", variables, bool(variables) and not isinstance(variables, str), "a list of some names")
     return [require_name("variable of PolyMNIST,", name, names) for name in variables]
 
 
@@ -198,8 +189,7 @@ def _draw_rows(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
     """Returns the sorted indices of a random sample of `rows` out of `count` rows, or all indices if `rows` is None."""
     if rows is None:
         return np.arange(count)
-    if rows > count:
-        raise DatasetOptionError(f"rows is {rows}, but there are {count}; ask for fewer, or leave it out")
+    require_whole("rows", rows, 1, count)
     return np.sort(np.random.default_rng([seed, 0]).permutation(count)[:rows])
 
 
@@ -221,7 +211,7 @@ def _published_files(part: Part, root: str | Path | None) -> list[tuple[Path, in
     folder = next((folder for folder in folders if all((folder / name).is_dir() for name in styles)), None)
     if folder is None:
         raise DatasetNotFound(
-            f"PolyMNIST is not in {' or '.join(map(str, folders))}, where {'/'.join(halves)}/m0 to m{_STYLES - 1} with "
+            f"PolyMNIST is not in {' or '.join(map(str, folders))}, where train/m0 to test/m4 with "
             "files <index>.<digit>.png are expected; put its published files there (or set NASHGOSSIP_DATA), or take "
             "data set 'polymnist-built', which makes the same kind of data from MNIST and photographs of scikit-image"
         )
@@ -229,9 +219,8 @@ def _published_files(part: Part, root: str | Path | None) -> list[tuple[Path, in
     for name, style in styles.items():
         images = []
         for path in (folder / name).glob("*.png"):
-            index, _, digit = path.stem.partition(".")
-            if not (index.isdecimal() and len(digit) == 1 and digit.isdecimal()):
+            if not (found := re.fullmatch(r"(\d+)\.(\d)", path.stem)):
                 raise DatasetCorrupt(f"{path} is not called <index>.<digit>.png")
-            images.append((int(digit), int(index), path))
+            images.append((int(found[2]), int(found[1]), path))
         files += [(path, style, digit) for digit, _, path in sorted(images)]
     return files

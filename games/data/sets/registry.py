@@ -1,6 +1,5 @@
 """The registry that loads data sets by name."""
 
-import inspect
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
@@ -43,8 +42,10 @@ def load_dataset(name: str | Any, **options: Any) -> Dataset:
     >>> load_dataset("digits", binarize=0.5).batch.space.names
     ('label', 'x')
     """
-    loader = named("data set", name, DATA_SETS) if isinstance(name, str) else name
-    if not isinstance(name, str):
+    loader = name
+    if isinstance(name, str):
+        loader = named("data set", name, DATA_SETS)
+    else:
         name = type(name).__name__
     if has_items(loader):
         loader = partial(dataset_of_items, loader)
@@ -55,7 +56,7 @@ def load_dataset(name: str | Any, **options: Any) -> Dataset:
     for option in () if has_kwargs(everything) else options:
         require_name(f"option of data set {name!r},", option, parameters)
     for option, parameter in parameters.items():
-        if parameter.default is inspect.Parameter.empty and option not in options:
+        if parameter.default is parameter.empty and option not in options:
             raise DatasetOptionError(f"data set {name!r} needs the option {option!r}, which is not given")
     loaded = loader(**options)
     if has_items(loaded):

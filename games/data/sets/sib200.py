@@ -13,7 +13,7 @@ from ...metadata.texts import encode_texts, text_variable
 from ...space import Space
 from ...variables.variable import Variable
 from ..dataset import Dataset, label_column
-from ..errors import DatasetCorrupt, is_whole, require_option
+from ..errors import DatasetCorrupt, require_option, require_whole
 from .downloads import locate
 
 _URL = "https://raw.githubusercontent.com/dadelani/sib-200/593cea88519930f776c1a4a1980b6a35b39dca57/data/annotated"
@@ -91,9 +91,9 @@ def load_sib200(
     file = _FILES[require_name("part of sib200,", part, _FILES)]
     listed = isinstance(languages, list | tuple) and 0 < len(languages) == len(set(languages))
     require_option("languages", languages, listed, "a list of different languages, such as [eng_Latn]")
-    valid = topics_per_language is None or is_whole(topics_per_language, 1, len(_TOPICS))
-    require_option("topics_per_language", topics_per_language, valid, "a whole number from 1 to 7")
-    require_option("length", length, is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000")
+    if topics_per_language is not None:
+        require_whole("topics_per_language", topics_per_language, 1, len(_TOPICS))
+    require_whole("length", length, 1, 100_000)
     names = [f"{require_name('language of sib200,', language, _LANGUAGES)}/{file}" for language in languages]
     paths = locate("sib200", {name: f"sha256:{_SHA256[name]}" for name in names}, base_url, root=root)
     frames = []

@@ -9,7 +9,7 @@ import numpy as np
 from ....topology import require_name
 from ...space import Space
 from ..dataset import Dataset
-from ..errors import DatasetCorrupt, require_option
+from ..errors import DatasetCorrupt, require_flag
 from ..preprocessing.encoders.encoder import Encoder
 from .fsdd import load_fsdd
 from .mnist import load_mnist_format
@@ -40,7 +40,7 @@ def load_spoken_mnist(
     Sources: Zohar Jackson and contributors, Free Spoken Digit Dataset, CC BY-SA 4.0; LeCun, Cortes & Burges, MNIST.
     """
     require_name("part of data set 'spoken-mnist',", part, ("train", "fit", "validation", "test"))
-    require_option("shuffled", shuffled, isinstance(shuffled, bool), "true or false")
+    require_flag("shuffled", shuffled)
     spoken = load_fsdd(part=part, speakers=speakers, encoders=encoders)
     written = load_mnist_format("mnist", part=part, size=size).batch
     labels, speech = spoken.batch["label"], spoken.batch["speech"]

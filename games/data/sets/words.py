@@ -1,7 +1,7 @@
 """Word lists of natural languages, and the alphabets of their scripts."""
 
 import unicodedata
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
@@ -12,6 +12,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ....topology import require_name
 from ....topology._support.extras import missing_extra
+from ....topology._support.values.counts import require_count
 from ....topology._support.values.mappings import by_position
 from ...space import Space
 from ...variables.variable import Variable
@@ -59,13 +60,6 @@ def load_words(
     return Lexicon.read(languages, length=length, top=top).dataset(rows, seed=seed)
 
 
-class WordError(ValueError):
-    """A word cannot be encoded, because it is too long or has a letter outside the alphabet.
-
-    It differs from `BatchError`, which concerns numeric rows that do not fit the alphabet's variable.
-    """
-
-
 @dataclass(frozen=True)
 class Alphabet:
     """The alphabet of one writing script in a game. The alphabet consists of the script's letters and an end symbol.
@@ -99,36 +93,17 @@ class Alphabet:
         return Variable(self.script, "categorical", (length,), categories=len(self.letters) + 1)
 
     def encode(self, words: Sequence[str], length: int) -> NDArray[np.int32]:
-        """Encodes words as rows of category indices, `[n, length]`.
-
-        Raises:
-            WordError: a letter is not in the alphabet, or a word has more than `length` letters.
-        """
+        """Encodes words as rows of category indices, `[n, length]`. They must fit the alphabet and the length."""
         places = by_position(self.letters)
         rows = np.full((len(words), length), self.end, np.int32)
         for row, word in zip(rows, words, strict=True):
-            if len(word) > length:
-                raise WordError(f"{word!r} has {len(word)} letters, expected at most {length}; make length larger")
-            try:
-                row[: len(word)] = [places[letter] for letter in word]
-            except KeyError as error:
-                raise WordError(
-                    f"{word!r} has the letter {error.args[0]!r}, which is not in the {self.script} alphabet "
-                    f"{self.letters!r}"
-                ) from None
+            row[: len(word)] = [places[letter] for letter in word]
         return rows
 
     def decode(self, rows: ArrayLike) -> list[str]:
-        """Decodes rows, `[n, length]`, to words. Each word ends before the first end symbol.
-
-        Raises:
-            WordError: an index is neither a letter nor the end symbol.
-        """
-        array: NDArray[Any] = np.asarray(rows)
-        if array.size and not 0 <= array.min() <= array.max() <= self.end:
-            raise WordError(f"a row holds {array.min()} to {array.max()}, expected 0 to {self.end} (the end symbol)")
+        """Decodes rows, `[n, length]`, to words. Each word ends before the first end symbol."""
         symbols = [*self.letters, "\n"]
-        return ["".join(symbols[k] for k in row).partition("\n")[0] for row in array.tolist()]
+        return ["".join(symbols[k] for k in row).partition("\n")[0] for row in np.asarray(rows).tolist()]
 
 
 @dataclass(frozen=True, eq=False)
@@ -165,22 +140,14 @@ class Lexicon:
     length: int
 
     def __post_init__(self) -> None:
-        twice = [code for code, count in Counter(self.languages).items() if count > 1]
-        if not self.lists or twice:
-            raise DatasetOptionError(
-                f"languages are {', '.join(self.languages) or 'none'}, expected at least one, each once"
-            )
+        codes = [words.language for words in self.lists]
+        require_option("languages", codes, 0 < len(codes) == len(set(codes)), "at least one, each once")
         for alphabet in self.alphabets.values():
             if len(alphabet.letters) > _MOST_LETTERS:
                 raise DatasetOptionError(
                     f"the {alphabet.script} alphabet has {len(alphabet.letters)} letters, expected at most "
                     f"{_MOST_LETTERS}; leave out languages that write syllables or words with one sign each"
                 )
-
-    @property
-    def languages(self) -> tuple[str, ...]:
-        """The language codes, in the order of the classes."""
-        return tuple(words.language for words in self.lists)
 
     @cached_property
     def alphabets(self) -> Mapping[str, Alphabet]:
@@ -205,7 +172,7 @@ class Lexicon:
         Raises:
             DatasetOptionError: `rows` is below 1.
         """
-        require_option("rows", rows, isinstance(rows, int) and rows >= 1, "a whole number of at least 1")
+        require_count("rows is", rows, error=DatasetOptionError)
         rng = np.random.default_rng(seed)
         drawn = [rng.choice(len(words.frequencies), rows, p=words.frequencies) for words in self.lists]
         arrays: dict[str, NDArray[Any]] = {"language": np.repeat(np.arange(len(self.lists)), rows)}
@@ -225,7 +192,7 @@ class Lexicon:
         return cls(tuple(read_word_list(code, length=length, top=top) for code in languages), length)
 
 
-def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordList:
+def read_word_list(language: str, *, length: int, top: int) -> WordList:
     """Returns a language's `top` most frequent words that consist of at most `length` letters of its script.
 
     The script of a language is the script in which most of its running text is written. Its alphabet consists of the
@@ -233,8 +200,8 @@ def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordL
 
     The arguments and errors are the same as for `load_words`.
     """
-    for name, value in (("length", length), ("top", top)):
-        require_option(name, value, isinstance(value, int) and value >= 1, "a whole number of at least 1")
+    require_count("length is", length, error=DatasetOptionError)
+    require_count("top is", top, error=DatasetOptionError)
     words, frequencies = _frequent(language, 2 * top + 1000)  # some are left out
     scripts: dict[str, float] = defaultdict(float)
     for letter, frequency in _letters(words[:_FIRST], frequencies).items():
@@ -245,25 +212,22 @@ def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordL
     letters = {letter for letter, count in own.items() if count >= rarest}
     if language == "sr":
         letters &= set(SERBIAN_LATIN)
-    kept: list[float] = []
-    spelled: dict[str, list[str]] = {}
-    for word, frequency in zip(words, frequencies, strict=True):
-        if len(kept) == top:
-            break
-        spellings = {script: word}
-        if language == "sr":
-            cyrillic = to_cyrillic(word)
-            spellings = {"latin": to_latin(cyrillic), "cyrillic": cyrillic}
-        if letters.issuperset(word) and max(map(len, spellings.values())) <= length:
-            kept.append(frequency)
-            for name, spelling in spellings.items():
-                spelled.setdefault(name, []).append(spelling)
+    fitting = [
+        (word, frequency) for word, frequency in zip(words, frequencies, strict=True) if letters.issuperset(word)
+    ]
+    if language == "sr":
+        fitting = [(_with_digraphs(word), frequency) for word, frequency in fitting]
+    kept = [(word, frequency) for word, frequency in fitting if len(word) <= length][:top]
     if len(kept) < top:
         raise DatasetOptionError(
             f"of the {len(words)} most frequent words of language {language!r} {len(kept)} have at most {length} "
             f"letters of one script, expected {top}; make top smaller or length larger"
         )
-    return WordList(language, {k: tuple(v) for k, v in spelled.items()}, np.array(kept) / sum(kept))
+    spelled, weights = zip(*kept, strict=True)
+    spellings = {script: spelled}
+    if language == "sr":
+        spellings["cyrillic"] = tuple(map(to_cyrillic, spelled))
+    return WordList(language, spellings, np.array(weights) / sum(weights))
 
 
 def _frequent(language: str, most: int) -> tuple[list[str], list[float]]:
@@ -315,15 +279,11 @@ def to_cyrillic(word: str) -> str:
     >>> to_cyrillic("ljubav"), to_cyrillic("džep")
     ('љубав', 'џеп')
     """
+    return _with_digraphs(word).translate(str.maketrans(SERBIAN_LATIN, _SERBIAN_CYRILLIC))
+
+
+def _with_digraphs(word: str) -> str:
+    """Writes each digraph of a Serbian word as one letter, such as `ǉ` (U+01C9) for `lj`."""
     for pair, letter in _PAIRS.items():
         word = word.replace(pair, letter)
-    return word.translate(str.maketrans(SERBIAN_LATIN, _SERBIAN_CYRILLIC))
-
-
-def to_latin(word: str) -> str:
-    """Transliterates a Serbian word from Cyrillic to Latin, letter by letter: `љ` becomes `ǉ` (U+01C9).
-
-    >>> to_latin("љубав")
-    'ǉubav'
-    """
-    return word.translate(str.maketrans(_SERBIAN_CYRILLIC, SERBIAN_LATIN))
+    return word

@@ -116,13 +116,10 @@ class Encoder:
         except EncoderError:
             raise
         except Exception as error:  # the user's code may raise anything
-            if len(decoded) > 1:  # finds the row that is to blame
-                for one, place in zip(decoded, places, strict=True):
-                    self._features([one], [place])
-            message = f"the encoder {self.identity} fails on {where} ({error_text(error):.200})"
-            if self.is_users:
-                message += "; it gets a list of values, and must return an array with one row of features for each"
-            raise EncoderError(message) from error
+            raise EncoderError(
+                f"the encoder {self.identity} fails on {where} ({error_text(error):.200}); an encoder gets a list of "
+                "values, and must return an array with one row of features for each"
+            ) from error
         if arrays.shape[:1] != (len(decoded),) or not arrays.size:
             raise EncoderError(
                 f"the encoder {self.identity} returns the shape {arrays.shape} for {where}, expected "

@@ -10,7 +10,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from .....topology._support.values.blocks import blocks_of
-from ...errors import is_whole, require_option
+from ...errors import require_whole
 from ...readers.media.audio import RATE
 
 _WINDOW, _HOP, _FFT = 400, 160, 512
@@ -53,9 +53,9 @@ class LogMel:
     highest: int = 4000
 
     def __post_init__(self) -> None:
-        for name, low, high in (("bands", 1, 128), ("frames", 1, 1024), ("highest", 500, RATE // 2)):
-            value = getattr(self, name)
-            require_option(name, value, is_whole(value, low, high), f"a whole number from {low} to {high}")
+        require_whole("bands", self.bands, 1, 128)
+        require_whole("frames", self.frames, 1, 1024)
+        require_whole("highest", self.highest, 500, RATE // 2)
 
     def __call__(self, waves: Sequence[NDArray[np.floating]]) -> NDArray[np.float64]:
         """Returns the features of mono waveforms at 16 kHz, `[n, bands · frames]`."""

@@ -15,7 +15,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from .....topology._support.json_text import load_json
-from ...errors import is_whole, require_option
+from ...errors import require_whole
 from .pixels import resized, rgb_bytes
 
 FILTERS_FILE = Path(__file__).parent / "library" / "patch-filters.json"
@@ -66,8 +66,7 @@ class Patches:
     size: int = 32
 
     def __post_init__(self) -> None:
-        valid = is_whole(self.size, _SMALLEST, _LARGEST)
-        require_option("size", self.size, valid, f"a whole number from {_SMALLEST} to {_LARGEST}")
+        require_whole("size", self.size, _SMALLEST, _LARGEST)
 
     def __call__(self, images: Sequence[NDArray[Any]]) -> NDArray[np.float32]:
         """Returns the features of images, `[n, 1024]`. `rgb_bytes` describes the forms that an image may have."""

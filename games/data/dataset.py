@@ -12,11 +12,12 @@ from numpy.typing import NDArray
 
 from ...topology._support.notes import Note, as_note, not_about
 from ...topology._support.phrases import counted
+from ...topology._support.values.mappings import by_position
 from ..metadata.columns import Column
 from ..space import Batch, Space, batch_with_pixels, describe_variables
 from ..variables.variable import Variable, is_numeric_scalar
 from .coding import Coding
-from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_option
+from .errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, numbered, require_few_classes, require_option
 from .hugging_face import UNLABELLED, is_hugging_face, unlabelled_columns
 from .origin import Origin
 from .preprocessing.columns.columns import Table, alike, distinct
@@ -79,19 +80,11 @@ class Dataset:
     def __post_init__(self) -> None:
         space = self.batch.space
         if self.target is not None:
-            numeric = [v.name for v in space if is_numeric_scalar(v)]
-            if self.label is not None or self.target not in numeric:
-                raise DatasetOptionError(
-                    f"{self.target!r} cannot be the target of data set {self.name!r}, expected a scalar real or count "
-                    f"variable among {', '.join(space.names)}, and no label"
-                )
-        if self.label is None:
-            return
-        if self.label not in space or space[self.label].kind != "categorical" or space[self.label].shape:
-            raise DatasetOptionError(
-                f"{self.label!r} cannot label data set {self.name!r}, expected a scalar categorical variable"
-                f" among {', '.join(space.names)}"
-            )
+            is_valid = self.label is None and self.target in space and is_numeric_scalar(space[self.target])
+            require_option("target", self.target, is_valid, "a scalar real or count variable, and no label")
+        if self.label is not None:
+            is_valid = self.label in space and space[self.label].kind == "categorical" and not space[self.label].shape
+            require_option("label", self.label, is_valid, "a scalar categorical variable")
 
     @staticmethod
     def of(frame: Any, label: str | None = None, **options: Any) -> Dataset:
@@ -140,7 +133,7 @@ class Dataset:
         """The class of each row for stratified splits, or the quintile of its target. It is -1 if that is missing."""
         if self.target is not None:
             return _quintiles(self.batch[self.target], self.labelled)
-        return self.labels if self.labels is None or self.gaps is None else np.where(self.classed, self.labels, -1)
+        return None if self.labels is None else np.where(self.labelled, self.labels, -1)
 
     @property
     def classes(self) -> int | None:
@@ -162,8 +155,9 @@ class Dataset:
         # A program may have replaced the batch without knowing of the masks.
         cells = {name: mask[rows] for name, mask in self.missing_cells.items() if len(mask) == len(self)}
         keys = {name: own[rows] for name, own in self.row_keys.items() if len(own) == len(self)}
-        selected = replace(self, batch=batch, gaps=gaps, owners=owners, held_out=held_out)
-        return replace(selected, missing_cells=cells, row_keys=keys)
+        return replace(
+            self, batch=batch, gaps=gaps, owners=owners, held_out=held_out, missing_cells=cells, row_keys=keys
+        )
 
     def table(self, batch: Batch | None = None) -> Any:
         """Returns rows as a pandas frame with the user's own columns, category labels and units.
@@ -185,10 +179,9 @@ class Dataset:
         If a variable belongs to no column, its description follows at the end.
         """
         # A declared column stores no statistics of the rows, so its missing values are counted here.
-        missing = {} if self.gaps is None else dict(zip(self.batch.space.names, self.gaps.sum(axis=0), strict=True))
         views = []
         for c in self.columns:
-            gaps = c.gaps or int(missing.get(c.name, 0))
+            gaps = c.gaps or (int(np.sum(~self._having(c.name))) if c.name in self.batch.space else 0)
             views.append(ColumnView(c.name, "date" if c.date else c.kind, c.unit, gaps, as_note(c.note).renamed(None)))
         in_table = {name for column in self.columns for name in (column.variable, column.gap_variable)}
         meanings = {note.about: note.renamed(None) for note in map(as_note, self.notes)}
@@ -210,9 +203,7 @@ class Dataset:
         return pd.DataFrame(self.views)
 
     def __repr__(self) -> str:
-        label = "" if self.label is None else f", label {self.label}"
-        if self.target is not None:
-            label = f", target {self.target}"
+        label = f", {'label' if self.label else 'target'} {self.predicted}" if self.predicted else ""
         return f"<Dataset {self.name}: {len(self):,} rows over {describe_variables(self.batch.space)}{label}>"
 
     def _repr_html_(self) -> str:
@@ -335,21 +326,18 @@ def dataset_of(
     if model_gaps:
         add_gap_variables(conversion, selection)
     batch, gaps = batch_with_gaps(conversion.variables)
-    owners = conversion.owners
-    described = tuple(conversion.columns.values())
-    coding = Coding(decimal=conversion.conventions.decimal)
     dataset = Dataset(
         table.name,
         batch,
         selection.label,
         gaps,
-        owners,
+        conversion.owners,
         conversion.notes,
-        described,
-        coding=coding,
+        tuple(conversion.columns.values()),
+        coding=Coding(decimal=conversion.conventions.decimal),
         target=selection.target,
     )
-    if owners is None or not model_gaps:
+    if dataset.owners is None or not model_gaps:
         return dataset
     return with_lacking_columns(dataset, list(rows_by_owner(dataset).values()))
 
@@ -376,20 +364,12 @@ def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Da
     )
 
 
-def values_of(dataset: Dataset) -> list[Values]:
-    """Returns the data of each variable of a data set. It is the inverse of `batch_with_gaps`.
-
-    Images that are stored as bytes are not converted to floats; see `Pixels`.
-    """
+def values_by_name(dataset: Dataset) -> dict[str, Values]:
+    """Returns the data of each variable of a data set. Images that are stored as bytes stay `Pixels`."""
     space = dataset.batch.space
     gaps = np.zeros((len(dataset), len(space.names)), bool) if dataset.gaps is None else dataset.gaps
     arrays = dataset.batch.compact
-    return [Values(v, arrays[v.name], gaps[:, k]) for k, v in enumerate(space)]
-
-
-def values_by_name(dataset: Dataset) -> dict[str, Values]:
-    """Returns the result of `values_of` by the names of the variables."""
-    return {part.variable.name: part for part in values_of(dataset)}
+    return {v.name: Values(v, arrays[v.name], gaps[:, k]) for k, v in enumerate(space)}
 
 
 def with_values(dataset: Dataset, parts: Iterable[Values], **changes: Any) -> Dataset:
@@ -425,7 +405,9 @@ def with_gaps(dataset: Dataset, name: str, missing: NDArray[np.bool_]) -> Datase
 
 def without_variable(dataset: Dataset, name: str) -> Dataset:
     """Returns a data set without a variable, its missing-value indicator, its column and its notes."""
-    parts = [part for part in values_of(dataset) if name not in (part.variable.name, part.variable.gap_of)]
+    parts = [
+        part for part in values_by_name(dataset).values() if name not in (part.variable.name, part.variable.gap_of)
+    ]
     columns = tuple(column for column in dataset.columns if column.variable != name)
     return with_values(dataset, parts, notes=not_about(name, dataset.notes), columns=columns)
 
@@ -470,6 +452,17 @@ def label_column(words: Sequence[str], called: str) -> Column:
     """
     note = Note(f"{len(words)} {called} ({numbered(words, most=len(words))})", alike(words), about="label")
     return Column("label", "label", "categorical", tuple(words), note=note)
+
+
+def with_named_labels(dataset: Dataset, classes: Sequence[str | None], called: str) -> Dataset:
+    """Adds the `label_column` of the class names of all rows. A row without a name has no label."""
+    known = list(filter(None, classes))
+    require_few_classes(dataset.name, "label", known)
+    column = label_column(sorted(set(known)), called)
+    numbers = by_position(column.words)
+    labels = np.array([numbers.get(name or "", -1) for name in classes], np.int32)
+    part = Values(Variable("label", "categorical", categories=max(len(numbers), 2)), np.maximum(labels, 0), labels < 0)
+    return with_variable(dataset, part, column, label="label", notes=(column.note, *dataset.notes))
 
 
 def owner_names(path: Path, name: str, owners: NDArray[Any]) -> NDArray[np.str_]:

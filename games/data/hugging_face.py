@@ -5,6 +5,7 @@ from typing import Any
 
 from ...topology._support.extras import is_instance
 from ...topology._support.json_text import parse_json
+from ...topology._support.values.mappings import only
 
 UNLABELLED = -1
 """The value of a `ClassLabel` in a row without a class."""
@@ -24,7 +25,7 @@ def is_tabular(dataset: Any) -> bool:
 
 def class_names(dataset: Any) -> dict[str, list[str]]:
     """Returns the names of the classes of each `ClassLabel` column."""
-    features = {name: dataset.features[name] for name in _shown_columns(dataset)}
+    features = only(dataset.features, _shown_columns(dataset))
     return {name: list(one.names) for name, one in features.items() if is_instance(one, "datasets", "ClassLabel")}
 
 
@@ -40,18 +41,18 @@ def frame_of(dataset: Any) -> Any:
 
 def unlabelled_columns(dataset: Any) -> list[str]:
     """Returns the `ClassLabel` columns in which some row has no class, before any transform is applied."""
-    columns = [name for name, one in dataset.features.items() if is_instance(one, "datasets", "ClassLabel")]
     stored = dataset.with_format(None)
-    return [name for name in columns if (stored.select_columns([name]).to_pandas()[name] == UNLABELLED).any()]
+    return [name for name in class_names(stored) if UNLABELLED in stored.select_columns([name]).to_pandas().to_numpy()]
 
 
 def stored_class_names(schema: Any) -> dict[str, list[str]]:
     """Returns the names of the classes of each `ClassLabel` column in the pyarrow schema of a Parquet file."""
     with suppress(AttributeError, LookupError, TypeError, ValueError):
         features = parse_json(schema.metadata[b"huggingface"].decode())["info"]["features"]
-        named = {column: one for column, one in features.items() if isinstance(one, dict)}
         return {
-            column: list(map(str, one["names"])) for column, one in named.items() if isinstance(one.get("names"), list)
+            column: list(map(str, one["names"]))
+            for column, one in features.items()
+            if isinstance(one, dict) and isinstance(one.get("names"), list)
         }
     return {}
 

@@ -16,7 +16,7 @@ from ...topology._support.values.mappings import only, without
 from ..metadata.texts import normalised
 from ..space import Space
 from ..variables.variable import is_text
-from .dataset import Dataset, as_table, values_of
+from .dataset import Dataset, as_table, values_by_name
 from .errors import DatasetCorrupt, DatasetNotFound, abridged
 from .file_types import Medium, media_type
 from .free_texts import strings_in
@@ -155,7 +155,7 @@ class NewRows:
         if self._splits_texts and isinstance(content, Table) and rows.gaps is None:
             texts = content.frame[content.find(self.space.names[0])].astype(str)
             return self._pieces(names, texts)[0], self._media("text", list(texts))[1]
-        return names, values_of(self.impute(rows))
+        return names, list(values_by_name(self.impute(rows)).values())
 
     def _content(self, item: Any, place: Path) -> Table | Dataset:
         if isinstance(item, Path):

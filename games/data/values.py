@@ -1,6 +1,6 @@
 """One variable of a data set with its data."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -32,13 +32,12 @@ def as_array(value: Any) -> NDArray[Any]:
     return np.asarray(value.detach().cpu() if hasattr(value, "detach") else value)
 
 
-def batch_with_gaps(parts: Sequence[Values], pixels: Collection[str] = ()) -> tuple[Batch, NDArray[np.bool_] | None]:
+def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
     """Combines the data of several variables, and returns a batch and its mask of missing values.
 
-    The mask has the shape `[n, variables]`, as in `Dataset.gaps`. It is None if no value is missing. `pixels` names
-    the variables that are given as bytes; see `batch_with_pixels`.
+    The mask has the shape `[n, variables]`, as in `Dataset.gaps`. It is None if no value is missing.
     """
     space = Space(tuple(part.variable for part in parts))
-    batch = batch_with_pixels(space, {part.variable.name: part.values for part in parts}, pixels)
+    batch = batch_with_pixels(space, {part.variable.name: part.values for part in parts})
     gaps = np.stack([part.missing for part in parts], axis=1)
     return batch, gaps if gaps.any() else None

@@ -153,8 +153,7 @@ def _of_table(table: Table, source: Source, spec: DataSpec) -> Dataset:
 def _without_group(arguments: Mapping[str, Any], tables: Sequence[Table], spec: DataSpec) -> dict[str, Any]:
     """Returns the arguments of a table's loader, with the column of groups among those that are dropped."""
     group = spec.partitioning.group
-    columns = {key_of(name) for table in tables for name in table.frame.columns}
-    if group is None or key_of(group) not in columns:
+    if group is None or not any(table.has(group) for table in tables):
         return dict(arguments)
     for role in ("label", "player"):
         if key_of(str(arguments.get(role))) == key_of(group):

@@ -7,7 +7,6 @@ from dataclasses import replace
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
@@ -27,16 +26,13 @@ from ....topology._support.input_files import (
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
 from ...metadata.texts import cut_bytes, encode_texts, normalised, text_variable
-from ...variables.variable import Variable
-from ..dataset import Dataset, as_table, label_column
+from ..dataset import Dataset, as_table, with_named_labels
 from ..errors import (
     DatasetCorrupt,
     DatasetNotFound,
     DatasetOptionError,
     EmptyLabel,
-    is_whole,
-    require_few_classes,
-    require_option,
+    require_whole,
 )
 from ..file_types import name_files
 from ..preprocessing.columns.columns import Table, array_of_cells
@@ -49,6 +45,8 @@ from .folder_parts import folder_files
 
 _MOST_BYTES = 1_000_000_000
 """The maximum total size of all text rows with their padding, in bytes. In memory, they take four times as much."""
+
+_LONGEST = 1_000_000
 
 
 def load_texts(
@@ -97,7 +95,7 @@ def load_texts(
         raise DatasetOptionError("texts need `file`, the path of a folder or file, or `hub`, the name of a data set")
     require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
     require_name("what happens to long texts: long", long, ("split", "cut"))
-    require_length(length)
+    require_whole("length", length, 1, _LONGEST)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
     table = text_table(file, hub, encoding)
@@ -139,23 +137,12 @@ def text_dataset(name: str, rows: Sequence[str], classes: Sequence[str] | None, 
         )
     texts = Values(text_variable(length), encode_texts(rows, length), np.zeros(len(rows), bool))
     note = Note(f"{len(rows):,} rows of at most {length} bytes in {name}", about="text")
+    dataset = Dataset(name, batch_with_gaps([texts])[0], notes=(note,))
     if classes is None:
-        return Dataset(name, batch_with_gaps([texts])[0], notes=(note,))
-    known = list(filter(None, classes))
-    if not known:
+        return dataset
+    if not any(classes):
         raise EmptyLabel.of(name, "label")
-    require_few_classes(name, "label", known)
-    column = label_column(sorted(set(known)), "kinds")
-    names = np.array(classes, object)
-    variable = Variable("label", "categorical", categories=max(len(column.words), 2))
-    labels = Values(variable, np.searchsorted(np.array(column.words, object), names), names == "")
-    batch, gaps = batch_with_gaps([labels, texts])
-    return Dataset(name, batch, "label", gaps, notes=(note, column.note), columns=(column,))
-
-
-def require_length(length: int) -> None:
-    """Raises `DatasetOptionError` unless a value can be the number of bytes in a row."""
-    require_option("length", length, is_whole(length, 1, 1_000_000), "a number of bytes from 1 to 1,000,000")
+    return with_named_labels(dataset, classes, "kinds")
 
 
 # --- from texts to rows -----------------------------------------------------------------------------------------------
@@ -207,11 +194,6 @@ def text_table(file: str | Path | None, hub: str | None, encoding: str | None) -
     """Reads the cells from which `load_texts` takes its texts. Text files are in the column `text`."""
     read = partial(_from_hugging_face, hub, stored=False) if hub else partial(_read, input_file(file or ""), encoding)
     return parsed(("texts", str(file), hub, encoding), read)
-
-
-def text_columns(arguments: Mapping[str, Any]) -> list[str]:
-    """Returns the columns among which the options of `load_texts` may choose, given its arguments."""
-    return list(text_table(arguments.get("file"), arguments.get("hub"), arguments.get("encoding")).frame)
 
 
 def read_text(file: Path) -> str:

@@ -15,11 +15,13 @@ import numpy as np
 from ....topology import require_name
 from ....topology._support.values.blocks import blocks_of
 from ..dataset import Dataset
-from ..errors import DatasetOptionError, require_option
-from ..readers.texts import pieces_of, require_length, text_dataset
+from ..errors import require_option, require_whole
+from ..readers.texts import pieces_of, text_dataset
 
 _USUAL = ("documentation", "code", "licences")
 _MODULES = 80
+
+_PARTS = {"players": slice(0, None, 2), "base": slice(1, None, 2), "all": slice(None)}
 _DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 _APART = {"test", "tests", "site-packages", "dist-packages", "idlelib"}
@@ -45,16 +47,13 @@ def load_python_texts(
         DatasetOptionError: a value is out of range.
         UnknownNameError: the part or a kind is unknown.
     """
-    require_name("part of the texts", part, ("players", "base", "all"))
-    for kind in kinds:
-        require_name("kind of texts", kind, _KINDS)
-    if not kinds:
-        raise DatasetOptionError(f"kinds is empty, expected some of {', '.join(_KINDS)}")
-    require_length(length)
+    require_name("part of the texts", part, _PARTS)
+    require_option("kinds", kinds, bool(kinds), f"some of {', '.join(_KINDS)}")
+    require_whole("length", length, 1, 1_000_000)
     require_option("rows", rows, rows >= 1, "at least 1")
     chosen, labels = [], []
     for kind in dict.fromkeys(kinds):
-        texts = _KINDS[kind](slice(None) if part == "all" else slice(int(part == "base"), None, 2))
+        texts = _KINDS[require_name("kind of texts", kind, _KINDS)](_PARTS[part])
         pieces = list(dict.fromkeys(piece for text in texts for piece in pieces_of(text, "length", length)))
         spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
         chosen += [pieces[k] for k in spread]
@@ -106,8 +105,8 @@ def _all_docstrings() -> list[str]:
         except SyntaxError, ValueError:  # tests of the parser itself
             continue
         docstrings = [ast.get_docstring(node) for node in ast.walk(tree) if isinstance(node, _DOCUMENTED)]
-        texts.append("\n\n".join(text for text in docstrings if text))
-    return [text for text in texts if text]
+        texts.append("\n\n".join(filter(None, docstrings)))
+    return list(filter(None, texts))
 
 
 _KINDS: Mapping[str, Callable[[slice], list[str]]] = {

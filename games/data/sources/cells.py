@@ -1,5 +1,6 @@
 """Returns the raw cells of a table of data, which may be a file or a Python object."""
 
+import math
 import os
 from collections.abc import Mapping
 from functools import partial
@@ -23,14 +24,13 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     where = input_file(file)
     reading = Reading(**how)
     table = parsed(("cells", os.path.abspath(where), repr(reading)), partial(_cells, where, reading))
-    if not reading.wide:
-        require_few_columns(where.name, table.frame.shape[1], reading.dropped)
+    require_few_columns(where.name, table.frame.shape[1], reading.dropped)
     return table
 
 
-def width_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the options with which `read_cells` refuses a wide file, given a loader's `columns` and `drop`."""
-    return {"wide": options.get("columns") is not None, "dropped": len(options.get("drop") or ())}
+def dropped_columns(options: Mapping[str, Any]) -> float:
+    """Returns `Reading.dropped`, given a loader's options `columns` and `drop`."""
+    return len(options.get("drop") or ()) if options.get("columns") is None else math.inf
 
 
 def _cells(file: InputFile, reading: Reading) -> Table:

@@ -2,19 +2,21 @@
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.input_files import input_file
-from ....topology._support.notes import Note, Remedy, not_about
-from ..dataset import Dataset, values_by_name, values_of, with_values
+from ....topology._support.notes import Note, Remedy
+from ..dataset import Dataset, values_by_name, without_variable
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import Table, key_of, left_out, words_of
 from ..preprocessing.columns.identifiers import names_individuals, why_texts_identify
+from ..preprocessing.columns.typed_tables import has_lists
 from ..readers.arrays.npz import array_named, read_archive
-from ..readers.media.parquet_images import read_parquet_table
+from ..readers.media.parquet_images import column_array, read_parquet_table
 from ..spec import ALL_FEATURES, DataSpec, Source
 from .options import PARQUET_IMAGES, loader_of
 
@@ -41,12 +43,25 @@ def with_row_keys(load: Callable[[Source], Dataset], source: Source, spec: DataS
     return replace(dataset, row_keys=person_keys(table, group, roles))
 
 
+def stored_array(source: Source, name: str) -> NDArray[Any] | None:
+    """Returns an array of an archive, or a column of a file of images, or None if there is none of that name."""
+    file = input_file(source.options["file"])
+    if source.kind == "npz":
+        return array_named(read_archive(file), name)
+    table = read_parquet_table(file)
+    return column_array(Path(file), table, name) if name in table.column_names else None
+
+
 def person_keys(table: Table, group: str | None, taken: Iterable[str | None]) -> dict[str, NDArray[Any]]:
     """Returns the keys in the column `group`, or else in all columns but those `taken` that identify individuals."""
     if group is not None:
         return column_keys(table, [group])
-    others = table.frame.drop(columns=[name for name in table.frame if key_of(name) in map(key_of, map(str, taken))])
-    return column_keys(table, [name for name, cells in others.items() if _is_identifier(name, cells)])
+    roles = {key_of(str(name)) for name in taken}
+    return {
+        name: keys_of(cells)
+        for name, cells in table.frame.items()
+        if key_of(name) not in roles and _is_identifier(name, cells)
+    }
 
 
 def column_keys(table: Table, names: Iterable[str]) -> dict[str, NDArray[Any]]:
@@ -71,8 +86,9 @@ def cells_of_variable(dataset: Dataset, name: str) -> Any:
     import pandas as pd
 
     _, values, missing = values_by_name(dataset)[name]
-    words = next((column.words for column in dataset.columns if column.variable == name), ())
-    return pd.Series(np.ravel(np.take(words, values) if words else values)).mask(missing)
+    if (column := dataset.column(name)) and column.words:
+        values = np.take(column.words, values)
+    return pd.Series(np.ravel(values)).mask(missing)
 
 
 def without_persons(dataset: Dataset, names: Iterable[str]) -> Dataset:
@@ -111,7 +127,7 @@ def first_of_groups(keys: Any, owners: NDArray[Any] | None, labels: Any = "") ->
 
 
 def _is_identifier(name: str, cells: Any) -> bool:
-    if any(isinstance(cell, list | dict | np.ndarray) for cell in cells.head(100)):
+    if has_lists(cells.head(100)):
         return False
     some = cells.drop_duplicates().head(200)  # They rule out most columns quickly.
     return names_individuals(name, words_of(some)) and names_individuals(name, words_of(cells))
@@ -132,11 +148,10 @@ def _stored_columns(source: Source) -> dict[str, Any]:
 
 def _with_variable_as_key(load: Callable[[Source], Dataset], source: Source, group: str) -> Dataset:
     options = dict(source.options)
-    if source.kind == "npz" and group in options.get("drop", ()):
-        options["drop"] = [name for name in options["drop"] if name != group]
-    if source.kind == "npz" and options.get("columns") is not None:
-        has_group = array_named(read_archive(input_file(options["file"])), group) is not None
-        options["columns"] = [*options["columns"], *[group] * has_group]
+    if source.kind == "npz":
+        options["drop"] = [name for name in options.get("drop", ()) if name != group]
+        if options.get("columns") is not None and stored_array(source, group) is not None:
+            options["columns"] = [*options["columns"], group]
     dataset = load(replace(source, options=options))
 
     space = dataset.batch.space
@@ -151,7 +166,6 @@ def _with_variable_as_key(load: Callable[[Source], Dataset], source: Source, gro
 
 
 def _as_row_key(dataset: Dataset, name: str, *notes: str) -> Dataset:
-    kept = [part for part in values_of(dataset) if name not in (part.variable.name, part.variable.gap_of)]
-    columns = tuple(column for column in dataset.columns if column.variable != name)
     keys = {**dataset.row_keys, name: keys_of(cells_of_variable(dataset, name))}
-    return with_values(dataset, kept, notes=(*not_about(name, dataset.notes), *notes), columns=columns, row_keys=keys)
+    dataset = without_variable(dataset, name)
+    return replace(dataset, notes=(*dataset.notes, *notes), row_keys=keys)

@@ -1,6 +1,6 @@
 """The options of the loaders of a user's files, and those that follow from the rest of a specification."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -9,7 +9,7 @@ from ....topology._support.phrases import error_text
 from ..errors import DataSpecError
 from ..preprocessing.columns.columns import key_of
 from ..preprocessing.encoders.encoder import Encoder, load_encoder
-from ..spec import DataSpec, Preprocessing, Source
+from ..spec import DataSpec, Source
 
 PARQUET_IMAGES = "images in Parquet"
 
@@ -51,13 +51,24 @@ def arguments_of(source: Source, spec: DataSpec) -> dict[str, Any]:
             raise DataSpecError(f"data.{option} means nothing with data.source {loader}; {_INSTEAD[option]}")
         require_name(f"option of data.source {loader},", option, known)
     if "file" not in source.options and "hub" not in source.options:
-        key = "its player a `file` in data.players" if how.separate else "data.file"
-        raise DataSpecError(f"data.source is {loader}: give {key}, the path of the file")
+        raise DataSpecError(f"data.source is {loader}: give data.file, or each player a `file` in data.players")
     if how.task == "regression" and loader in ("table", "npz", PARQUET_IMAGES):
         given["numeric_label"] = True
     if loader == "table":
-        return {**_table_options(how), **given}
-    return _with_implied_options(loader, given)
+        given.update(
+            detailed_kinds=how.detailed_kinds,
+            blind=how.blind,
+            standardise=how.standardises,
+            robust_kinds=how.robust_kinds,
+            model_gaps=how.gap_variables,
+        )
+    if loader == "npz":
+        given.setdefault("channels_first", True)
+    if loader in ("npz", PARQUET_IMAGES):
+        given["signed_labels"] = True
+    if loader in ("audio", "images"):
+        given.pop("label", None)  # The subfolders are the classes.
+    return given
 
 
 def is_label(name: str, source: Source, spec: DataSpec) -> bool:
@@ -107,30 +118,3 @@ def _without_kind_of_label(source: Source, spec: DataSpec) -> dict[str, Any]:
             "categorical"
         )
     return {**options, "kinds": kinds} if kinds else options
-
-
-def _table_options(how: Preprocessing) -> dict[str, Any]:
-    """Returns the options with which every table is read."""
-    options: dict[str, Any] = {}
-    if not how.detailed_kinds:
-        options["detailed_kinds"] = False
-    if how.blind:
-        options["blind"] = True
-    if not how.standardises:
-        options["standardise"] = False
-    if how.robust_kinds:
-        options["robust_kinds"] = True
-    if how.gap_variables:
-        options["model_gaps"] = True
-    return options
-
-
-def _with_implied_options(loader: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    arguments = dict(given)
-    if loader == "npz":
-        arguments.setdefault("channels_first", True)
-    if loader in ("npz", PARQUET_IMAGES):
-        arguments["signed_labels"] = True
-    if loader in ("audio", "images"):
-        arguments.pop("label", None)  # The subfolders are the classes.
-    return arguments

@@ -59,7 +59,7 @@ def read(source: Source, spec: DataSpec) -> RawData:
         try:
             return RawData(source, _content_of(source, spec))
         except OSError as error:
-            raise _unreadable(source, error) from error
+            raise DataSpecError(f"{error.filename or source.kind} cannot be read: {error.strerror or error}") from error
 
 
 def with_optional_label(
@@ -137,12 +137,3 @@ def _data_set(source: Source, spec: DataSpec) -> Dataset:
         if source.variable:
             options["variable"] = source.variable
     return load_dataset(name, **options)
-
-
-def _unreadable(source: Source, error: OSError) -> DataSpecError:
-    if source.kind in OWN_FILES:
-        return DataSpecError(f"{error.filename or 'the data'} cannot be read: {error.strerror or error}")
-    return DataSpecError(
-        f"the files of data set {source.kind!r} cannot be read ({error!s:.200}); check their disk, and `file` and "
-        "`root` in data.options"
-    )

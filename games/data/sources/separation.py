@@ -6,15 +6,13 @@ from pathlib import Path
 
 import numpy as np
 
-from ....topology._support.input_files import input_file
 from ....topology._support.values.mappings import without
 from ..file_types import medium_of_paths
 from ..preprocessing.columns.columns import Table, key_of
-from ..readers.arrays.npz import array_named, read_archive
 from ..readers.folder_parts import class_names
-from ..readers.media.parquet_images import read_parquet_table
-from ..readers.texts import text_columns
+from ..readers.texts import text_table
 from ..spec import FOLDER, DataSpec, Source
+from .groups import stored_array
 from .options import MEDIA_OPTIONS, PARQUET_IMAGES, arguments_of, loader_of, naming_options
 from .tables import OF_FILES, cells_of
 
@@ -35,8 +33,8 @@ def _are_plain_tables(sources: Sequence[Source], spec: DataSpec) -> bool:
         if source.kind != "table" or not source.options.get("label") or source.options.keys() & MEDIA_OPTIONS:
             return False
         table = _table(source, spec)
-        label = key_of(str(source.options["label"]))
-        has_label = any(key_of(name) == label and cells.notna().any() for name, cells in table.frame.items())
+        label = source.options["label"]
+        has_label = table.has(label) and table.frame[table.find(label)].notna().any()
         if not has_label or any(medium_of_paths(cells) for _, cells in table.frame.items()):
             return False
         options = without(source.options, *OF_FILES)
@@ -63,19 +61,16 @@ def _lacks_label(source: Source, spec: DataSpec) -> bool:
     if label is None:
         return False
     if loader == "table":
-        return key_of(str(label)) not in map(key_of, _table(source, spec).frame.columns)
+        return not _table(source, spec).has(label)
     if loader == "text":
-        return key_of(str(label)) not in map(key_of, text_columns(arguments_of(source, spec)))
-    if loader == "npz":
-        labels = array_named(read_archive(input_file(source.options["file"])), label)
-        return labels is None or _is_empty(labels)
-    if loader == PARQUET_IMAGES:
-        table = read_parquet_table(input_file(source.options["file"]))
-        return label not in table.column_names or all(table[label].is_null(nan_is_null=True).to_pylist())
-    return False
+        options = arguments_of(source, spec)
+        return not text_table(options.get("file"), options.get("hub"), options.get("encoding")).has(label)
+    if loader not in ("npz", PARQUET_IMAGES):
+        return False
 
-
-def _is_empty(labels: np.ndarray) -> bool:
+    labels = stored_array(source, label)
+    if labels is None:
+        return True
     if labels.dtype.kind == "f":
         return bool(np.isnan(labels).all())
     return labels.dtype.kind in "US" and not np.char.str_len(labels).any()

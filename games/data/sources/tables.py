@@ -9,14 +9,14 @@ from typing import Any
 import numpy as np
 
 from ....topology._support.notes import Note, Remedy
-from ....topology._support.values.mappings import only, without
+from ....topology._support.values.mappings import by_key, only, without
 from ..dataset import Dataset, dataset_of, with_lacking_columns
 from ..errors import DatasetCorrupt, DatasetOptionError
 from ..file_types import medium_of_paths
 from ..origin import Origin
 from ..preprocessing.columns.columns import Table, key_of
 from ..preprocessing.schemas.schema import Schema
-from .cells import read_cells, width_options
+from .cells import dropped_columns, read_cells
 
 OF_FILES = ("file", "header", "encoding", "sheet")
 """The arguments of `cells_of` that find the cells in a file. The others interpret the cells."""
@@ -41,7 +41,7 @@ def cells_of(arguments: Mapping[str, Any]) -> Table:
         DatasetNotFound: the file cannot be opened.
         DatasetCorrupt: the file does not contain a valid table.
     """
-    return read_cells(**only(arguments, OF_FILES), **width_options(arguments), **reading_options(arguments))
+    return read_cells(**only(arguments, OF_FILES), dropped=dropped_columns(arguments), **reading_options(arguments))
 
 
 def dataset_of_cells(cells: Table, label: str | None = None, **options: Any) -> Dataset:
@@ -61,14 +61,20 @@ def datasets_of_cells(cells: Sequence[Table], files: Sequence[Mapping[str, Any]]
         DatasetOptionError: the files have different options for interpreting the columns.
         DatasetCorrupt, UnknownNameError: see `dataset_of`.
     """
-    options = _common_options(files)
+    options = [without(one, *OF_FILES, "label", "player", "blind") for one in files]
+    if any(one != options[0] for one in options):
+        raise DatasetOptionError(
+            "tables of several players are read as one, so that only file, label, player, header, encoding and sheet "
+            f"may differ between them, but the other options are {options}"
+        )
     tables: list[Table] = []
-    for table, one in zip(cells, files, strict=True):
+    for table, own in zip(cells, files, strict=True):
         spellings = tables[0].frame.columns if tables else ()
-        tables.append(_named_alike(table, spellings, _role_names(one, files[0])))
+        roles = {own[role]: files[0].get(role) or own[role] for role in ("label", "player") if own.get(role)}
+        tables.append(_named_alike(table, spellings, roles))
     joined = _joined(tables)
-    dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options)
-    return _by_file(_with_notes_on_paths(joined, dataset), tables)
+    dataset = dataset_of_cells(joined, **only(files[0], ("label", "player")), **options[0])
+    return _by_file(dataset, tables)
 
 
 def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
@@ -87,26 +93,10 @@ def reading_options(options: Mapping[str, Any]) -> dict[str, Any]:
     }
 
 
-def _common_options(files: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Returns the options for interpreting the columns, after checking that all files have the same."""
-    options = [without(one, *OF_FILES, "label", "player", "blind") for one in files]
-    if all(one == options[0] for one in options):
-        return options[0]
-    raise DatasetOptionError(
-        "tables of several players are read as one, so that only file, label, player, header, encoding and sheet "
-        f"may differ between them, but the other options are {options}"
-    )
-
-
-def _role_names(own: Mapping[str, Any], first: Mapping[str, Any]) -> dict[str, str]:
-    """Maps the label and the player column in the options of a file to their names in those of the first file."""
-    return {own[role]: first.get(role) or own[role] for role in ("label", "player") if own.get(role) is not None}
-
-
 def _named_alike(table: Table, spellings: Iterable[str], renamed: Mapping[str, str]) -> Table:
     """Gives the columns of a table their new names in `renamed`, or else the `spellings` that match their names."""
-    by_key = {key_of(column): column for column in spellings}
-    names = {column: by_key.get(key_of(column), column) for column in table.frame.columns}
+    spelled = {key_of(column): column for column in spellings}
+    names = {column: spelled.get(key_of(column), column) for column in table.frame.columns}
     for old, new in renamed.items():
         names[table.find(old)] = new
     if len(set(names.values())) < len(names):
@@ -122,47 +112,27 @@ def _joined(tables: Sequence[Table]) -> Table:
     if not set.intersection(*(set(table.frame.columns) for table in tables)):
         raise DatasetCorrupt(f"{' and '.join(file_names)} have no column in common")
     frame = pd.concat([table.frame for table in tables], ignore_index=True)
+    lacking = [
+        f"{table.name} has no column {column!r}, which other files have"
+        for column in frame
+        for table in tables
+        if column not in table.frame
+    ]
     return Table(
         ", ".join(file_names),
         frame,
-        notes=_joined_notes(tables, frame.columns),
+        notes=tuple(dict.fromkeys(chain(lacking, *(table.notes for table in tables)))),
         units={name: unit for table in tables for name, unit in table.units.items()},
         codes=frozenset(name for table in tables for name in table.codes),
-        types=_common_types(tables, frame.columns),
+        types=_agreed((name, table.types.get(name, "")) for table in tables for name in table.frame),
         index=frozenset(name for table in tables for name in table.index),
-        source_dtypes=_common_source_dtypes(tables),
+        source_dtypes=_agreed((name, table.source_dtypes.get(name, "")) for table in tables for name in table.frame),
     )
 
 
-def _common_source_dtypes(tables: Sequence[Table]) -> dict[str, str]:
-    """Returns the pandas data types of the columns that have the same one in all tables with these columns."""
-    dtypes = {name: dtype for table in tables for name, dtype in table.source_dtypes.items()}
-    for table in tables:
-        for name in table.frame.columns:
-            if table.source_dtypes.get(name) != dtypes.get(name):
-                dtypes.pop(name, None)
-    return dtypes
-
-
-def _joined_notes(tables: Sequence[Table], columns: Iterable[str]) -> tuple[str, ...]:
-    """Returns a note on each column that a table lacks, followed by the tables' own notes."""
-    lacking = [
-        f"{table.name} has no column {column!r}, which other files have"
-        for column in columns
-        for table in tables
-        if column not in table.frame.columns
-    ]
-    return tuple(dict.fromkeys(chain(lacking, *(table.notes for table in tables))))
-
-
-def _common_types(tables: Sequence[Table], columns: Iterable[str]) -> dict[str, str]:
-    """Returns the data type of each column on which the tables that have it agree."""
-    types = {}
-    for column in columns:
-        found = {table.types.get(column, "") for table in tables if column in table.frame.columns}
-        if len(found) == 1:
-            types[column] = found.pop()
-    return types
+def _agreed(types: Iterable[tuple[str, str]]) -> dict[str, str]:
+    """Returns the data type of each column that has the same one in all pairs of a column and a type."""
+    return {name: found[0] for name, found in by_key(set(types)).items() if len(found) == 1}
 
 
 def _by_file(dataset: Dataset, tables: Sequence[Table]) -> list[Dataset]:
@@ -184,11 +154,14 @@ def _with_notes_on_paths(table: Table, dataset: Dataset) -> Dataset:
         if column.public or column.name == dataset.label or column.kind not in ("identifier", "categorical"):
             continue
         if medium := medium_of_paths(table.frame[column.name]):
-            found = f"column {column.name!r} of {table.name} names {medium} files, which are not opened; "
-            remedies = (
-                Remedy("data.encoders", {column.name: None}),
-                " opens them, and ",
-                Remedy("data.drop", [column.name]),
+            notes.append(
+                Note(
+                    f"column {column.name!r} of {table.name} names {medium} files, which are not opened; ",
+                    Remedy("data.encoders", {column.name: None}),
+                    " opens them, and ",
+                    Remedy("data.drop", [column.name]),
+                    " leaves them out",
+                    kind="discarded",
+                )
             )
-            notes.append(Note(found, *remedies, " leaves them out", kind="discarded"))
     return replace(dataset, notes=(*dataset.notes, *notes))

@@ -1,21 +1,22 @@
 """Decides once for all sources whether the label holds classes or a numeric target."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ....topology._support.input_files import input_file
 from ..errors import DatasetCorrupt, DataSpecError
-from ..preprocessing.columns.columns import key_of
+from ..hugging_face import stored_class_names
 from ..preprocessing.columns.number_reader import Conventions, NumberReader
 from ..preprocessing.columns.selection import NUMERIC_KINDS
 from ..preprocessing.schemas.schema import Schema
-from ..readers.arrays.npz import array_named, read_archive
-from ..readers.media.parquet_images import numeric_column, read_parquet_table
+from ..readers.media.parquet_images import read_parquet_table
 from ..spec import OWN_FILES, DataSpec, Source, Task
 from .amounts import FEW_VALUES, MANY_VALUES, are_amounts, has_fractions
+from .groups import stored_array
 from .options import PARQUET_IMAGES, arguments_of, is_label, loader_of, naming_options
 from .tables import cells_of
 
@@ -29,15 +30,14 @@ def with_task(spec: DataSpec, sources: Sequence[Source]) -> DataSpec:
     how = spec.preprocessing
     if how.task is not None:
         return spec
-    if declared := declared_task(spec):
-        return replace(spec, preprocessing=replace(how, task=declared))
-
-    numbers = _all_numbers(sources, spec)
-    are_tables = any(source.kind == "table" for source in sources)
-    if _is_regression(numbers, spec, are_tables=are_tables):
-        return replace(spec, preprocessing=replace(how, task="regression", task_is_assumed=True))
-    could_be_amounts = len(np.unique(numbers)) > (2 if are_tables else FEW_VALUES)
-    return replace(spec, preprocessing=replace(how, task="classification", task_is_assumed=could_be_amounts))
+    task = declared_task(spec)
+    is_assumed = False
+    if task is None:
+        numbers = _all_numbers(sources, spec)
+        are_tables = any(source.kind == "table" for source in sources)
+        task = "regression" if _is_regression(numbers, spec, are_tables=are_tables) else "classification"
+        is_assumed = task == "regression" or len(np.unique(numbers)) > (2 if are_tables else FEW_VALUES)
+    return replace(spec, preprocessing=replace(how, task=task, task_is_assumed=is_assumed))
 
 
 def declared_task(spec: DataSpec) -> Task | None:
@@ -97,31 +97,28 @@ def _numbers(source: Source, spec: DataSpec) -> NDArray[np.float64] | None:
         return np.empty(0)
     if loader not in ("table", "npz", PARQUET_IMAGES):
         return None
+    arguments = arguments_of(source, spec)
     if loader == "table":
-        return _of_table(source, spec, label)
-    file = input_file(arguments_of(source, spec)["file"])
-    if loader == PARQUET_IMAGES:
-        table = read_parquet_table(file)
-        return numeric_column(table, label) if label in table.column_names else np.empty(0)
-    array = array_named(read_archive(file), label)
+        return _of_table(arguments, label)
+    file = input_file(arguments["file"])
+    if loader == PARQUET_IMAGES and label in stored_class_names(read_parquet_table(file).schema):
+        return None
+    array = stored_array(source, label)
     if array is None:
         return np.empty(0)
     return array.astype(np.float64).ravel() if array.dtype.kind in "iuf" and array.shape[1:] in ((), (1,)) else None
 
 
-def _of_table(source: Source, spec: DataSpec, label: str) -> NDArray[np.float64] | None:
-    arguments = arguments_of(source, spec)
+def _of_table(arguments: Mapping[str, Any], label: str) -> NDArray[np.float64] | None:
     table = cells_of(arguments)
-    if key_of(label) not in map(key_of, table.frame.columns):
+    if not table.has(label):
         return np.empty(0)
     cells = table.frame[table.find(label)]
     if cells.isna().all():
         return np.empty(0)
     if cells.name in table.codes or cells.dtype == "category":
         return None
-    reader = NumberReader(
-        cells, table.place, arguments.get("decimal"), detailed_kinds=spec.preprocessing.detailed_kinds
-    )
+    reader = NumberReader(cells, table.place, arguments.get("decimal"), detailed_kinds=arguments["detailed_kinds"])
     try:
         numbers = reader.numbers(Conventions(decimal="."))  # The conversion checks ambiguous separators.
     except DatasetCorrupt:  # Ambiguous dates and mixed units can still name classes.

@@ -13,7 +13,7 @@ from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.readers.arrays.npz import parts_in, read_archive
 from ....games.data.readers.folder_parts import class_names, folder_files
 from ....games.data.readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
-from ....games.data.sources.cells import read_cells, width_options
+from ....games.data.sources.cells import dropped_columns, read_cells
 from ....games.data.spec import FOLDER
 from ....topology._support.input_files import Given, InputFile
 from ....topology._support.values.mappings import only, without
@@ -60,9 +60,8 @@ type Inspect = Callable[[Kind, InputFile], Contents]
 """A function like `contents_of`, which knows the user's options and reads each file only once."""
 
 
-def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any] | None = None) -> Contents:
+def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any]) -> Contents:
     """Inspects a file or a folder without decoding images. `options` is the user's `data.options`."""
-    options = options or {}
     if kind in MEDIA:
         images = {"x": folder_files(Path(path), "image").files} if kind is Kind.IMAGE else {}
         return Contents({FOLDER: class_names(Path(path))}, images=images)
@@ -75,7 +74,9 @@ def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any] | None =
         _, cells = encoded_images(Path(path), stored, options.get("column"))
         return Contents(stored.drop_columns(image_columns(stored)).to_pydict(), images={"x": cells})
 
-    table = read_cells(path, **only(options, ("header", "encoding", "sheet", "decimal")), **width_options(options))
+    table = read_cells(
+        path, **only(options, ("header", "encoding", "sheet", "decimal")), dropped=dropped_columns(options)
+    )
     paths = {}
     for name, column in table.frame.items():
         if medium_of_paths(column):
@@ -89,8 +90,7 @@ def kind_of_object(rows: Given) -> Kind:
     """Returns the kind of the rows that a program has given."""
     if rows.suffix == ".npz":
         return Kind.ARRAYS
-    has_bytes = any("binary" in str(field.type) for field in rows.value.schema)
-    return Kind.PARQUET_IMAGES if has_bytes and image_columns(rows.value) else Kind.TABLE
+    return Kind.PARQUET_IMAGES if image_columns(rows.value) else Kind.TABLE
 
 
 def _of_arrays(arrays: Mapping[str, NDArray[Any]]) -> Contents:

@@ -19,7 +19,7 @@ from ....games.data.readers.part_names import HELD_OUT, part_named, split_parts
 from ....games.data.spec import FOLDER
 from ....topology._support.notes import Note, Remedy
 from ..experiment import ExperimentError
-from .contents import Inspect, contents_of
+from .contents import Inspect
 from .file_kinds import MEDIA, Kind, data_files, holds_results, kind_of
 from .sites import Site, sites_of
 from .texts import FEWEST_DOCUMENTS
@@ -57,8 +57,8 @@ def find_layout(
     player: str | None = None,
     group: str | None = None,
     *,
+    inspect: Inspect,
     named_sites: Collection[str] = (),
-    inspect: Inspect = contents_of,
 ) -> Layout:
     """Returns the layout of a file or a folder.
 

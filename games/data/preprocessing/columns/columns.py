@@ -64,22 +64,33 @@ class Table:
     sheet: str | None = None
     arrays: Mapping[str, NDArray[Any]] = field(default_factory=dict)
 
+    def has(self, name: str) -> bool:
+        """Returns whether any column matches a name; see `find`."""
+        return key_of(str(name)) in map(key_of, self.frame.columns)
+
     def find(self, name: str) -> str:
         """Returns the column that matches a name, ignoring case, surrounding spaces and Unicode normalisation."""
-        if str(name) in self.frame.columns:
-            return str(name)
-        names = [str(column) for column in self.frame.columns]
-        matches = [column for column in names if key_of(column) == key_of(str(name))]
-        return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", str(name), names)
+        name = str(name)
+        if name in self.frame:
+            return name
+        matches: list[str] = [column for column in self.frame if key_of(column) == key_of(name)]
+        return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", name, self.frame)
 
     def renamed(self, names: Mapping[str, str]) -> Table:
         """Returns the table with every column renamed according to `names`."""
-        units = {names[column]: unit for column, unit in self.units.items()}
-        types = {names[column]: dtype for column, dtype in self.types.items()}
-        codes, index = (frozenset(names[column] for column in some) for some in (self.codes, self.index))
-        dtypes = {names[column]: dtype for column, dtype in self.source_dtypes.items()}
-        frame = self.frame.rename(columns=names)
-        return replace(self, frame=frame, units=units, codes=codes, types=types, index=index, source_dtypes=dtypes)
+
+        def keyed(mapping: Mapping[str, str]) -> dict[str, str]:
+            return {names[column]: value for column, value in mapping.items()}
+
+        return replace(
+            self,
+            frame=self.frame.rename(columns=names),
+            units=keyed(self.units),
+            codes=frozenset(names[column] for column in self.codes),
+            types=keyed(self.types),
+            index=frozenset(names[column] for column in self.index),
+            source_dtypes=keyed(self.source_dtypes),
+        )
 
     def place(self, row: int) -> str:
         """Returns the location of a row for error messages, such as `line 7 of patients.csv`."""
@@ -102,7 +113,7 @@ def distinct(names: Sequence[str]) -> list[str]:
     return list(unique)
 
 
-def require_few_columns(table: str, count: int, dropped: int = 0) -> None:
+def require_few_columns(table: str, count: int, dropped: float = 0) -> None:
     """Raises `DatasetOptionError` if a table has more than 5,000 columns beside those that are dropped."""
     if count - dropped > _MOST_COLUMNS:
         raise DatasetOptionError(

@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
+from typing import IO, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,12 +32,19 @@ _INFERRED = {
 """Maps the results of `pandas.api.types.infer_dtype` to the type names that `Column.dtype` uses."""
 
 
+def arrow_table(stream: IO[bytes], suffix: str) -> Any:
+    """Parses an Arrow stream if the suffix is `.arrow`, and otherwise a Parquet file."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    return pa.ipc.open_stream(stream).read_all() if suffix == ".arrow" else pq.ParquetFile(stream).read()
+
+
 def table_of_arrow(name: str, stored: Any, *, detailed_kinds: bool) -> Table:
     """Returns the cells of an Arrow table. They are the same after the table has been saved as a Parquet file."""
     import pyarrow as pa
 
-    if b"huggingface" in (stored.schema.metadata or {}):
-        stored = with_missing_labels(stored)
+    stored = with_missing_labels(stored)
     saved = stored.schema.pandas_metadata or {}
     saved_dtypes = {
         column.get("name"): "category" if column.get("pandas_type") == "categorical" else column.get("numpy_type")
@@ -112,17 +119,19 @@ def with_types(table: Table, *, from_file: bool) -> Table:
         from_file: whether the table comes from a typed file. The strings of such a file are kept as text even if they
             look like numbers.
     """
-    declared = [name for name, dtype in table.source_dtypes.items() if dtype == "category"]
-    table = replace(table, codes=table.codes | {name for name in declared if _are_repeated(table.frame[name])})
-    frame, types = table.frame.copy(deep=False), {}
+    frame = table.frame.copy(deep=False)
+    codes = set(table.codes)
+    types = {}
     for name, cells in table.frame.items():
+        if table.source_dtypes.get(name) == "category" and _are_repeated(cells):
+            codes.add(name)
         types[name] = _type_of(cells, from_file=from_file)
         if types[name] == "float32":  # the shortest decimal form of a float32 is the number that was entered
             distinct, rows = np.unique(cells.to_numpy(np.float32, na_value=np.nan), return_inverse=True)
             frame[name] = distinct.astype(str).astype(np.float64)[rows]
         elif cells.dtype.kind in "iu" and ((cells >= 2**53) | (cells <= -(2**53))).any():
             frame[name] = cells.astype(object)
-    return replace(table, frame=frame, types={**types, **table.types})
+    return replace(table, frame=frame, codes=frozenset(codes), types={**types, **table.types})
 
 
 def _are_repeated(cells: Any) -> bool:
@@ -155,14 +164,12 @@ def typed_column(column: Column, cells: Any, dtype: str) -> Column:
     """
     numeric = column.decimals is not None and has_plain_numbers(column)
     fits = {
-        "boolean": bool(column.words) and set(column.words) <= {"False", "True"},
-        "integer": column.date is not None,
+        "boolean": column.words and set(column.words) <= {"False", "True"},
         "float32": numeric,
-        "text": numeric and bool(column.words),
+        "text": numeric and column.words,
         "duration": numeric and cells.dtype.kind == "m",
-        **dict.fromkeys(("date", "time", "datetime"), column.date is not None),
     }
-    if not fits.get(dtype.partition("[")[0]):
+    if not fits.get(dtype, column.date):  # All other types are those of dates.
         return column
     if dtype == "duration":
         present = cells.dropna()

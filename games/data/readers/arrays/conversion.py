@@ -1,7 +1,6 @@
 """Converts named arrays to a data set, with one variable for each array."""
 
 from collections.abc import Mapping
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -12,11 +11,19 @@ from .....topology import require_name
 from .....topology._support.notes import Note
 from .....topology._support.values.mappings import without
 from ....metadata.columns import Column
-from ....variables.pixels import Pixels
+from ....variables.pixels import WHITE, Pixels
 from ....variables.variable import FEWEST_ROWS, INTEGERS, BatchError, Variable, holds_integers
 from ...coding import Coding, ColumnOrders, Scale
 from ...dataset import Dataset, owner_names
-from ...errors import DatasetCorrupt, DatasetOptionError, EmptyLabel, is_whole, require_few_classes, require_option
+from ...errors import (
+    DatasetCorrupt,
+    DatasetOptionError,
+    EmptyLabel,
+    is_whole,
+    require_few_classes,
+    require_flag,
+    require_option,
+)
 from ...origin import Origin
 from ...preprocessing.classes import integer_codes, with_integer_names
 from ...preprocessing.columns.columns import alike, listed, missing_count, real_values
@@ -53,7 +60,7 @@ def dataset_of_arrays(
         path: the origin of the arrays. It appears in errors, and its stem is the name of the data set.
         orders: see `Coding`.
     """
-    require_option("channels_first", channels_first, isinstance(channels_first, bool), "true or false")
+    require_flag("channels_first", channels_first)
     valid = classes is None or (label is not None and is_whole(classes))
     require_option("classes", classes, valid, "a number of categories of a label that is named")
     arrays = _checked(path, arrays, label, player)
@@ -99,9 +106,14 @@ def dataset_of_arrays(
     except BatchError as error:
         raise DatasetCorrupt(f"{path}: {error}") from error
     scales = {v.name: _scale_of(values) for v, values, _ in parts if v.shape and v.kind != "binary"}
-    dataset = Dataset(path.stem, batch, None if numeric_label else label, gaps, owners, tuple(notes), tuple(columns))
-    dataset = replace(
-        dataset,
+    dataset = Dataset(
+        path.stem,
+        batch,
+        None if numeric_label else label,
+        gaps,
+        owners,
+        tuple(notes),
+        tuple(columns),
         target=label if numeric_label else None,
         origins=origins,
         coding=Coding(scales=scales, orders=orders),
@@ -166,7 +178,7 @@ def _binarized(path: Path, arrays: _Arrays, threshold: float) -> dict[str, Any]:
         if are_levels and array.ndim >= _IMAGE:
             images[name] = shades(array, np.iinfo(array.dtype).max, threshold)
         elif are_levels and array.ndim > 1 and array.dtype == np.uint8:
-            flat[name] = shades(array, np.iinfo(array.dtype).max, threshold)
+            flat[name] = shades(array, WHITE, threshold)
         elif array.ndim >= _IMAGE and array.dtype.kind == "f" and 0 <= array.min() <= array.max() <= 1:
             images[name] = shades(array, 1, threshold)
     if not (images or flat or any(map(_is_binary, arrays.values()))):

@@ -111,9 +111,9 @@ def load_npz(
     training = parts.pop("train")
     if part == "train":
         dataset = load(training, label, player=player)
-        remedy = f"data.test={{part: {min(parts)}}}"
         note = Note(
-            f"not trained on: the {' and '.join(parts)} arrays, which {remedy} can evaluate", kind="unused parts"
+            f"not trained on: the {' and '.join(parts)} arrays, which data.test={{part: {min(parts)}}} can evaluate",
+            kind="unused parts",
         )
         return replace(dataset, notes=(*dataset.notes, note))
     dataset = load(parts[part], label, player=player if player in parts[part] else None)
@@ -191,10 +191,9 @@ def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:
             archive = np.load(stream, allow_pickle=False)
             if not isinstance(archive, np.lib.npyio.NpzFile):
                 raise TypeError("it holds one bare array")
-            with archive:
-                arrays = dict(archive)
-        if strange := [name for name, array in arrays.items() if not isinstance(array, np.ndarray)]:
-            raise TypeError(f"{', '.join(strange)} is not an array")  # numpy returns other members as bytes
+            arrays = dict(archive)
+        if not arrays or not all(isinstance(array, np.ndarray) for array in arrays.values()):
+            raise TypeError("it holds no array, or other members too")  # numpy returns these as bytes.
     except Exception as error:  # numpy and zipfile have dozens of errors for damaged files
         if "Object arrays" in str(error):
             raise DatasetCorrupt(
@@ -204,6 +203,4 @@ def _parsed_archive(path: Path) -> dict[str, NDArray[Any]]:
         raise DatasetCorrupt(
             f"{path} is not an archive of plain arrays from numpy.savez, or is damaged ({error_text(error)})"
         ) from error
-    if not arrays:
-        raise DatasetCorrupt(f"{path} holds no array, expected at least one")
     return arrays

@@ -54,11 +54,8 @@ def read_audio(file: Path | bytes, place: str) -> NDArray[np.float32]:
             f"{place} is not a readable recording, or is damaged ({getattr(error, 'error_string', error)!s:.200}); "
             "save it as WAV or FLAC, or remove it"
         ) from error
-    if not blocks:
-        raise DatasetCorrupt(f"{place} is a recording without samples; remove it")
-    wave = np.concatenate(blocks)
-    if not np.isfinite(wave).all():
-        raise DatasetCorrupt(f"{place} is damaged: it has samples that are not finite; remove it")
+    if not blocks or not np.isfinite(wave := np.concatenate(blocks)).all():
+        raise DatasetCorrupt(f"{place} is a recording without samples, or with samples that are not finite; remove it")
     if rate == RATE:
         return np.asarray(wave, np.float32)
     from scipy.signal import resample_poly

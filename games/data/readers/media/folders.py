@@ -8,13 +8,9 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from .....topology._support.values.mappings import by_position
-from ....variables.variable import Variable
-from ...dataset import Dataset, label_column, with_variable
-from ...errors import require_few_classes
+from ...dataset import Dataset, with_named_labels
 from ...preprocessing.encoders.encoder import Encoder
 from ...spec import FOLDER
-from ...values import Values
 from ..folder_parts import folder_files
 from .values import RawValues
 from .variables import converted
@@ -43,19 +39,10 @@ def load_folder(
         DatasetCorrupt: the folder or a subfolder has no file of this medium, or a file is empty or damaged.
     """
     folder, files, classes, notes = folder_files(Path(file), medium)
-    known = list(filter(None, classes))
-    require_few_classes(folder, "label", known)
     raw = RawValues(medium, files, lambda k: str(files[k]), size, binarize, colour)
     dataset = converted(variable, raw, (encoders or {}).get(variable))
     dataset = replace(dataset, name=folder.name, notes=(*dataset.notes, *notes), row_keys=_inner_folders(folder, files))
-    if not known:
-        return dataset
-    column = label_column(sorted(set(known)), "classes")
-    numbers = by_position(column.words)
-    labels = np.array([numbers.get(name or "", -1) for name in classes], np.int32)
-    label = Variable("label", "categorical", categories=max(len(numbers), 2))
-    part = Values(label, np.maximum(labels, 0), labels < 0)
-    return with_variable(dataset, part, column, label="label", notes=(column.note, *dataset.notes))
+    return with_named_labels(dataset, classes, "classes") if any(classes) else dataset
 
 
 def _inner_folders(root: Path, files: Sequence[Path]) -> dict[str, NDArray[Any]]:

@@ -2,6 +2,7 @@
 
 import io
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -11,7 +12,7 @@ from numpy.typing import NDArray
 from .....topology._support.phrases import error_text
 from ....variables.pixels import WHITE, Pixels
 from ....variables.variable import Variable
-from ...errors import DatasetCorrupt, is_whole, require_option
+from ...errors import DatasetCorrupt, is_whole, require_option, require_whole
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
 """The image formats that may be read. Pillow identifies them by their first bytes and starts no external program."""
@@ -86,11 +87,8 @@ def headers_of(files: Sequence[Path | bytes]) -> list[Header]:
 
     headers = []
     for file in files:
-        try:
-            with _opened(file) as picture:
-                headers.append(Header(picture.size, Image.getmodebase(picture.mode) != "L"))
-        except Exception:  # `read_pictures` reports damaged files.
-            continue
+        with suppress(Exception), _opened(file) as picture:  # `read_pictures` reports damaged files.
+            headers.append(Header(picture.size, Image.getmodebase(picture.mode) != "L"))
     return headers
 
 
@@ -117,8 +115,8 @@ def check_image_options(size: int | None, binarize: float | None, colour: bool |
     """Raises `DatasetOptionError` unless the options for decoding images are valid."""
     check_binarize(binarize)
     require_option("colour", colour, isinstance(colour, bool | None), "true or false")
-    valid = size is None or is_whole(size, 1, 1024)
-    require_option("size", size, valid, "the height and width of each image, from 1 to 1024")
+    if size is not None:
+        require_whole("size", size, 1, 1024)
 
 
 def check_binarize(binarize: float | None) -> None:

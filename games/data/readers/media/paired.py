@@ -13,7 +13,7 @@ from .....topology._support.values.mappings import only, without
 from ....metadata.columns import with_units
 from ....variables.variable import Variable
 from ...dataset import Dataset, dataset_of, values_by_name, with_values, without_variable
-from ...errors import DatasetCorrupt, is_whole, require_option
+from ...errors import DatasetCorrupt, require_whole
 from ...file_types import Medium, media_columns
 from ...preprocessing.columns.columns import Table, key_of
 from ...preprocessing.encoders.encoder import Encoder
@@ -31,7 +31,7 @@ def dataset_of_paired(
     folder: Path,
     label: str | None = None,
     *,
-    encoders: Mapping[str, Encoder | None] | None = None,
+    encoders: Mapping[str, Encoder | None],
     size: int | None = None,
     binarize: float | None = None,
     colour: bool | None = None,
@@ -51,15 +51,13 @@ def dataset_of_paired(
         length: the number of bytes of a text without an encoder; see `converted`.
         label, options: see `dataset_of`. A schema may declare columns that this table lacks.
     """
-    require_option(
-        "length", length, length is None or is_whole(length, 1, 100_000), "a number of bytes from 1 to 100,000"
-    )
+    if length is not None:
+        require_whole("length", length, 1, 100_000)
     options.pop("blind", None)
-    spelled = {key_of(name): name for name in (*(encoders or {}), *([label] if label else []))}
+    spelled = {key_of(name): name for name in (*encoders, label) if name}
     table = table.renamed({name: spelled.get(key_of(name), name) for name in table.frame.columns})
     if (schema := options.get("schema")) is not None:
-        present = {key_of(name) for name in table.frame.columns}
-        declared = {name: one for name, one in schema["columns"].items() if key_of(str(name)) in present}
+        declared = {name: one for name, one in schema["columns"].items() if table.has(name)}
         options["schema"] = {**schema, "columns": declared} if declared else None
     listed, omitted = options.pop("columns", None), options.pop("drop", ())
     stored = without(table.arrays if listed is None else only(table.arrays, listed), *omitted)
@@ -67,7 +65,7 @@ def dataset_of_paired(
     dropped = {table.find(name) for name in omitted if name not in table.arrays}
     roles = {table.find(name) for name in (label, options.get("player")) if name is not None}
     kept = [name for name in (table.frame.columns if listed is None else map(table.find, listed)) if name not in roles]
-    media = media_columns(table, [name for name in kept if name not in dropped], encoders or {})
+    media = media_columns(table, [name for name in kept if name not in dropped], encoders)
     ordinary = replace(table, frame=table.frame.drop(columns=list(media)).assign(**{_FILLER: "x"}))
     columns = None if listed is None else [*(name for name in kept if name not in media), _FILLER]
     dataset = dataset_of(ordinary, label, columns=columns, drop=sorted(dropped), **options)
@@ -76,7 +74,7 @@ def dataset_of_paired(
         raw, missing = column_values(table, name, medium, folder)
         if medium == "image":
             raw = replace(raw, size=size, binarize=binarize, colour=colour)
-        dataset = joined(dataset, converted(name, raw, (encoders or {}).get(name), missing, length=length))
+        dataset = joined(dataset, converted(name, raw, encoders.get(name), missing, length=length))
     if stored:
         dataset = joined(dataset, dataset_of_arrays(Path(table.name), stored))
     if dataset.batch.space.names == (_FILLER,):

@@ -18,6 +18,7 @@ from ...errors import DatasetCorrupt, DatasetOptionError, unreadable
 from ...hugging_face import stored_class_names, with_missing_labels
 from ...origin import Origin
 from ...preprocessing.columns.columns import array_of_cells
+from ...preprocessing.columns.typed_tables import arrow_table
 from ...sources.parsed import parsed
 from ..arrays.conversion import dataset_of_arrays
 from .images import headers_of
@@ -68,7 +69,7 @@ def load_parquet_images(
     if labels is not None:
         dataset = joined(labels, dataset)
     if player is not None:
-        dataset = replace(dataset, owners=owner_names(path, player, _array(path, table, player)))
+        dataset = replace(dataset, owners=owner_names(path, player, column_array(path, table, player)))
     if others := [name for name in table.column_names if name not in (column, label, player)]:
         note = f"left out, as not the image, the label or the owner: {', '.join(others)}"
         dataset = replace(dataset, notes=(*dataset.notes, note))
@@ -89,14 +90,6 @@ def encoded_images(path: Path, table: Any, column: str | None) -> tuple[str, lis
             f"row {images.index(None)} of {path} has no {column}, or only its path; embed the image, or remove the row"
         )
     return column, images
-
-
-def numeric_column(table: Any, name: str) -> NDArray[np.float64] | None:
-    """Returns a column of a pyarrow table with NaN for empty cells, or None if it holds texts or named classes."""
-    cells = table[name].to_pylist()
-    if name in stored_class_names(table.schema) or any(isinstance(cell, str) for cell in cells):
-        return None
-    return np.array(cells, np.float64)
 
 
 def image_columns(table: Any) -> list[str]:
@@ -127,20 +120,15 @@ def has_images(path: Path) -> bool:
 
 def read_parquet_table(path: InputFile) -> Any:
     """Returns the pyarrow table of a Parquet or Arrow file that has at least one row."""
-    import pyarrow.parquet as pq
-
     if isinstance(path, Given):
-        return pq.read_table(io.BytesIO(path.content())) if path.value is None else path.value
+        return arrow_table(io.BytesIO(path.content()), path.suffix) if path.value is None else path.value
     return parsed(("Parquet", path.absolute()), partial(_parsed_table, path))
 
 
 def _parsed_table(path: Path) -> Any:
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
     try:
         with path.open("rb") as stream:
-            table = pa.ipc.open_stream(stream).read_all() if path.suffix == ".arrow" else pq.ParquetFile(stream).read()
+            table = arrow_table(stream, path.suffix)
     except (FileNotFoundError, IsADirectoryError, PermissionError) as error:
         raise unreadable(path, error) from error
     except Exception as error:  # pyarrow has many errors for damaged files.
@@ -152,20 +140,26 @@ def _parsed_table(path: Path) -> Any:
 
 def _labels(path: Path, table: Any, label: str, classes: int | None, signed: bool, numeric: bool) -> Dataset:
     """Reads the column of the label like an array."""
-    labels = _array(path, with_missing_labels(table), label)
+    labels = column_array(path, with_missing_labels(table), label)
     words = stored_class_names(table.schema).get(label) if labels.dtype.kind != "U" else None
     if numeric and words:
         raise DatasetCorrupt(f"column {label!r} of {path} holds classes, expected numbers for a numeric target")
     name = label if numeric and label != "x" else "label"
-    options: dict[str, Any] = {"signed_labels": signed, "numeric_label": numeric}
-    dataset = dataset_of_arrays(path, {name: labels}, name, classes=len(words) if words else classes, **options)
+    dataset = dataset_of_arrays(
+        path,
+        {name: labels},
+        name,
+        classes=len(words) if words else classes,
+        signed_labels=signed,
+        numeric_label=numeric,
+    )
     if words:
         column = label_column(words, "classes")
         dataset = replace(dataset, columns=(column,), notes=(column.note,))
     return dataset if numeric else replace(dataset, origins={name: Origin(inferred=classes is None)})
 
 
-def _array(path: Path, table: Any, name: str) -> NDArray[Any]:
+def column_array(path: Path, table: Any, name: str) -> NDArray[Any]:
     """Returns a column as strings or numbers. Empty cells become empty strings or NaN."""
     cells = table[require_name(f"column of {path},", name, table.column_names)].to_pylist()
     if any(isinstance(cell, str) for cell in cells):

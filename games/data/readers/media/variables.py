@@ -116,12 +116,13 @@ def _note_on_cuts(texts: Sequence[str], length: int | None) -> str:
         return ""
     if length is not None:
         return f"; longer texts that were cut: {longer:,}"
-    remedies = (
+    return Note(
+        f"; {longer:,} texts are longer; keep them whole with ",
         Remedy("data.options.length", max(sizes)),
         ", or cut them with ",
         Remedy("data.options.length", _TEXT_BYTES),
+        kind="discarded",
     )
-    return Note(f"; {longer:,} texts are longer; keep them whole with ", *remedies, kind="discarded")
 
 
 def _padded(present: NDArray[Any], missing: NDArray[np.bool_]) -> NDArray[Any]:

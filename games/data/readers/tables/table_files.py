@@ -1,6 +1,7 @@
 """Reads a file as a table of data: it names the columns, and removes the lines of units and totals."""
 
 import io
+import math
 import re
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -24,7 +25,7 @@ from .....topology._support.tables import (
 from ...errors import DatasetCorrupt, DatasetOptionError, refuse_pickle, unreadable
 from ...preprocessing.columns.columns import Table, clean, distinct, key_of, require_few_columns
 from ...preprocessing.columns.identifiers import is_saved_index
-from ...preprocessing.columns.typed_tables import of_typed_file, table_of_arrow
+from ...preprocessing.columns.typed_tables import arrow_table, of_typed_file, table_of_arrow
 from ...preprocessing.schemas.schema import Schema
 from .statistical_files import STATISTICAL_SUFFIXES, read_statistical
 
@@ -50,8 +51,7 @@ class Reading:
         keeps_empty_rows: whether a line of empty cells between the header and the last row is a row.
         usual_sheet: the sheet that is read if `sheet` is None and the workbook has it.
         usual_encoding: the encoding that is assumed if `encoding` is None and the content is not Unicode.
-        wide: whether the file may have more columns than models can handle, because only some are kept later.
-        dropped: the number of columns that are dropped later, and so do not count towards the limit.
+        dropped: the number of columns that may be dropped later, and so do not count towards the limit.
     """
 
     header: bool | None = None
@@ -64,8 +64,7 @@ class Reading:
     keeps_empty_rows: bool = False
     usual_sheet: str | None = None
     usual_encoding: str | None = None
-    wide: bool = field(default=True, repr=False)
-    dropped: int = field(default=0, repr=False)
+    dropped: float = field(default=math.inf, repr=False)
 
 
 def read_file(file: InputFile, reading: Reading) -> Table:
@@ -79,8 +78,11 @@ def read_file(file: InputFile, reading: Reading) -> Table:
             return _read_arrow(file, reading)
         if suffix in STATISTICAL_SUFFIXES:
             table = read_statistical(file, reading.encoding, reading.schema)
+        elif suffix in JSON_SUFFIXES:  # Other formats have a layout around their rows.
+            cells = _read_cells(file, reading)
+            table = Table(cells.name, cells.frame.set_axis(distinct(cells.header), axis=1), cells.lines, cells.notes)
         else:
-            table = _table_of(_read_cells(file, reading), reading, has_layout=suffix not in JSON_SUFFIXES)
+            table = _table_of(_read_cells(file, reading), reading)
     except InputError as error:
         if isinstance(error.__cause__, OSError):
             raise unreadable(Path(file), error.__cause__) from error
@@ -89,16 +91,9 @@ def read_file(file: InputFile, reading: Reading) -> Table:
 
 
 def _read_arrow(file: InputFile, reading: Reading) -> Table:
-    import pyarrow as pa
-    import pyarrow.parquet as pq
-
     stream = io.BytesIO(read_input(file, most_bytes_of_data()))
     with parsing(file.name):
-        if suffix_of(file) == ".parquet":
-            stored = pq.ParquetFile(stream).read()
-        else:
-            stored = pa.ipc.open_stream(stream).read_all()
-        return table_of_arrow(file.name, stored, detailed_kinds=reading.detailed_kinds)
+        return table_of_arrow(file.name, arrow_table(stream, suffix_of(file)), detailed_kinds=reading.detailed_kinds)
 
 
 def _read_cells(file: InputFile, reading: Reading) -> Cells:
@@ -111,9 +106,8 @@ def _read_cells(file: InputFile, reading: Reading) -> Cells:
         sheet=reading.sheet,
         keep_empty=reading.keeps_empty_rows,
         most_bytes=most_bytes_of_data(),
+        check_width=partial(require_few_columns, file.name, dropped=reading.dropped),
     )
-    if not reading.wide:
-        read = partial(read, check_width=partial(require_few_columns, file.name, dropped=reading.dropped))
     cells = read()
     if reading.sheet is None and reading.usual_sheet in set(cells.sheets) - {cells.sheet}:
         return read(sheet=reading.usual_sheet)
@@ -143,10 +137,8 @@ def _may_be_one_column(cells: Cells) -> bool:
     return all(re.fullmatch(r"-?\d+,\d+", ",".join(row)) for row in cells.texts(SAMPLE_ROWS))
 
 
-def _table_of(cells: Cells, reading: Reading, *, has_layout: bool) -> Table:
-    """Names the columns, and drops those with neither a name nor a cell. Only JSON has no layout around its rows."""
-    if not has_layout:
-        return Table(cells.name, cells.frame.set_axis(distinct(cells.header), axis=1), cells.lines, cells.notes)
+def _table_of(cells: Cells, reading: Reading) -> Table:
+    """Names the columns, and drops those with neither a name nor a cell."""
     frame = cells.frame
     if cells.separator is not None:
         frame = frame.apply(lambda column: column.str.replace(_FORMULA_GUARD, r"\1", regex=True))
@@ -157,22 +149,18 @@ def _table_of(cells: Cells, reading: Reading, *, has_layout: bool) -> Table:
     kept = [k for k, name in enumerate(names) if name or frame[k].notna().any()]
     called = distinct([names[k] or f"column {k + 1}" for k in kept])
     table = Table(cells.name, frame[kept].set_axis(called, axis=1), cells.lines, cells.notes, sheet=cells.sheet)
-    notes = []
     if cells.header:
-        for k, name in zip(kept, called, strict=True):
-            if names[k] != name:
-                why = f"{names[k]!r} is repeated" if names[k] else "it has no name"
-                notes.append(f"column {k + 1} is called {name!r}, as {why}")
         table = _without_units(table, [[row[k] for k in kept] for row in cells.texts(SAMPLE_ROWS)], reading)
     elif reading.header is None:
-        notes.append(
+        note = (
             "the first line holds data, so the columns are called column 1 and so on; if it names them, set the "
             "option header to true"
         )
+        table = replace(table, notes=(*table.notes, note))
     table = _without_totals(table, reading)
     has_index = bool(cells.header and kept) and not names[kept[0]] and is_saved_index("", table.frame[called[0]])
     index = frozenset(called[:1] if has_index else ())
-    return replace(table, frame=table.frame.infer_objects(), notes=(*table.notes, *notes), index=index)
+    return replace(table, frame=table.frame.infer_objects(), index=index)
 
 
 def _without_units(table: Table, sample: list[list[str]], reading: Reading) -> Table:

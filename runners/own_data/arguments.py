@@ -55,9 +55,9 @@ def data_and_settings(
                 f"the keys of the data are its sites, because none of them is {player!r}; leave `player` out, or "
                 "pass one frame with the rows of all sites"
             )
-        source, has_tests, classes = given_sites(data, training.label, section.get("test"), section.get("classes"))
+        source, classes = given_sites(data, training.label, section.get("test"), section.get("classes"))
         training = replace(training, source="table" if source.kind is Kind.TABLE else "npz", classes=classes)
-        if has_tests and isinstance(settings, Mapping):
+        if any(site.test for site in source.sites) and isinstance(settings, Mapping):
             settings = _without_test(settings)
     else:
         data = _only_site(data)

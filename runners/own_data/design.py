@@ -48,12 +48,19 @@ def design(
     """
     with explaining_options(), parsing_once():
         source, of_arguments, changes = data_and_settings(data, label, player, graph, settings)
-        draft = draft_experiment(source, [*of_arguments, *changes])
+        overrides = [*of_arguments, *changes]
+        draft = draft_experiment(source, overrides)
         tell_assumptions(draft.notes, shown=progress)
-        given = with_settings({}, [*of_arguments, *changes])
+        given = with_settings({}, overrides)
         is_restricted = not given.get("topology", {}).keys().isdisjoint({"file", "generator"})
-        arguments = {"objective": objective, "max_neighbours": max_neighbours, "target_pooled": target_pooled}
-        found = design_experiment(draft.experiment(), wish_of(given, is_restricted=is_restricted, **arguments))
+        wish = wish_of(
+            given,
+            is_restricted=is_restricted,
+            objective=objective,
+            max_neighbours=max_neighbours,
+            target_pooled=target_pooled,
+        )
+        found = design_experiment(draft.experiment(), wish)
 
     if not isinstance(settings, Mapping):
         settings = {setting_key(one): setting_value(one) for one in overrides_of(settings)}

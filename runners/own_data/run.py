@@ -68,8 +68,9 @@ def run_data(
         ModelError: a model failed.
         OSError: a part of the run cannot be written. The run can be resumed later.
     """
-    arguments = {"label": label, "player": player, "graph": graph, "epsilon": epsilon, "settings": settings}
-    return start(data, **arguments, out=out, progress=progress).finish()
+    return start(
+        data, label=label, player=player, graph=graph, epsilon=epsilon, settings=settings, out=out, progress=progress
+    ).finish()
 
 
 def start(

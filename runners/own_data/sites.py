@@ -43,14 +43,6 @@ _ROWS_OF_CATEGORY = 10
 _AS_VARIABLES = "if the keys are variables of the same rows, pass one frame, or {'all': data}"
 
 
-class GivenSites(NamedTuple):
-    """The rows of the sites, whether they include the test rows, and the label of each published class name."""
-
-    layout: Layout
-    has_tests: bool
-    classes: Mapping[str, int]
-
-
 class _Rows(NamedTuple):
     """The rows of one site.
 
@@ -90,8 +82,10 @@ def is_by_site(data: Any, roles: Collection[str], *, has_label: bool) -> bool:
     return not parts_in(arrays)
 
 
-def given_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: object) -> GivenSites:
-    """Converts the rows of each site to a table or to arrays.
+def given_sites(
+    data: Mapping[Any, Any], label: str | None, test: Any, classes: object
+) -> tuple[Layout, Mapping[str, int]]:
+    """Converts the rows of each site to a table or to arrays, and returns the label of each published class name too.
 
     Test rows are one object or a dictionary by site. They are left to the caller if all sites have the same variables.
     `classes` is the value of `data.classes`.
@@ -129,8 +123,7 @@ def given_sites(data: Mapping[Any, Any], label: str | None, test: Any, classes: 
     if tests and not any(site.test for site in saved):
         raise ExperimentError("data.test has none of the sites' variables; name its columns and arrays like theirs")
     kind = Kind.TABLE if tables else Kind.ARRAYS
-    layout = Layout(kind, tuple(saved), separate=not are_alike or bool(tests))
-    return GivenSites(layout, bool(tests), numbering)
+    return Layout(kind, tuple(saved), separate=not are_alike or bool(tests)), numbering
 
 
 def _has_parts(value: Any) -> bool:

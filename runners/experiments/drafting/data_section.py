@@ -158,8 +158,13 @@ class DataDraft:
         elif label := label_column(self._training, private=self._private):
             self.notes.append(Note(f"assumed: {label!r} is the label; ", Remedy("data.label"), " names another"))
         else:
-            reason = "assumed: there is no label, because no column or array is named like one; "
-            self.notes.append(Note(reason, Remedy("data.label", "NAME"), " names one to predict"))
+            self.notes.append(
+                Note(
+                    "assumed: there is no label, because no column or array is named like one; ",
+                    Remedy("data.label", "NAME"),
+                    " names one to predict",
+                )
+            )
         self.keys["label"] = label
         if label and len(self._sites) > 1 and self._layout.kind is Kind.TABLE and not self._layout.separate:
             self._require_sites(label)

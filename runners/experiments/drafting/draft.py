@@ -7,6 +7,7 @@ message size, so these are derived. Its engine is `rounds`, which the command ma
 
 import itertools
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cache, partial
 from pathlib import Path
@@ -17,7 +18,6 @@ from pydantic import ValidationError
 from ....agents.garbage import allocating_in_bulk
 from ....games.data.pipeline import completed
 from ....games.data.sources.parsed import parsing_once
-from ....games.data.spec import FOLDER
 from ....topology._support.notes import Note, Remedy
 from ...storage.credentials import without_credentials
 from ..default_models import DATA_ONLY, with_table_models
@@ -92,15 +92,13 @@ class Draft:
 
     def save(self, folder: Path) -> Path:
         """Writes `NAME.yaml`, and returns its path. If that file has other content, `NAME-2.yaml` is tried next."""
-        return save_as_new(folder, self.content["name"], self._text())
+        header = f"{HEADER} docs/reference/experiment-keys.md lists all keys.\n"
+        text = dump_yaml(without_credentials(self.content), default_flow_style=None, width=120)
+        return save_as_new(folder, self.content["name"], header + text)
 
     def save_schema(self, folder: Path, text: str) -> Path:
         """Writes the draft of a schema to `NAME-schema.yaml`, in the same way as `save`."""
         return save_as_new(folder, f"{self.content['name']}-schema", text)
-
-    def _text(self) -> str:
-        header = f"{HEADER} docs/reference/experiment-keys.md lists all keys.\n"
-        return header + dump_yaml(without_credentials(self.content), default_flow_style=None, width=120)
 
 
 @parsing_once()
@@ -114,7 +112,9 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         ExperimentError: the data is ambiguous, or a setting is invalid. The message gives the next step.
         DatasetError: a file cannot be read.
     """
-    name = _name_of(path) if isinstance(path, Path) else UNNAMED
+    name = UNNAMED
+    if isinstance(path, Path):
+        name = file_name(Path(f"{path.resolve().name if path.is_dir() else stem_of(path)}.yaml"))
     given = _given_keys(name, settings)
     given_data = given.get("data", {})
     inspect = _inspector(given_data)
@@ -132,9 +132,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
     if isinstance(layout, Path):
         layout = find_layout(layout, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given), model=given.get("model"))
-    has_label = data.keys.get("label", FOLDER) is not None
-    defaults = {"name": name, "description": "", "data": data.keys}
-    content = _merged(defaults, given)
+    content = _merged({"name": name, "description": "", "data": data.keys}, given)
     if layout.kind in MEDIA:  # These keys only chose the layout.
         content["data"].pop("label", None)
         content["data"].pop("player", None)
@@ -147,7 +145,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         description = f"Data of {len(sites)} sites."
     else:
         description = "The sites are simulated by dividing one data set."
-        notes.append(simulate_sites(content["data"], layout, has_label=has_label))
+        notes.append(simulate_sites(content["data"], layout, has_label=data.keys["label"] is not None))
     content["description"] = content["description"] or description
     content["topology"] = _topology(len(sites) or SIMULATED_SITES, given.get("topology", {}))
     if "file" in content["data"] and set(sites) != set(map(str, range(len(sites)))):
@@ -157,11 +155,6 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         content = with_table_models(content)
     content, assumptions = _with_task(content)
     return Draft(content, (*notes, *assumptions), layout, _leaves_engine_open(given))
-
-
-def _name_of(path: Path) -> str:
-    stem = path.resolve().name if path.is_dir() else stem_of(path)
-    return file_name(Path(f"{stem}.yaml"))
 
 
 def _given_keys(name: str, settings: Sequence[Override]) -> dict[str, Any]:
@@ -210,7 +203,7 @@ def _real_sites(content: Mapping[str, Any]) -> list[str]:
         return []
     # The loader decides which spellings name the same owner.
     owners = load_data(experiment_of({**content, "topology": {"generator": "complete"}}, content["name"])).owners
-    sites = [] if owners is None else sorted(set(map(str, owners.tolist())))
+    sites = [] if owners is None else sorted(set(owners.tolist()))
     if len(sites) < 2:
         raise ExperimentError(
             Note(f"{data['player']!r} names only one site; leave ", Remedy("data.player"), " out to simulate several")
@@ -255,19 +248,12 @@ def save_as_new(folder: Path, stem: str, text: str) -> Path:
     """Writes a text to the first of `STEM.yaml`, `STEM-2.yaml` and so on that has no other content."""
     file = folder / f"{stem}.yaml"
     numbers = itertools.count(2)
-    while not _create_or_match(file, text.encode()):
+    while True:
+        with suppress(FileExistsError), file.open("xb") as stream:
+            stream.write(text.encode())
+        if file.is_file() and file.read_bytes() == text.encode():
+            return file
         file = folder / f"{stem}-{next(numbers)}.yaml"
-    return file
-
-
-def _create_or_match(file: Path, text: bytes) -> bool:
-    """Creates a file unless it exists, and returns whether it then has this content."""
-    try:
-        with file.open("xb") as stream:
-            stream.write(text)
-    except FileExistsError:
-        return file.is_file() and file.read_bytes() == text
-    return True
 
 
 def simulate_sites(data: dict[str, Any], layout: Layout, *, has_label: bool) -> str:

@@ -14,6 +14,7 @@ from ....games.data.file_types import media_type
 from ....games.data.readers.folder_parts import MOST_STRAYS, files_in, is_documentation
 from ....games.data.readers.media.parquet_images import has_images
 from ....games.data.sources.cells import TABLE_SUFFIXES
+from ....topology._support.input_files import suffix_of
 from ....topology._support.values.mappings import by_key
 from ...storage.stored import holds_study
 from ..experiment import Experiment
@@ -61,7 +62,7 @@ def names_data(argument: str) -> bool:
 
 def kind_of(file: Path) -> Kind | None:
     """Returns the kind of a data file, or None for any other file."""
-    if _suffix(file) == ".txt" and _is_delimited(file):
+    if suffix_of(file) == ".txt" and _is_delimited(file):
         return Kind.TABLE
     return _kind_by_suffix(file)
 
@@ -73,12 +74,12 @@ def data_files(folder: Path) -> dict[Kind, list[Path]]:
     texts do not count beside images or recordings, nor do a few beside other data. JSON counts only if it is alone.
     """
     files = [file for file in files_in(folder, holds_results) if not is_documentation(file)]
-    plain = [file for file in files if _suffix(file) == ".txt"]
-    documents = [file for file in files if _TEXT_SUFFIX.fullmatch(_suffix(file))]
+    plain = [file for file in files if suffix_of(file) == ".txt"]
+    documents = [file for file in files if _TEXT_SUFFIX.fullmatch(suffix_of(file))]
     sample = documents[:: len(documents) // 10] if len(documents) > MOST_STRAYS else plain
     tables = set(plain if 2 * sum(map(_is_delimited, sample)) >= len(sample) else ())
-    metadata = [file for file in files if _suffix(file) in (".json", ".dat")]
-    others = [file for file in files if _suffix(file) not in (".json", ".dat")]
+    metadata = [file for file in files if suffix_of(file) in (".json", ".dat")]
+    others = [file for file in files if suffix_of(file) not in (".json", ".dat")]
     kinds = [(Kind.TABLE if file in tables else _kind_by_suffix(file), file) for file in others]
     found = by_key((kind, file) for kind, file in kinds if kind)
 
@@ -94,12 +95,12 @@ def data_files(folder: Path) -> dict[Kind, list[Path]]:
 
 def has_data_suffix(file: Path) -> bool:
     """Returns whether a file is named like a table, arrays, an image or a recording, even if its format is not read."""
-    return _suffix(file) in _DATA_SUFFIXES or media_type(file) in ("image", "audio")
+    return suffix_of(file) in _DATA_SUFFIXES or media_type(file) in ("image", "audio")
 
 
 def has_generic_suffix(file: Path) -> bool:
     """Returns whether a file has a suffix of tables that texts, metadata and experiment files have too."""
-    return _suffix(file) in (".txt", ".json", ".dat")
+    return suffix_of(file) in (".txt", ".json", ".dat")
 
 
 def holds_results(folder: Path) -> bool:
@@ -113,12 +114,8 @@ def stem_of(file: Path) -> str:
     return Path(file.name.removesuffix(".gz")).stem
 
 
-def _suffix(file: Path) -> str:
-    return os.path.splitext(file.name.lower().removesuffix(".gz"))[1]
-
-
 def _kind_by_suffix(file: Path) -> Kind | None:
-    suffix = _suffix(file)
+    suffix = suffix_of(file)
     if _TEXT_SUFFIX.fullmatch(suffix):
         return Kind.TEXT
     if suffix == ".npz":

@@ -55,11 +55,16 @@ def site_column(contents: Contents, keys: Mapping[str, Any], *, private: bool) -
     near = [name for name, count in counts.items() if private and count in (1, _MOST_VALUES + 1)]
     if len(named) <= 1 and not near:
         return next(iter(named), None)
-    problem = f"the columns {', '.join(named)} could each name the sites"
-    if near:
-        problem = f"under a privacy budget, single rows must not decide whether {near[0]!r} names the sites"
-    remedies = (Remedy("data.player"), " with the column that does, or ", Remedy("data.player", None))
-    raise ExperimentError(Note(problem, "; add ", *remedies, " to simulate sites"))
+    raise ExperimentError(
+        Note(
+            f"{', '.join(near or named)} could name the sites, and neither a guess nor a single private row must "
+            "decide that; add ",
+            Remedy("data.player"),
+            " with the column that does, or ",
+            Remedy("data.player", None),
+            " to simulate sites",
+        )
+    )
 
 
 def features(names: Collection[str], keys: Mapping[str, Any]) -> list[str]:

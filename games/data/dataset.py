@@ -378,15 +378,19 @@ def with_values(dataset: Dataset, parts: Iterable[Values], **changes: Any) -> Da
     return replace(dataset, batch=batch, gaps=gaps, **changes)
 
 
-def with_variable(dataset: Dataset, part: Values, column: Column | None, **changes: Any) -> Dataset:
-    """Returns a data set with other data and metadata of one variable. New classes come first, and others last."""
+def with_variable(dataset: Dataset, part: Values, column: Column | None, note: str = "", **changes: Any) -> Dataset:
+    """Returns a data set with other data and metadata of one variable. New classes come first, and others last.
+
+    A `note` replaces the earlier notes about the variable.
+    """
     name = part.variable.name
     first = {name: part} if name not in dataset.batch.space and part.variable.kind == "categorical" else {}
     parts = first | values_by_name(dataset) | {name: part}
     columns = [column if one.variable == name else one for one in dataset.columns]
     if dataset.column(name) is None:
         columns.insert(0 if part.variable.kind == "categorical" else len(columns), column)
-    return with_values(dataset, parts.values(), columns=tuple(filter(None, columns)), **changes)
+    notes = (note, *not_about(name, dataset.notes)) if note else dataset.notes
+    return with_values(dataset, parts.values(), columns=tuple(filter(None, columns)), notes=notes, **changes)
 
 
 def with_variables(dataset: Dataset, variables: Iterable[Variable]) -> Dataset:
@@ -462,7 +466,7 @@ def with_named_labels(dataset: Dataset, classes: Sequence[str | None], called: s
     numbers = by_position(column.words)
     labels = np.array([numbers.get(name or "", -1) for name in classes], np.int32)
     part = Values(Variable("label", "categorical", categories=max(len(numbers), 2)), np.maximum(labels, 0), labels < 0)
-    return with_variable(dataset, part, column, label="label", notes=(column.note, *dataset.notes))
+    return with_variable(dataset, part, column, column.note, label="label")
 
 
 def owner_names(path: Path, name: str, owners: NDArray[Any]) -> NDArray[np.str_]:

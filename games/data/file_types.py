@@ -34,10 +34,9 @@ def medium_of_paths(column: Any) -> Literal["audio", "image"] | None:
     """Returns the medium of the files that most cells of a pandas column name, judging by the first 200 suffixes."""
     cells = (str(cell).strip() for cell in column.dropna())
     types = [media_type(Path(cell)) if _SUFFIX.search(cell) else "" for cell in islice(filter(None, cells), 200)]
-    if types.count("audio") > len(types) / 2:
-        return "audio"
-    if types.count("image") > len(types) / 2:
-        return "image"
+    for medium in ("audio", "image"):
+        if types.count(medium) > len(types) / 2:
+            return medium
     return None
 
 
@@ -49,8 +48,8 @@ def media_columns(table: Table, names: Collection[str], encoders: Mapping[str, A
         if medium := medium_of_paths(column):
             media[name] = medium
         elif name in encoders and any(str(cell).strip() for cell in column.dropna()):
-            takes = getattr(encoders[name], "takes", None)
-            media[name] = "audio" if takes == "audio" else "image" if takes == "image" else "text"
+            takes: Any = getattr(encoders[name], "takes", None)
+            media[name] = takes if takes in ("audio", "image") else "text"
     return media
 
 

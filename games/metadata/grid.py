@@ -120,10 +120,8 @@ class Grid:
             require_known(self.space, batch)
             for name, place in self.places.items():
                 if name in arrays:
-                    values[rows, place], states[rows, place] = (
-                        arrays[name].reshape(-1, place.stop - place.start),
-                        PRESENT,
-                    )
+                    values[rows, place] = arrays[name].reshape(-1, place.stop - place.start)
+                    states[rows, place] = PRESENT
                 if (gap := self.fields[place.start].gap) is not None and gap.name in arrays:
                     given = arrays[gap.name]
                     states[rows, place.start] = given if name in arrays else np.maximum(given, UNKNOWN)

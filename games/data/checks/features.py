@@ -87,20 +87,20 @@ def differing_scales(datasets: Sequence[Dataset], sources: Sequence[Source], spe
 
 def rows_of_totals(sites: Sequence[Site]) -> Iterator[Note]:
     """Finds a row at either end of a site or a table that has the sum of all other rows in some column."""
-    whole = {id(site.dataset): (site.dataset.name, site.dataset, slice(None)) for site in sites}
-    numbers = {key: _amounts(dataset) for key, (_, dataset, _) in whole.items()}
-    for name, dataset, rows in (*whole.values(), *((site.name, site.dataset, site.rows) for site in sites)):
-        names, amounts = numbers[id(dataset)]
-        amounts = amounts[rows]
-        is_sum = np.isclose(2 * np.vstack([amounts[:1], amounts[-3:]]), amounts.sum(axis=0), 1e-6, 0).any(axis=0)
-        is_sum &= ((amounts > 0.5).sum(axis=0) > _FEWEST_SUMMANDS) & (amounts > -0.5).all(axis=0)
-        if is_sum.any():
-            yield Note(
-                f"the first or one of the last rows of {name} has the sum of all others in {names[is_sum.argmax()]}; "
-                "remove this row of totals, or if it is an ordinary row, move it to the middle",
-                kind="totals",
-            )
-            return
+    for own in by_key((id(site.dataset), site) for site in sites).values():
+        dataset = own[0].dataset
+        names, whole = _amounts(dataset)
+        for name, amounts in ((dataset.name, whole), *((site.name, whole[site.rows]) for site in own)):
+            is_sum = np.isclose(2 * np.vstack([amounts[:1], amounts[-3:]]), amounts.sum(axis=0), 1e-6, 0).any(axis=0)
+            is_sum &= ((amounts > 0.5).sum(axis=0) > _FEWEST_SUMMANDS) & (amounts > -0.5).all(axis=0)
+            if is_sum.any():
+                yield Note(
+                    f"the first or one of the last rows of {name} has the sum of all others in "
+                    f"{names[is_sum.argmax()]}; remove this row of totals, or if it is an ordinary row, move it to the "
+                    "middle",
+                    kind="totals",
+                )
+                return
 
 
 def _confirmation(variable: Variable, dataset: Dataset, source: Source) -> Remedy:
@@ -115,9 +115,8 @@ def _identifies(dataset: Dataset, name: str) -> bool:
     if cells.dtype.kind == "O":
         return bool(why_texts_identify(name, words_of(cells)))
     numbers = cells.to_numpy(np.float64)
-    if not len(numbers) or (numbers % 1).any():
-        return False
-    return bool(why_numbers_identify(name, numbers, len(np.unique(numbers)), False))
+    are_integers = len(numbers) and not (numbers % 1).any()
+    return bool(are_integers and why_numbers_identify(name, numbers, len(np.unique(numbers)), False))
 
 
 def _reveals_label(datasets: Sequence[Dataset], variable: Variable) -> bool:

@@ -19,7 +19,7 @@ from ..preprocessing.equal_rows import features_of
 from ..preprocessing.repairs import sites_of
 from ..spec import DataSpec
 from .features import differing_scales, faults_of_features, rows_of_totals
-from .labels import LIST_CLASSES, extreme_targets, faults_of_classes
+from .labels import LIST_CLASSES, extreme_targets, faults_of_classes, is_label_declared
 
 
 def refuse_findings(prepared: PreparedData, tests: Sequence[Dataset] = (), dropped: Sequence[str] = ()) -> None:
@@ -68,8 +68,7 @@ def _nothing_to_learn(datasets: Sequence[Dataset], classes: set[str], spec: Data
     if label is None or not (spec.partitioning.test_share or any(source.test for source in spec.sources)):
         return
     targets = [one.batch[one.target][one.labelled] for one in datasets if one.target]
-    is_declared = any(column.public for column in datasets[0].columns if column.name == label)
-    if len(classes) == 1 and not (spec.classes or is_declared):
+    if len(classes) == 1 and not (spec.classes or is_label_declared(datasets[0])):
         problem = f"has only the class {min(classes)!r}"
     elif targets and len(np.unique(np.concatenate(targets))) == 1:
         problem = "has the same value in all rows"

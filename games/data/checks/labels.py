@@ -41,15 +41,7 @@ def faults_of_classes(
     """Checks classes that were found in the rows. Listing them in `data.classes` confirms them."""
     label = sites[0].dataset.label or spec.label
     merged = merged_classes(sites)
-    if {"-1", "0"} <= classes and all(is_number(name) and int(name) >= -1 for name in classes):
-        yield Note(
-            f"the label {label!r} has the value -1, which often marks rows without a label; if it does, set ",
-            _unlabelled(-1, sources, spec),
-            ", and if it is a class, ",
-            Remedy("data.classes", sorted(map(int, classes))),
-            kind="placeholder",
-        )
-    elif placeholder := _placeholder_among(classes, sites[0].dataset):
+    if placeholder := _placeholder_among(classes, sites[0].dataset):
         yield Note(
             f"the label {label!r} has the value {placeholder!r}, which often marks rows without a label; if so, set ",
             _unlabelled(placeholder, sources, spec),
@@ -98,9 +90,7 @@ def extreme_targets(datasets: Sequence[Dataset], sources: Sequence[Source], spec
 
     A schema that declares the target confirms its values, and so does `unlabelled: NaN`.
     """
-    target = str(datasets[0].target)
-    is_declared = any(column.public for column in datasets[0].columns if column.name == target)
-    if is_declared or any(str(source.unlabelled).lower() == "nan" for source in sources):
+    if is_label_declared(datasets[0]) or any(str(source.unlabelled).lower() == "nan" for source in sources):
         return
     numbers = np.concatenate([target_numbers(one)[one.labelled] for one in datasets])
     extremes = [f"{value:.10g}" for value in _far_values(numbers) or _codes_of_nines(numbers)]
@@ -109,8 +99,8 @@ def extreme_targets(datasets: Sequence[Dataset], sources: Sequence[Source], spec
     if not spec.preprocessing.compares_sources:  # The message leaves the site, and no budget covers it.
         extremes = ["VALUE"]
     yield Note(
-        f"the target {target!r} has extreme values ({abridged(extremes, 3)}), which would dominate the models and "
-        "their scores; empty these cells, or mark a placeholder with ",
+        f"the target {datasets[0].target!r} has extreme values ({abridged(extremes, 3)}), which would dominate the "
+        "models and their scores; empty these cells, or mark a placeholder with ",
         _unlabelled(extremes[0], sources, spec),
         "; if the values are real, predict their logarithm, or keep them with ",
         _unlabelled("NaN", sources, spec),
@@ -118,9 +108,16 @@ def extreme_targets(datasets: Sequence[Dataset], sources: Sequence[Source], spec
     )
 
 
+def is_label_declared(dataset: Dataset) -> bool:
+    """Returns whether a reviewed schema declares the label or the target."""
+    return any(column.public for column in dataset.columns if column.name == dataset.predicted)
+
+
 def _placeholder_among(classes: set[str], dataset: Dataset) -> str | None:
     """Returns a class whose name usually marks a missing label, unless a schema declares the classes."""
-    if "+" in classes or any(column.public for column in dataset.columns if column.name == dataset.label):
+    if {"-1", "0"} <= classes and all(is_number(name) and int(name) >= -1 for name in classes):
+        return "-1"
+    if "+" in classes or is_label_declared(dataset):
         return None
     if all(map(is_number, classes)):  # A code lies outside classes that are numbered from 0 or 1.
         codes = sorted(filter(_NINES.fullmatch, classes))
@@ -221,12 +218,12 @@ def _codes_of_nines(numbers: NDArray[np.float64]) -> list[float]:
 
 def _unlabelled(value: object, sources: Sequence[Source], spec: DataSpec) -> Note:
     """Returns the settings that name the placeholder of missing labels in the entry of each source."""
-    entries = []
-    for source in sources:
+    remedies = []
+    for source in sources[:4]:
         has_own_entry = source.key == "data.players" and len(source.players) == 1
-        entries.append(spec.players[source.players[0]].name if has_own_entry else "default")
-    remedies = [Note(Remedy(f"data.players.{entry}.unlabelled", value), " ") for entry in entries[1:4]]
-    return Note(*remedies, Remedy(f"data.players.{entries[0]}.unlabelled", value), " and so on" * (len(entries) > 4))
+        entry = spec.players[source.players[0]].name if has_own_entry else "default"
+        remedies.append(Note(" " if remedies else "", Remedy(f"data.players.{entry}.unlabelled", value)))
+    return Note(*remedies, " and so on" * (len(sources) > 4))
 
 
 def _is_numeral(name: str) -> bool:

@@ -120,14 +120,18 @@ def with_classes(
     note = Note(listed(words, "class", "classes"), alike(words), about=label)
     column = Column(label, label, "categorical", words, note=note, public=public, decimals=0 if are_numbers else None)
     if old := dataset.column(label):
-        column = replace(column, public=old.public, gap_variable=old.gap_variable, gap_texts=old.gap_texts)
-        column = replace(column, source_dtype=old.source_dtype)
+        column = replace(
+            column,
+            public=old.public,
+            gap_variable=old.gap_variable,
+            gap_texts=old.gap_texts,
+            source_dtype=old.source_dtype,
+        )
         integers = integers or is_integer_label(old)
     if integers and are_numbers:
         column = replace(column, dtype=_INTEGER, source_dtype="int64")
     part = Values(variable, codes, texts == "")
-    notes = (note, *not_about(label, dataset.notes))
-    return with_variable(dataset, part, None if isinstance(classes, int) else column, label=label, notes=notes)
+    return with_variable(dataset, part, None if isinstance(classes, int) else column, note, label=label)
 
 
 def with_numbering(dataset: Dataset, numbering: Mapping[str, int]) -> Dataset:
@@ -139,8 +143,10 @@ def with_numbering(dataset: Dataset, numbering: Mapping[str, int]) -> Dataset:
         labels = renumbered(labels, dataset.coding.classes, numbering)
     variable = dataset.batch.space[dataset.label]
     variable = replace(variable, categories=max(max(numbering.values()) + 1, variable.categories or 0))
-    changes = {"notes": not_about(variable.name, dataset.notes), "coding": replace(dataset.coding, classes=numbering)}
-    return with_variable(dataset, Values(variable, labels, ~dataset.classed), dataset.column(variable.name), **changes)
+    dataset = replace(
+        dataset, notes=not_about(variable.name, dataset.notes), coding=replace(dataset.coding, classes=numbering)
+    )
+    return with_variable(dataset, Values(variable, labels, ~dataset.classed), dataset.column(variable.name))
 
 
 def with_integer_names(dataset: Dataset, values: Iterable[int]) -> Dataset:

@@ -98,8 +98,11 @@ def with_noise(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:
 
 def unbounded(space: Space) -> Space:
     """Returns the space without the bounds of its real variables. Black-box models use this form of the space."""
-    bounded = {v.name for v in space if v.kind == "real" and (v.low, v.high) != (None, None)}
-    return Space(tuple(replace(v, low=None, high=None) if v.name in bounded else v for v in space))
+    variables = []
+    for v in space:
+        is_bounded = v.kind == "real" and (v.low, v.high) != (None, None)
+        variables.append(replace(v, low=None, high=None) if is_bounded else v)
+    return Space(tuple(variables))
 
 
 def _with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
@@ -118,9 +121,8 @@ def _with_real_integers(dataset: Dataset, how: Preprocessing) -> Dataset:
             )
         if v.kind == "count" and how.integers == "tokens":
             size = int(dataset.batch[name].max()) + 1
-            variables[name] = replace(
-                v, kind="categorical", categories=size + (size == TEXT_BYTES)
-            )  # That marks texts.
+            size += size == TEXT_BYTES  # That number marks texts.
+            variables[name] = replace(v, kind="categorical", categories=size)
         elif v.kind == "count" and how.integers == "real":
             # Only the rows show that no value is negative.
             variables[name] = replace(v, kind="real", units=COUNTS if how.compares_sources else INTEGERS)
@@ -171,16 +173,14 @@ def _with_row_keys(datasets: Sequence[Dataset], tables: Sequence[Table], spec: D
     for dataset, table in zip(datasets, tables, strict=True):
         found = omitted_identifiers(table, dataset, declared=spec.preprocessing.blind)
         names += [name for name in found if key_of(name) not in map(key_of, names)]
-    keyed = [replace(one, row_keys=column_keys(table, names)) for one, table in zip(datasets, tables, strict=True)]
-    return keyed if group is None else [_with_group_note(dataset, group) for dataset in keyed]
-
-
-def _with_group_note(dataset: Dataset, group: str) -> Dataset:
-    columns = [
-        replace(one, note=Note("the group of each row", about=one.name)) if key_of(one.name) == key_of(group) else one
-        for one in dataset.columns
-    ]
-    return replace(dataset, columns=tuple(columns))
+    keyed = []
+    for dataset, table in zip(datasets, tables, strict=True):
+        columns = list(dataset.columns)
+        for k, column in enumerate(columns):
+            if group is not None and key_of(column.name) == key_of(group):
+                columns[k] = replace(column, note=Note("the group of each row", about=column.name))
+        keyed.append(replace(dataset, columns=tuple(columns), row_keys=column_keys(table, names)))
+    return keyed
 
 
 def _with_common_names(dataset: Dataset, source: Source, spec: DataSpec) -> Dataset:

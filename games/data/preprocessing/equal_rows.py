@@ -6,6 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ....topology._support.values.blocks import blocks_of
 from ...variables.variable import Variable
 from ..dataset import Dataset
 from ..spec import ALL_FEATURES, DataSpec
@@ -71,10 +72,8 @@ def _digests(dataset: Dataset) -> NDArray[np.uint64]:
         return digests
     # Two different rows of 32-bit values have the same random linear form modulo 2^64 with a probability below 2^-32.
     weights = np.random.default_rng(0).integers(2**64, size=width, dtype=np.uint64)
-    step = max(1, _CELLS_AT_ONCE // width)
-    for start in range(0, len(rows), step):
-        chunk = slice(start, start + step)
-        digests[chunk] = feature_matrix(dataset, rows[chunk]).view(np.uint32).astype(np.uint64) @ weights
+    for block in blocks_of(rows, max(1, _CELLS_AT_ONCE // width)):
+        digests[block] = feature_matrix(dataset, block).view(np.uint32).astype(np.uint64) @ weights
     return digests
 
 

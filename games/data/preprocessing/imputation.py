@@ -12,8 +12,8 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.notes import Note, not_about
-from ..dataset import Dataset, values_by_name, with_values
+from ....topology._support.notes import Note
+from ..dataset import Dataset, values_by_name, with_values, with_variable
 from ..values import Values
 from .columns.columns import missing_count, real_values
 
@@ -22,18 +22,15 @@ def with_row_means(dataset: Dataset) -> Dataset:
     """Returns a data set in which a row lacks an array only if it lacks all of its cells."""
     if dataset.gaps is None:  # A user's loader has filled the cells itself.
         return replace(dataset, missing_cells={})
-    parts = values_by_name(dataset)
-    notes = dataset.notes
     for name, mask in _cells_to_impute(dataset).items():
-        variable, values, missing = parts[name]
+        variable, values, missing = values_by_name(dataset)[name]
         within_rows = tuple(range(1, mask.ndim))
         present = (~mask).sum(axis=within_rows, keepdims=True)
         means = (values / present).sum(axis=within_rows, keepdims=True, where=~mask)  # A sum alone could overflow.
         missing = missing & ~mask.any(axis=within_rows)
-        parts[name] = Values(variable, np.where(mask, means, values), missing)
         note = Note(real_values(values[~missing][~mask[~missing]]), missing_count(missing), about=name)
-        notes = (*not_about(name, notes), note)
-    return with_values(dataset, parts.values(), notes=notes)
+        dataset = with_variable(dataset, Values(variable, np.where(mask, means, values), missing), None, note)
+    return dataset
 
 
 def with_medians(rows: Dataset, known: Dataset, holder: str) -> Dataset:

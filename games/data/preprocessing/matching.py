@@ -16,6 +16,7 @@ from ..coding import common_numbering
 from ..dataset import Dataset, values_by_name, with_variable, with_variables
 from ..errors import DataSpecError, abridged, numbered
 from ..spec import OWN_FILES, DataSpec, Source
+from ..values import Values
 from .classes import classes_of, common_classes, is_integer_label, is_number, row_classes, with_classes, with_numbering
 from .conversion import are_joined
 from .pixel_scales import with_scales
@@ -127,8 +128,7 @@ def with_words(dataset: Dataset, known: Mapping[str | None, Column]) -> Dataset:
         new = replace(column, words=words, note=note, constant="")
         if known[column.variable].decimals is None and column.decimals is not None:  # Another source has texts here.
             new = replace(new, decimals=None, dtype="", source_dtype="")
-        notes = tuple(note if old == column.note else old for old in dataset.notes)
-        dataset = with_variable(dataset, part._replace(variable=variable, values=codes[part.values]), new, notes=notes)
+        dataset = with_variable(dataset, Values(variable, codes[part.values], part.missing), new, note)
     return dataset
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-from ....topology._support.notes import Note, not_about
+from ....topology._support.notes import Note
 from ....topology._support.values.mappings import only, without
 from ...variables.pixels import WHITE
 from ...variables.variable import Variable
@@ -23,12 +23,11 @@ def with_scales(dataset: Dataset, known: Mapping[str, Scale]) -> Dataset:
         else:
             continue
         scale = Scale.of(values, intensities=not own.intensities)
-        note = Note(f"{scale} in {dataset.name}, to match the other files", about=name)
         dataset = with_variable(
             dataset,
             Values(Variable(name, "real", values.shape[1:]), values, ~dataset._having(name)),
             None,
-            notes=(*not_about(name, dataset.notes), note),
+            Note(f"{scale} in {dataset.name}, to match the other files", about=name),
             coding=replace(dataset.coding, scales={**dataset.coding.scales, name: scale}),
         )
     return dataset

@@ -7,7 +7,6 @@ from typing import Any
 
 import numpy as np
 
-from ....topology import require_name
 from ....topology._support.values.mappings import by_key, only, without
 from ...metadata.inferences import Inference
 from ...metadata.same_encoders import require_same_encoders
@@ -23,7 +22,7 @@ from ..readers.media.values import RawValues
 from ..sources.groups import column_keys
 from ..sources.options import arguments_of, encoders_of, naming_options
 from ..sources.reading import RawData
-from ..spec import ALL_FEATURES, FOLDER, DataSpec, Source
+from ..spec import ALL_FEATURES, DataSpec, Source
 from ..values import Values
 from .chosen_categories import with_chosen
 from .classes import classes_of, is_number, with_classes, with_numbering
@@ -57,7 +56,7 @@ def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preproce
     preprocessors = []
     for one, dataset in zip(raw, datasets, strict=True):
         sheet = one.content.sheet if isinstance(one.content, Table) else None
-        inferred = inferences_of(dataset, one.source, spec)
+        inferred = tuple(inferences_of(dataset, one.source, spec))
         preprocessors.append(Preprocessor(one.source, spec, dataset.select(np.arange(0)), sheet, inferred))
     return preprocessors, datasets
 
@@ -84,7 +83,7 @@ class Preprocessor:
 
     def restricted(self, dataset: Dataset, spec: DataSpec) -> Preprocessor:
         """Returns the preprocessor that also applies `spec.chosen`, which has given `dataset`."""
-        inferred = inferences_of(dataset, self.source, spec)
+        inferred = tuple(inferences_of(dataset, self.source, spec))
         return Preprocessor(self.source, spec, dataset.select(np.arange(0)), self.sheet, inferred, self)
 
     def transform(self, raw: RawData, optional: Container[str] = ()) -> Dataset:
@@ -134,8 +133,7 @@ class Preprocessor:
         encoder = encoders_of(source, self.spec).get(name)
         are_pixels = raw.medium == "image" and encoder is None and len(variable.shape) > 1
         if raw.medium == "image":
-            options: dict[str, Any] = {key: source.options.get(key) for key in ("size", "binarize", "colour")}
-            raw = replace(raw, **options)
+            raw = replace(raw, **only(source.options, ("size", "binarize", "colour")))
         if are_pixels:
             threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize
             size = variable.shape[-1] if variable.shape[-1] == variable.shape[-2] else None
@@ -258,12 +256,8 @@ def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]
             is_time = column.date or column.dtype.startswith("duration")
             if column.variable in parts and column.decimals is not None and not is_time:
                 _, values, missing = parts[column.variable]
-                own = (
-                    np.array(column.words, float)[values[~missing]]
-                    if column.words
-                    else column.numbers(values[~missing])
-                )
-                numbers.append((column.name, own))
+                convert = np.array(column.words, float).take if column.words else column.numbers
+                numbers.append((column.name, convert(values[~missing])))
     sizes = {name: sizes_of(np.concatenate(own)) for name, own in by_key(numbers).items()}
     return {name: limits_of(own) for name, own in sizes.items() if own.size}
 
@@ -271,11 +265,7 @@ def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]
 def _require_group(datasets: Sequence[Dataset], group: str | None) -> None:
     if group in (None, ALL_FEATURES) or any(group in dataset.row_keys for dataset in datasets):
         return
-    if group == FOLDER:
-        raise DataSpecError(
-            f"data.group is {FOLDER}, but the classes of {datasets[0].name} have no subfolders; arrange the files as "
-            "CLASS/GROUP/FILE, or leave it out"
-        )
-    names = [name for one in datasets for name in (*(column.name for column in one.columns), *one.batch.space.names)]
-    require_name("column or array in data.group,", str(group), dict.fromkeys(names))
-    raise DataSpecError(f"data.group is {group!r}, which {datasets[0].name} does not keep for each row; leave it out")
+    raise DataSpecError(
+        f"data.group is {group!r}, but {datasets[0].name} has no such column or array; correct it, or leave it out. "
+        "The group `folder` needs files in CLASS/GROUP/FILE"
+    )

@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from ....topology._support.notes import Note, as_note, not_about
+from ....topology._support.notes import Note, as_note
 from ...metadata.columns import Column, with_units
 from ...variables.variable import Units, Variable
 from ..dataset import Dataset, renamed, with_variable
@@ -84,4 +84,4 @@ def _with_target(dataset: Dataset, column: Column, variable: Variable) -> Datase
     column = replace(
         column, note=note, constant="", gaps=own.gaps, gap_variable=own.gap_variable, gap_texts=own.gap_texts
     )
-    return with_variable(dataset, part, column, target=name, notes=(note, *not_about(name, dataset.notes)))
+    return with_variable(dataset, part, column, note, target=name)

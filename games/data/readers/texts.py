@@ -46,8 +46,6 @@ from .folder_parts import folder_files
 _MOST_BYTES = 1_000_000_000
 """The maximum total size of all text rows with their padding, in bytes. In memory, they take four times as much."""
 
-_LONGEST = 1_000_000
-
 
 def load_texts(
     file: str | Path | None = None,
@@ -60,7 +58,6 @@ def load_texts(
     length: int = 200,
     long: str = "split",
     encoding: str | None = None,
-    no_class: str = "",
     group: str | None = None,
 ) -> Dataset:
     """Loads texts and splits them into rows of the variable `text`. `Dataset.notes` lists what was skipped or guessed.
@@ -81,7 +78,6 @@ def load_texts(
         long: the treatment of a piece of text if it is longer than `length`. `split` divides it between words, and
             `cut` truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
-        no_class: the class that texts without a label get; by default they have none.
         group: the column of the persons or other groups in `Dataset.row_keys`, if there is such a column; None to find
             it by its name and values. The rows of one text also have a common key.
 
@@ -95,7 +91,7 @@ def load_texts(
         raise DatasetOptionError("texts need `file`, the path of a folder or file, or `hub`, the name of a data set")
     require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
     require_name("what happens to long texts: long", long, ("split", "cut"))
-    require_whole("length", length, 1, _LONGEST)
+    require_whole("length", length, 1, 1_000_000)
     if by == "length" and long == "cut":
         raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
     table = text_table(file, hub, encoding)
@@ -108,9 +104,7 @@ def load_texts(
     if longer:
         notes.append(f"{longer:,} {by}s had more than {length} bytes, and were {long}")
 
-    classes = None
-    if label is not None:
-        classes = [name or no_class for name in keys_of(frame[table.find(label)])[sources]]
+    classes = None if label is None else keys_of(frame[table.find(label)])[sources].tolist()
     dataset = text_dataset(table.name, rows, classes, length)
     if player is not None:
         owners = keys_of(frame[table.find(player)])[sources].tolist()

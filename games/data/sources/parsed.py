@@ -11,14 +11,9 @@ _PARSED: ContextVar[dict[Hashable, Any] | None] = ContextVar("parsed files", def
 @contextmanager
 def parsing_once() -> Iterator[None]:
     """Keeps what `parsed` returns until the outermost block ends. No file may change within it."""
-    if _PARSED.get() is not None:
+    results = _PARSED.get()
+    with _PARSED.set({} if results is None else results):
         yield
-        return
-    token = _PARSED.set({})
-    try:
-        yield
-    finally:
-        _PARSED.reset(token)
 
 
 def parsed[T](key: Hashable, parse: Callable[[], T]) -> T:

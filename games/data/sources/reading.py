@@ -10,7 +10,6 @@ from ....topology._support.signatures import parameters_of
 from ....topology._support.values.mappings import without
 from ..dataset import Dataset
 from ..errors import DataSpecError, EmptyLabel
-from ..preprocessing.classes import without_placeholder
 from ..preprocessing.columns.columns import Table
 from ..readers.arrays.npz import load_npz
 from ..readers.media.folders import load_folder
@@ -30,8 +29,6 @@ _LOADERS: Mapping[str, Callable[..., Dataset]] = {
     "text": load_texts,
 }
 
-_NO_CLASS = "\x01"
-"""The class that texts without a label have while they are read."""
 
 _ENCODED_TEXT = {"length": 2000, "long": "cut"}
 """The default options of texts that pass through an encoder, which keep a paragraph in one row."""
@@ -108,13 +105,9 @@ def _file(source: Source, spec: DataSpec) -> Dataset:
     if loader in ("audio", "images"):
         variable = source.variable or "x"
         return load_folder("audio" if loader == "audio" else "image", **arguments, variable=variable, encoders=encoders)
-    if loader != "text":
-        return with_optional_label(_LOADERS[loader], arguments, source, spec)
-
-    if encoders.get(source.variable or "text") is not None and arguments.get("by") != "length":
+    if loader == "text" and encoders.get(source.variable or "text") and arguments.get("by") != "length":
         arguments = {**_ENCODED_TEXT, **arguments}
-    texts = with_optional_label(load_texts, {**arguments, "no_class": _NO_CLASS}, source, spec)
-    return without_placeholder(texts, _NO_CLASS, spec)
+    return with_optional_label(_LOADERS[loader], arguments, source, spec)
 
 
 def _data_set(source: Source, spec: DataSpec) -> Dataset:

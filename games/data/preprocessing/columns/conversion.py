@@ -90,10 +90,10 @@ def convert_columns(
 
     notes = [columns[name].note for name in cells]
     if not variables:
-        why = [part for note in notes for part in ("; ", note)][1:] or ["it has only the player column"]
+        why = [Note("; ", note) for note in notes]
         if identifiers := [name for name, column in columns.items() if column.kind == "identifier"]:
             why.append(Note(f"; {TEXT_RULE}, but ", Remedy("data.encoders", {identifiers[0]: None}), " declares texts"))
-        raise DatasetCorrupt(Note(f"{table.name} has no column to learn from: ", *why))
+        raise DatasetCorrupt(Note(f"{table.name} has no column to learn from", *why))
     if selection.schema.clauses:
         remarks += add_rules(variables, selection.schema, table)
     owners = None
@@ -144,17 +144,15 @@ def _require_labels(table: Table, selection: Selection) -> None:
 
 
 def _require_plain_cells(table: Table, cells: Mapping[str, Any], named: set[str]) -> None:
-    nested = [name for name in cells if name not in named and has_lists(cells[name])]
-    if nested and len(nested) == len(cells):
+    if nested := [name for name in cells if name not in named and has_lists(cells[name])]:
         raise DatasetCorrupt(
-            f"{table.name} is nested: its cells hold lists or objects, as in LEAF files, expected one value in each; "
-            "save the rows of all users with numpy.savez('data.npz', x=x, y=y, owner=owner), and set data.source=npz "
-            "and data.player=owner"
+            Note(
+                f"{table.name} is nested: it holds lists or objects in {abridged(nested, 6)}, expected one value in "
+                "each cell; images need data.source=images, and arrays, as in LEAF files, numpy.savez('data.npz', x=x, "
+                "y=y, owner=owner) with data.source=npz and data.player=owner; or else add ",
+                Remedy("data.drop", nested),
+            )
         )
-    if nested:
-        problem = f"{table.name} holds lists or objects in {abridged(list(map(repr, nested)), 6)}"
-        advice = "images need data.source=images, and arrays npz; or else add "
-        raise DatasetCorrupt(Note(f"{problem}, expected one value in each cell; {advice}", Remedy("data.drop", nested)))
 
 
 def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]:
@@ -164,9 +162,10 @@ def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]
     spelling. Names of a single letter are never merged.
     """
     words = words_of(column)
-    if (words.rows < 0).any():
-        place = table.place(int(np.flatnonzero(words.rows < 0)[0]))
-        raise DatasetCorrupt(f"{place} has no owner: its column {column.name!r} is empty")
+    if words.rows.min() < 0:
+        raise DatasetCorrupt(
+            f"{table.place(int(words.rows.argmin()))} has no owner: its column {column.name!r} is empty"
+        )
     counts = np.bincount(words.rows)
     common: dict[str, str] = {}
     for k in np.argsort(-counts, kind="stable").tolist():

@@ -123,9 +123,7 @@ def _fits(kind: str, numbers: Numbers) -> bool:
         return bool(np.isin(present, (0, 1)).all())
     if kind == "count":
         return numbers.are_whole and not (present < 0).any()
-    if kind == "log":
-        return _are_amounts(numbers) and bool(present.any())
-    return True
+    return kind != "log" or (_are_amounts(numbers) and bool(present.any()))
 
 
 def _are_amounts(numbers: Numbers) -> bool:

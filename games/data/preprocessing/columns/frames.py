@@ -27,21 +27,28 @@ def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | 
 
     names = batch.space.names
     in_table = {name for column in columns for name in (column.variable, column.gap_variable)}
-    for variable in batch.space:
-        if variable.name not in in_table and variable.shape:
-            raise SpaceError(f"variable {variable.name!r} has shape {variable.shape}, expected one value a row")
-    lacking = {name: None if gaps is None else gaps[:, k] for k, name in enumerate(names)}
-    cells = {
-        column.name: column.cells(batch[column.variable], lacking[column.variable])
-        for column in columns
-        if column.variable in names
-    }
+    missing = {} if gaps is None else dict(zip(names, gaps.T, strict=True))
+    frame = {}
     for column in columns:
-        if column.variable in names and column.gap_variable in names:
-            _write_gaps(cells[column.name], column, batch[str(column.gap_variable)])
-            cells[column.name] = pd.Series(cells[column.name], dtype=_dtype_with_gaps(column, cells[column.name]))
-    cells |= {name: batch[name].tolist() for name in names if name not in in_table}
-    return pd.DataFrame(cells)
+        if column.variable not in names:
+            continue
+        cells = column.cells(batch[column.variable], missing.get(column.variable))
+        if column.gap_variable in names:
+            # A cell that the indicator marks is empty, or has the text that stood for a missing value, such as `<5`.
+            states = batch[column.gap_variable]
+            texts = [None] * (EMPTY + 1) + [*column.gap_texts]
+            for row in np.flatnonzero(states >= UNKNOWN):
+                cells[row] = texts[states[row]]
+            cells = pd.Series(cells, dtype=_dtype_with_gaps(column, cells))
+        frame[column.name] = cells
+
+    for variable in batch.space:
+        if variable.name in in_table:
+            continue
+        if variable.shape:
+            raise SpaceError(f"variable {variable.name!r} has shape {variable.shape}, expected one value a row")
+        frame[variable.name] = batch[variable.name].tolist()
+    return pd.DataFrame(frame)
 
 
 def _dtype_with_gaps(column: Column, cells: Sequence[Any]) -> Any:
@@ -51,16 +58,6 @@ def _dtype_with_gaps(column: Column, cells: Sequence[Any]) -> Any:
     """
     if column.gap_texts:
         return object
-    if column.decimals is None or column.date is not None or column.pattern != "{}":
+    if column.decimals is None or column.date or column.pattern != "{}":
         return None
     return "Int64" if column.decimals == 0 and all(abs(cell or 0) < 2**63 for cell in cells) else np.float64
-
-
-def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any]) -> None:
-    """Overwrites the cells that the column's missing-value indicator marks as missing.
-
-    Each such cell becomes None, or the text that stood for the missing value in the table, such as `<5`.
-    """
-    texts: list[str | None] = [None] * (EMPTY + 1) + [*column.gap_texts]
-    for row in np.flatnonzero(states >= UNKNOWN).tolist():
-        cells[row] = texts[states[row]]

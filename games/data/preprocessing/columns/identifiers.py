@@ -1,7 +1,7 @@
 """Recognises the table columns that identify rows or people. A model must not learn such columns."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
@@ -135,14 +135,11 @@ def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int
     running = different == len(numbers) == high - low + 1 and len(numbers) > 1
     # A row number remains dense and strictly increasing if some rows were removed from the table.
     rising = len(numbers) > _FEW and high - low < 2 * len(numbers) and bool((np.diff(numbers) > 0).all())
-    running = bool(running or rising)
-    if running and _NAMELESS.fullmatch(name):
-        return Note("it numbers the rows", keep)
+    are_many = different > _FEW and not years
     # People number rows from 1. Programs number them from 0, and put the number in the first column.
-    if running and different > _FEW and not years and (first or low >= 1):
+    if (running or rising) and (_NAMELESS.fullmatch(name) or (are_many and (first or low >= 1))):
         return Note("it numbers the rows", keep)
-    may_be_sorted_ids = different > _FEW and not years
-    if may_be_sorted_ids and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
+    if are_many and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
         title, dense = _in_words(name), (np.abs(steps) == 1).sum() >= _CONSECUTIVE
         if _PERHAPS_ID.fullmatch(title) or (first and dense and not _OF_AN_AXIS.search(title)):
             return Note(f"it holds {different:,} identifiers", keep)
@@ -157,19 +154,17 @@ def why_texts_identify(name: str, words: Words) -> str:
         return f"it has {different:,} different texts; to keep it, merge them into {MOST_CATEGORIES:,} or fewer"
     if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
         return Note(f"its {different:,} texts nearly all differ", keep)
-    if _nearly_all([_CONTACT.fullmatch(word) for word in words.words]):
+    if _nearly_all(_CONTACT.fullmatch, words.words):
         return Note(f"it holds {different:,} e-mail addresses or phone numbers", keep)
     title = _in_words(name)
     named_so = _PERHAPS_PEOPLE.fullmatch(title) is not None and different > 2
     things = _ABOUT_THINGS.search(title) and not _ENDS_IN_PERSON.fullmatch(title)
     if named_so or (different > _FEW and filled <= _ROWS_OF_ONE * different and not things):
-        if _nearly_all([_is_name(word) for word in words.words]):
+        if _nearly_all(_is_name, words.words):
             return Note(f"its {different:,} texts look like names of people", keep)
-        if _are_serial(words.words) or _nearly_all([_HASH.fullmatch(word) for word in words.words]):
+        if _are_serial(words.words) or _nearly_all(_HASH.fullmatch, words.words):
             return Note(f"its {different:,} texts look like codes of people", keep)
-    if title == "subject" and not any(
-        map(str.isdecimal, "".join(words.words))
-    ):  # a school subject, not a study participant
+    if title == "subject" and not re.search(r"\d", "".join(words.words)):  # a school subject, not a study participant
         return ""
     return _why_name_identifies(name, filled, different)
 
@@ -181,8 +176,8 @@ def names_individuals(name: str, words: Words) -> bool:
         return True
     if len(words.words) <= _FEW or _ABOUT_THINGS.search(_in_words(name)):
         return False
-    are_hashes = words.decimals is None and _nearly_all([_HASH.fullmatch(word) for word in words.words])
-    return are_hashes or _are_serial(words.words) or _nearly_all([_CONTACT.fullmatch(word) for word in words.words])
+    are_hashes = words.decimals is None and _nearly_all(_HASH.fullmatch, words.words)
+    return are_hashes or _are_serial(words.words) or _nearly_all(_CONTACT.fullmatch, words.words)
 
 
 def kind_setting(column: str, kind: str) -> Remedy:
@@ -200,11 +195,9 @@ def how_to_keep(column: str, kind: str = "categorical") -> str:
 def _why_name_identifies(name: str, filled: int, different: int) -> str:
     """Returns the reason why a column with a name such as `patient_id` is an identifier, or an empty string."""
     title, few_rows = _in_words(name), filled <= _ROWS_OF_ONE * different
-    if (
-        (_ABOUT_PEOPLE.fullmatch(title) and different > 2)
-        or (re.fullmatch(_PERSON, title) and different > _FEW)
-        or ((_OF_IDENTIFIERS.fullmatch(name) or _PERHAPS_PEOPLE.fullmatch(title)) and different > _FEW and few_rows)
-        or (_COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
+    may_identify = _OF_IDENTIFIERS.fullmatch(name) or _PERHAPS_PEOPLE.fullmatch(title) or _COMPOUND_ID.fullmatch(title)
+    if (_ABOUT_PEOPLE.fullmatch(title) and different > 2) or (
+        different > _FEW and (re.fullmatch(_PERSON, title) or (may_identify and few_rows))
     ):
         keep = how_to_keep(name, "real" if different > MOST_CATEGORIES else "categorical")
         return Note(f"it holds {different:,} identifiers", keep)
@@ -233,15 +226,15 @@ def _are_serial(texts: Sequence[str]) -> bool:
     Classification codes, such as the diagnosis `E11`, do not count as serial numbers.
     """
     matches = [_SERIAL.fullmatch(text) for text in texts]
-    if not _nearly_all(matches):
+    if not _nearly_all(bool, matches):
         return False
     prefixes = {match[1] for match in matches if match}
     if len(prefixes) == 1 and re.fullmatch(rf"[ps]|id|pat|pt|{_PERSON}", _in_words(min(prefixes))):
         return True
     # A single letter before the digits, and several such letters, are usual in classifications such as the ICD.
     few = len(prefixes) == 1 or (len(prefixes) <= len(texts) / 4 and min(map(len, prefixes)) > 1)
-    return few and _nearly_all([match and len(match[2]) >= 3 for match in matches])
+    return few and _nearly_all(lambda match: match and len(match[2]) >= 3, matches)
 
 
-def _nearly_all(results: Sequence[object]) -> bool:
-    return sum(map(bool, results)) >= 0.8 * len(results)
+def _nearly_all[T](holds: Callable[[T], object], items: Sequence[T]) -> bool:
+    return len(list(filter(holds, items))) >= 0.8 * len(items)

@@ -36,7 +36,7 @@ _TRUTHS = {"0": "false", "0.0": "false", "1": "true", "1.0": "true"}
 
 
 def table_like(
-    known: Dataset, table: Table, options: Mapping[str, Any], chosen: Mapping[str, Sequence[str]] | None = None
+    known: Dataset, table: Table, options: Mapping[str, Any], chosen: Mapping[str, Sequence[str]]
 ) -> dict[str, Values]:
     """Returns the scalar variables of `known` whose columns a table has, with their missing-value indicators.
 
@@ -58,7 +58,7 @@ def table_like(
     readers = {
         v.name: NumberReader(frame[v.name], table.place, how["decimal"], detailed_kinds=how["detailed_kinds"])
         for v in space
-        if v.name in table.frame and v.gap_of is None
+        if v.name in frame and v.gap_of is None
     }
     conventions = conventions_of(readers.values(), options.get("day_first"))
     declared = {} if how["schema"] is None else {key_of(name): one for name, one in how["schema"].columns.items()}
@@ -80,10 +80,9 @@ def table_like(
             values = np.where(missing, np.nan, values)
         elif column.words:
             texts = _spelled_like(column.words, reader)
-            if chosen and any(chosen.get(name, ())) and not is_label:
-                texts = _with_stand_ins(texts, column, [word for word in chosen[name] if word])
-            elif not is_label and _holds_amounts(column, options.get("kinds") or {}):
-                texts = _with_stand_ins(texts, column, column.words)
+            stand_ins = list(filter(None, chosen.get(name, ())))
+            if not is_label and (stand_ins or _holds_amounts(column, options.get("kinds") or {})):
+                texts = _with_stand_ins(texts, column, stand_ins or column.words)
             values = _codes(table, column, texts, is_label=is_label)
         else:
             numbers = _numbers(table, column, reader, conventions, known.coding.decimal)
@@ -186,10 +185,8 @@ def _codes(table: Table, column: Column, texts: Sequence[str], *, is_label: bool
     if unknown := [text for text in texts if numbering.get(text, -1) < 0 and not is_gap(text)]:
         found = abridged(sorted(set(unknown)), 6)
         problem = f"{table.name} has {column.name} {found}, expected one of {abridged(column.words, 12)}"
-        if is_label:
-            raise DatasetCorrupt(f"{problem}; spell the classes alike, or list all of them in data.classes")
-        if not _are_rare(unknown, texts):
-            raise DatasetCorrupt(f"{problem}; spell the categories alike, or empty the cells of new ones")
+        if is_label or not _are_rare(unknown, texts):
+            raise DatasetCorrupt(f"{problem}; spell them alike, empty these cells, or list all classes in data.classes")
         _LOG.warning(f"{problem}; these cells are read as missing values")
     codes = np.array([numbering.get(text, -1) for text in texts])
     return np.where(codes < 0, np.nan, codes)
@@ -229,14 +226,11 @@ def _numbers(
     if not numbers.present.size:
         return numbers.values
     unit = numbers.unit or table.units.get(reader.column.name)
-    if unit and column.unit and unit != column.unit:
-        raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit}; convert it")
-    if numbers.unit and not column.unit:
-        raise DatasetCorrupt(f"{where} has numbers with {numbers.unit!r}, expected no unit; convert them")
-    if reader.column.dtype.kind == "m" and not column.date and reader.detailed_kinds:
-        raise DatasetCorrupt(f"{where} holds durations, expected numbers; divide it by the unit of the private rows")
-    if numbers.date and not column.date:
-        raise DatasetCorrupt(f"{where} and of the players' table do not both hold dates; write both as in 2024-03-14")
+    if unit and unit != column.unit and (column.unit or numbers.unit):
+        raise DatasetCorrupt(f"{where} is in {unit}, expected {column.unit or 'no unit'}; convert it")
+    are_durations = reader.column.dtype.kind == "m" and reader.detailed_kinds
+    if (are_durations or numbers.date) and not column.date:
+        raise DatasetCorrupt(f"{where} holds dates or durations, expected numbers in the unit of the private rows")
     if is_in_utc(numbers.date) and zone_of(column):
         return local_days(numbers.values, zone_of(column))
     return numbers.values
@@ -250,8 +244,7 @@ def _report_unreadable(
     if unreadable := [text for text in texts if not is_gap(text) and text not in column.gap_texts]:
         found = abridged([repr(text[:30]) for text in sorted(set(unreadable))], 6)
         if not _are_rare(unreadable, _texts(reader.column)) and reader.numbers(conventions) is None:
-            problem = "no dates such as 2024-03-14" if column.date else "texts, expected numbers"
-            raise DatasetCorrupt(f"{where} holds {problem}; correct {found}")
+            raise DatasetCorrupt(f"{where} holds texts, expected {column.date or 'numbers'}; correct {found}")
         _LOG.warning(f"{where} has the unreadable cells {found}, which are read as missing values")
 
 

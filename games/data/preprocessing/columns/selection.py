@@ -70,7 +70,7 @@ def select_columns(
     asked = set(kinds)
     if player is not None:
         asked.add(player)
-    wanted = set(map(str, table.frame.columns))
+    wanted = set(table.frame)
     if columns is not None:
         asked.update(map(table.find, columns))
         wanted = asked
@@ -79,7 +79,7 @@ def select_columns(
         raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is the label or the player column")
     kept = wanted - dropped
     require_few_columns(table.name, len(kept))
-    cells = {str(name): one.rename(str(name)) for name, one in table.frame.items() if str(name) in kept}
+    cells = {name: one for name, one in table.frame.items() if name in kept}
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
     return Selection(cells, None if target else label, target, player, parsed, declared, kinds, frozenset(asked))
 
@@ -88,14 +88,12 @@ def _kind_of_label(label: str, kind: str, declared: DeclaredColumn | None) -> st
     """Returns `categorical`, `count` or `real`, given the label's kind in the options and its entry in the schema."""
     if declared is not None:
         kind = declared.column.kind if declared.column.offset is None else "log"
-    if kind not in NUMERIC_KINDS:
-        if declared is not None and kind != "categorical":
-            raise DatasetOptionError(f"the label {label!r} is not categorical in the schema; declare its categories")
-        return "categorical"
-    if kind == "log":
+    elif kind == "binary":
+        kind = "categorical"
+    if kind not in ("categorical", "count", "real"):
         raise DatasetOptionError(
-            f"the label {label!r} has the kind log, expected real or count, because errors are measured in its own "
-            "unit; to predict logarithms, save them as a column"
+            f"the label {label!r} has the kind {kind}, expected categorical, count or real; declare its categories, "
+            "or to predict logarithms, save them as a column"
         )
     return kind
 
@@ -110,11 +108,10 @@ def _declared_columns(
     declared: dict[str, DeclaredColumn] = {}
     for given, one in schema.columns.items():
         name, column = table.find(given), one.column
-        if name in declared:
-            raise DatasetOptionError(f"the schema declares column {name!r} twice; leave one out")
-        if name == player or name in kinds:
-            option = "player" if name == player else "kinds"
-            raise DatasetOptionError(f"column {name!r} is in the schema and in the option {option}; leave one out")
+        if name in declared or name == player or name in kinds:
+            raise DatasetOptionError(
+                f"column {name!r} is declared twice among the schema and the options player and kinds; leave one out"
+            )
         note = as_note(column.note).renamed(name)
         declared[name] = replace(one, column=replace(column, name=name, variable=column.variable and name, note=note))
     return declared

@@ -232,4 +232,4 @@ def _put_in_order(rules: DeclaredRules, cells: Cells, free: Mask) -> None:
             for k, own, other in ((i, a, b), (j, b, a)) if direction else ():
                 toward = direction * (other - own) >= 0
                 for steps in (0, direction):
-                    attempt(clause, rows[toward], {k: other[toward] + steps * rules.step(k)})
+                    attempt(clause, rows[toward], {k: other[toward] + steps * rules.steps[k]})

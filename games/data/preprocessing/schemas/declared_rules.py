@@ -45,6 +45,7 @@ class DeclaredRules:
     Attributes:
         clauses: the ways to break a rule.
         places: the position of each column that a clause reads, by its name in the schema.
+        steps: the resolution of each numeric column by position, in the units of the table.
         skipped: the rules that were left out because missing values are not modelled.
     """
 
@@ -53,7 +54,7 @@ class DeclaredRules:
         entries = {j: json.loads(field.variable.rules) for j, field in enumerate(fields) if field.variable.rules}
         places = {entry["column"]["name"]: j for j, entry in entries.items()}
         self._columns = {j: Column.from_json(entry["column"]) for j, entry in entries.items()}
-        self._steps = {j: float(entry["step"]) for j, entry in entries.items()}
+        self.steps = {j: float(entry["step"]) for j, entry in entries.items()}
         self.clauses: list[Clause] = []
         self.skipped: list[str] = []
         for text, checks in (clause for entry in entries.values() for clause in entry["clauses"]):
@@ -115,20 +116,16 @@ class DeclaredRules:
             return np.zeros(0)
         steps = []
         for check in (c for clause in self.clauses for c in clause.checks if self.places[c.column] == j):
-            for number in np.array(check.values, np.float64) / self._steps[j]:
+            for number in np.array(check.values, np.float64) / self.steps[j]:
                 steps += [math.ceil(number - _SLACK)] * (check.operator not in ("<=", ">"))
                 steps += [math.floor(number + _SLACK) + 1] * (check.operator not in ("<", ">="))
         first = np.unique(np.array(steps, np.float64))
-        return first if self.fields[j].stepped else self._unclipped(j, (first - 0.5) * self._steps[j])
+        return first if self.fields[j].stepped else self._unclipped(j, (first - 0.5) * self.steps[j])
 
     def bounds(self, j: int) -> tuple[float, float]:
         """Returns the declared bounds of a numeric column, in the units of `Cells`."""
         low, high = self.values(j, np.array([-np.inf, np.inf])).tolist()
         return low, high
-
-    def step(self, j: int) -> float:
-        """Returns the resolution of a numeric column, in the units of the table."""
-        return self._steps[j]
 
     def numbers(self, j: int, values: Array) -> Array:
         """Converts values of `Cells` to the numbers that the table shows. Other categories than numbers become NaN."""
@@ -136,7 +133,7 @@ class DeclaredRules:
         if column.words:
             return np.array([number_of(word) for word in (*column.words, column.words[-1])])[values.astype(np.intp)]
         numbers = column.numbers(field.from_steps(values))
-        return self._rounded(j, np.round(numbers / self._steps[j]) * self._steps[j]) if column.date else numbers
+        return self._rounded(j, np.round(numbers / self.steps[j]) * self.steps[j]) if column.date else numbers
 
     def values(self, j: int, numbers: Array) -> Array:
         """Inverts `numbers` for a numeric column, and clips the result to the declared bounds."""

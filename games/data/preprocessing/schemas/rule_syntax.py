@@ -143,8 +143,7 @@ class _Parser:
         if other is None:
             number = number_of(word) if column.words else self._read(column, word)
             if not math.isfinite(number):
-                expected = "a date such as 2024-01-31" if column.date else "a number"
-                raise self._error(f"compares {column.name} with {word!r}, expected {expected} or a declared column")
+                raise self._error(f"compares {column.name} with {word!r}, expected a number, an ISO date or a column")
             return Check(column.name, operator, (number,))
         if other is column or (column.date is None) != (other.date is None):
             raise self._error(f"compares {column.name} with {other.name}, expected two numbers or two dates")
@@ -155,7 +154,7 @@ class _Parser:
         word = self._word("a value")
         if not math.isfinite(value := self._read(column, word)):
             expected = (
-                f"one of {abridged(column.words, 12)}" if column.words else "a date" if column.date else "a number"
+                f"one of {abridged(column.words, 12)}" if column.words else "a number, or a date in a date column"
             )
             raise self._error(f"gives {column.name} the value {word!r}, expected {expected}")
         return column.words[int(value)] if column.words else value

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from .....topology import require_name
 from .....topology._support.notes import Note
 from .....topology._support.values.mappings import by_position
-from ....metadata.columns import Column, on_scale
+from ....metadata.columns import Column, on_scale, resolution
 from ....metadata.dates import EPOCH
 from ...errors import DatasetOptionError, require_option
 from ..columns.columns import clean, key_of, left_out, listed, word_of, words_of
@@ -80,15 +80,15 @@ class DeclaredColumn:
         invalid = np.isnan(raw)
         numbers = raw if column.most is None else np.clip(raw, column.least, column.most)
         changes = []
-        if clipped := int((numbers != raw)[~invalid].sum()):
+        if clipped := (numbers != raw)[~invalid].sum():
             changes.append(f"{clipped:,} outside its bounds, clipped")
         if self.fill is None:
-            if outside := int((invalid & filled).sum()):
+            if outside := (invalid & filled).sum():
                 changes.append(f"{outside:,} outside the schema, read as missing")
         elif invalid.any():
             numbers = np.where(invalid, self.fill, numbers)
             shown = column.cells(self._scaled(np.array([self.fill])).astype(int if column.kind != "real" else float))[0]
-            changes.append(f"{int(invalid.sum()):,} empty or outside the schema, replaced by {shown!r}")
+            changes.append(f"{invalid.sum():,} empty or outside the schema, replaced by {shown!r}")
         gaps = np.isnan(numbers)
         note = f"cells of {column.name}: {'; '.join(changes)}" if changes else ""
         return np.where(gaps, 0.0, self._scaled(numbers)), gaps, note
@@ -130,7 +130,7 @@ class Schema:
         declared = {str(name): _declared(str(name), entry, public) for name, entry in columns.items()}
         plain = {name: one.column for name, one in declared.items()}
         with_gaps = {name for name, one in declared.items() if one.fill is None}
-        clauses = parse_rules(content.get("rules") or (), plain, with_gaps, _value_in_rule)
+        clauses = parse_rules(content.get("rules") or (), plain, with_gaps, _declared_value)
         for clause in clauses:
             if unbounded := [name for name in clause.columns if declared[name].is_unbounded]:
                 raise DatasetOptionError(
@@ -171,10 +171,8 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
         column, meaning = _with_categories(column, entry["categories"], where)
     elif kind == "binary":
         column, meaning = replace(column, decimals=0), "0 or 1"
-    elif is_unbounded:
-        column, meaning = _without_bounds(column, entry, where)
     else:
-        column, meaning = _with_bounds(column, entry, where)
+        column, meaning = _with_numbers(column, entry, where)
     column = replace(column, note=Note(meaning, ", as declared", about=name))
     if _truth(f"gaps of {where}", entry.get("gaps", False)):
         if "fill" in entry:
@@ -182,7 +180,7 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
         return DeclaredColumn(column)
     if "fill" not in entry:
         return DeclaredColumn(column, float(column.numbers([0.0])[0]), has_default_fill=True)
-    fill = _days_of(entry["fill"]) if column.date else _reader(column, ".")(_typed_text(entry["fill"]))
+    fill = _declared_value(column, _typed_text(entry["fill"]))
     inside = column.least is None or column.most is None or column.least <= fill <= column.most
     if is_unbounded:
         inside = bool(_are_possible(column, np.array(fill)))
@@ -202,9 +200,29 @@ def _with_categories(column: Column, given: Any, where: str) -> tuple[Column, st
     return column, listed(words)
 
 
-def _with_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[Column, str]:
-    """Adds the declared bounds and format to a numeric or date column. Continuous values are scaled to [-1, 1]."""
-    kind, bounds = column.kind, entry["bounds"]
+def _with_numbers(column: Column, entry: Mapping[str, Any], where: str) -> tuple[Column, str]:
+    """Adds the declared decimals, bounds and format to a numeric or date column, and returns its description too."""
+    kind = column.kind
+    given = entry.get("decimals", _MOST_DECIMALS if kind == "real" else 0)
+    decimals = _float_of(given)
+    require_option(f"decimals of {where}", given, decimals in range(_MOST_DECIMALS + 1), "a whole number from 0 to 16")
+    column = replace(column, kind="count" if kind == "count" else "real", decimals=int(decimals))
+    form = "%Y-%m-%d" if kind == "date" else "{}"
+    if "bounds" not in entry:
+        column = _with_format(column, kind, entry.get("format", form), where)
+        return column, unscaled_meaning(column)
+
+    column = _with_bounds(column, kind, entry["bounds"], where)
+    first, last = map(str, entry["bounds"])
+    if first[2:3] == ":":
+        form = "%H:%M:%S" if last.count(":") > 1 else "%H:%M"
+    column = _with_format(column, kind, entry.get("format", form), where)
+    what = {"count": "counts", "date": "dates and times", "log": "real values on a log scale", "real": "real values"}
+    return column, f"{what[kind]} from {first} to {last} {column.unit}".rstrip()
+
+
+def _with_bounds(column: Column, kind: str, bounds: Any, where: str) -> Column:
+    """Adds the bounds of a column of the declared `kind`. Continuous values are scaled to [-1, 1]."""
     pair = isinstance(bounds, list | tuple) and len(bounds) == 2
     low, high = map(_days_of if kind == "date" else _float_of, bounds) if pair else (math.nan, math.nan)
     valid = low < high and max(-low, high) <= _LARGEST.get(kind, math.inf) and (low >= 0 or kind in ("date", "real"))
@@ -216,27 +234,15 @@ def _with_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[
         "real": "finite numbers such as [0, 120]",
     }[kind]
     require_option(f"bounds of {where}", bounds, valid, f"two increasing {expected}")
-    decimals = _decimals(entry.get("decimals", 0), where)
-    column = replace(column, least=low, most=high, decimals=decimals)
-    time_of_day = "%H:%M:%S" if str(bounds[1]).count(":") > 1 else "%H:%M"
-    form = entry.get("format", "{}" if kind != "date" else time_of_day if str(bounds[0])[2:3] == ":" else "%Y-%m-%d")
-    column = _with_format(column, form, where)
-    if kind != "count":
-        offset = None if kind != "log" else 0.0 if low > 0 else 10.0**-decimals
-        if offset is not None:
-            low, high = math.log(low + offset), math.log(high + offset)
-        column = replace(column, kind="real", mean=(low + high) / 2, deviation=(high - low) / 2, offset=offset)
-    what = {"count": "counts", "date": "dates and times", "log": "real values on a log scale", "real": "real values"}
-    return column, f"{what[kind]} from {bounds[0]} to {bounds[1]}{column.unit and f' {column.unit}'}"
 
-
-def _without_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[Column, str]:
-    """Adds the declared decimals and format to a numeric or date column that keeps the table's numbers."""
-    kind = column.kind
-    decimals = _decimals(entry.get("decimals", _MOST_DECIMALS if kind == "real" else 0), where)
-    column = _with_format(column, entry.get("format", "%Y-%m-%d" if kind == "date" else "{}"), where)
-    column = replace(column, kind="count" if kind == "count" else "real", decimals=decimals)
-    return column, unscaled_meaning(column)
+    column = replace(column, least=low, most=high)
+    if kind == "count":
+        return column
+    offset = None
+    if kind == "log":
+        offset = 0.0 if low > 0 else resolution(column)
+        low, high = math.log(low + offset), math.log(high + offset)
+    return replace(column, mean=(low + high) / 2, deviation=(high - low) / 2, offset=offset)
 
 
 def _are_possible(column: Column, numbers: NDArray[np.float64]) -> NDArray[np.bool_]:
@@ -245,15 +251,8 @@ def _are_possible(column: Column, numbers: NDArray[np.float64]) -> NDArray[np.bo
     return (numbers >= (0.0 if column.kind == "count" else -largest)) & (numbers <= largest)
 
 
-def _decimals(given: Any, where: str) -> int:
-    decimals = _float_of(given)
-    expected = f"a whole number from 0 to {_MOST_DECIMALS}"
-    require_option(f"decimals of {where}", given, decimals in range(_MOST_DECIMALS + 1), expected)
-    return int(decimals)
-
-
-def _with_format(column: Column, form: Any, where: str) -> Column:
-    if column.kind == "date":
+def _with_format(column: Column, kind: str, form: Any, where: str) -> Column:
+    if kind == "date":
         require_option(f"format of {where}", form, _is_date_format(form), "a format of strftime, such as '%d.%m.%Y'")
         return replace(column, date=form)
     number = number_in(form.replace("{}", "1")) if isinstance(form, str) else None
@@ -262,7 +261,7 @@ def _with_format(column: Column, form: Any, where: str) -> Column:
     return replace(column, pattern=form, unit=number.unit if number else "")
 
 
-def _value_in_rule(column: Column, text: str) -> float:
+def _declared_value(column: Column, text: str) -> float:
     return _days_of(text) if column.date else _reader(column, ".")(text)
 
 
@@ -315,7 +314,7 @@ def _reader(column: Column, decimal: str | None) -> Callable[[str], float]:
         try:
             stamp = datetime.strptime(text, str(column.date)).replace(tzinfo=None)
         except ValueError:
-            return _days_of(text.lstrip("\0"))
+            return _days_of(text)
         has_year = any(directive in str(column.date) for directive in ("%Y", "%y"))
         value = (stamp - (EPOCH if has_year else datetime(1900, 1, 1))) / timedelta(days=1)
         if "%y" in str(column.date) and column.most is not None and value > column.most and stamp.year > 2000:
@@ -363,7 +362,7 @@ def _float_of(value: Any) -> float:
 
 def _days_of(value: Any) -> float:
     """Converts an ISO 8601 date to days since 1970, a time of day to days since midnight, and other values to NaN."""
-    text = str(value)
+    text = str(value).lstrip("\0")
     try:
         stamp = datetime.fromisoformat(f"1970-01-01 {text}" if text[2:3] == ":" else text)
         return (stamp.replace(tzinfo=None) - (stamp.utcoffset() or timedelta()) - EPOCH) / timedelta(days=1)

@@ -6,6 +6,7 @@ from functools import partial
 
 import numpy as np
 
+from ..variables.variable import Variable
 from .dataset import Dataset, keys_of_rows, values_by_name, with_values
 from .errors import DataSpecError, abridged
 from .partition.parts import training_rows
@@ -93,19 +94,18 @@ def _source_tests(prepared: PreparedData) -> list[Dataset | None]:
 def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset | None:
     """Concatenates those test sets that have the variables of `like`. An indicator that one lacks is missing there."""
     space = unbounded(like.batch.space)
-
-    def fitting(rows: Dataset) -> dict[str, Values]:
-        forms = {(v.name, v.kind, v.shape, v.categories) for v in rows.batch.space}
-        parts = values_by_name(rows)
-        return {v.name: parts[v.name] for v in space if (v.name, v.kind, v.shape, v.categories) in forms}
-
-    tests = [rows for rows in tests if fitting(rows).keys() >= {v.name for v in space if v.gap_of is None}]
+    needed = {_form(v) for v in space if v.gap_of is None}
+    tests = [rows for rows in tests if needed.issubset(map(_form, rows.batch.space))]
     if not tests:
         return None
-    owned = [(fitting(rows), np.ones(len(rows), bool)) for rows in tests]
+
+    owned = [
+        ({_form(part.variable): part for part in values_by_name(rows).values()}, np.ones(len(rows), bool))
+        for rows in tests
+    ]
     parts = []
     for v in space:
-        _, values, missing = zip(*(own.get(v.name, (v, ~ones, ones)) for own, ones in owned), strict=True)
+        _, values, missing = zip(*(own.get(_form(v), (v, ~ones, ones)) for own, ones in owned), strict=True)
         parts.append(Values(v, np.concatenate(values), np.concatenate(missing)))
     cells = {
         name: np.concatenate([rows.missing_cells.get(name, np.zeros(rows.batch[name].shape, bool)) for rows in tests])
@@ -116,6 +116,10 @@ def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset | None:
     keys = {name: np.concatenate([keys_of_rows(rows, name) for rows in tests]) for name in sorted(names)}
     title = ", ".join(dict.fromkeys(rows.name for rows in tests))
     return with_values(like, parts, name=title, owners=None, missing_cells=cells, row_keys=keys)
+
+
+def _form(variable: Variable) -> Hashable:
+    return variable.name, variable.kind, variable.shape, variable.categories
 
 
 def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:

@@ -1,7 +1,7 @@
 """The plain description of the data of a game, from which `prepare_data` makes the rows of its players."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from ...topology._support.values.mappings import without
@@ -207,6 +207,4 @@ class DataSpec:
 
     def switches(self) -> dict[str, Any]:
         """Returns the fields of `preprocessing` and `partitioning` as plain values, as they are printed and stored."""
-        fields = asdict(self.preprocessing) | vars(self.partitioning)
-        written_elsewhere = ("split_options", "given")
-        return without(fields, *written_elsewhere)
+        return without(vars(self.preprocessing) | vars(self.partitioning), "split_options", "given")

@@ -31,7 +31,7 @@ def private_rows(parts: Mapping[int, Part], spaces: Sequence[Space], spec: DataS
 
     `spaces` lists the variables of each player's model. Both `spaces` and the result are in the order of `parts`.
     """
-    variables = list(dict.fromkeys(name for part in parts.values() for name in part.dataset.batch.space.names))
+    variables = dict.fromkeys(name for part in parts.values() for name in part.dataset.batch.space.names)
     titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts.values()))
     result = []
     for part, space in zip(parts.values(), spaces, strict=True):

@@ -7,7 +7,7 @@ import numpy as np
 
 from ....topology._support.notes import Note, not_about
 from ...metadata.columns import Column, column_of
-from ...metadata.grid import EMPTY, PRESENT
+from ...metadata.grid import EMPTY
 from ...variables.variable import Variable
 from ..dataset import Dataset, values_by_name, with_values
 from ..errors import DataSpecError
@@ -15,7 +15,7 @@ from ..spec import DataSpec
 from ..values import Values
 from .classes import with_integer_names
 from .columns.columns import OTHER, listed, words_of
-from .columns.gap_variables import gap_name
+from .columns.gap_variables import gap_name, gap_values
 from .columns.known_columns import stand_in
 
 type Chosen = Mapping[str, Sequence[str]]
@@ -53,8 +53,8 @@ def _with_chosen_variable(dataset: Dataset, name: str, chosen: Sequence[str], sp
     if "" in chosen:
         column = replace(column, gap_variable=gap_name(name, parts))
         gap = Variable(str(column.gap_variable), "categorical", categories=EMPTY + 1, gap_of=name)
-        states = np.where(parts[name].missing, EMPTY, PRESENT).astype(np.int32)
-        parts[gap.name] = Values(gap, states, np.zeros(len(dataset), bool))
+        missing = parts[name].missing
+        parts[gap.name] = gap_values(gap, (), [""] * missing.sum(), missing)
     columns = tuple(column if one is old else one for one in dataset.columns)
     return with_values(dataset, parts.values(), columns=columns, notes=notes)
 

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, astuple, fields, replace
+from dataclasses import asdict, astuple, replace
 from typing import Any
 
 from ....topology._support.values.mappings import only
@@ -12,7 +12,7 @@ from ...space import Space
 from ...variables.variable import Variable
 from ..coding import Coding, Scale
 from ..dataset import Dataset
-from ..spec import DataSpec, Preprocessing
+from ..spec import DataSpec
 from .preprocessor import Preprocessor
 
 
@@ -31,8 +31,7 @@ def from_json(stored: Mapping[str, Any], spec: DataSpec) -> list[Preprocessor]:
     Raises:
         LookupError, TypeError, ValueError: the values are damaged.
     """
-    names = {one.name for one in fields(Preprocessing)}
-    settings = only(stored["settings"], names)
+    settings = only(stored["settings"], vars(spec.preprocessing))
     spec = replace(spec, preprocessing=replace(spec.preprocessing, **settings))
     by_player: dict[int, tuple[Dataset, str | None, tuple[Inference, ...]]] = {}
     for entry in stored["fitted"]:

@@ -13,7 +13,7 @@ from ....games.data.preprocessing.columns.columns import key_of
 from ....games.data.readers.arrays.npz import parts_in, read_archive
 from ....games.data.readers.folder_parts import class_names, folder_files
 from ....games.data.readers.media.parquet_images import encoded_images, image_columns, read_parquet_table
-from ....games.data.sources.cells import dropped_columns, read_cells
+from ....games.data.sources.cells import read_cells
 from ....games.data.spec import FOLDER
 from ....topology._support.input_files import Given, InputFile
 from ....topology._support.values.mappings import only, without
@@ -60,8 +60,8 @@ type Inspect = Callable[[Kind, InputFile], Contents]
 """A function like `contents_of`, which knows the user's options and reads each file only once."""
 
 
-def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any]) -> Contents:
-    """Inspects a file or a folder without decoding images. `options` is the user's `data.options`."""
+def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any], dropped: float) -> Contents:
+    """Inspects a file or a folder without decoding images, given `data.options` and `Reading.dropped`."""
     if kind in MEDIA:
         images = {"x": folder_files(Path(path), "image").files} if kind is Kind.IMAGE else {}
         return Contents({FOLDER: class_names(Path(path))}, images=images)
@@ -74,9 +74,7 @@ def contents_of(kind: Kind, path: InputFile, options: Mapping[str, Any]) -> Cont
         _, cells = encoded_images(Path(path), stored, options.get("column"))
         return Contents(stored.drop_columns(image_columns(stored)).to_pydict(), images={"x": cells})
 
-    table = read_cells(
-        path, **only(options, ("header", "encoding", "sheet", "decimal")), dropped=dropped_columns(options)
-    )
+    table = read_cells(path, **only(options, ("header", "encoding", "sheet", "decimal")), dropped=dropped)
     paths = {}
     for name, column in table.frame.items():
         if medium_of_paths(column):

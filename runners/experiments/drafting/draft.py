@@ -17,6 +17,7 @@ from pydantic import ValidationError
 
 from ....agents.garbage import allocating_in_bulk
 from ....games.data.pipeline import completed
+from ....games.data.sources.cells import dropped_columns
 from ....games.data.sources.parsed import parsing_once
 from ....topology._support.notes import Note, Remedy
 from ...storage.credentials import without_credentials
@@ -175,9 +176,7 @@ def _inspector(given: Mapping[str, Any]) -> Inspect:
     """Returns the function that reads the contents of files, given the keys of `data` that the user has set."""
     options = given.get("options", {})
     places = [given, options, *given.get("players", {}).values()]
-    columns = next((own["columns"] for own in places if own.get("columns") is not None), None)
-    drop = max((own.get("drop") or () for own in places), key=len)
-    return cache(partial(contents_of, options={**options, "columns": columns, "drop": drop}))
+    return cache(partial(contents_of, options=options, dropped=max(map(dropped_columns, places))))
 
 
 def _has_budget(given: Mapping[str, Any]) -> bool:

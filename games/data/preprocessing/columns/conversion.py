@@ -115,10 +115,10 @@ def add_gap_variables(conversion: Conversion, selection: Selection) -> None:
         can_have_gaps = declared[name].fill is None if name in declared else missing.any()
         # If all categories are rare, a generator can only leave the cells empty.
         if can_have_gaps or (variable.common == () and (variable.categories or 0) >= FEWEST_ROWS):
-            columns[name], gap, states = gap_variable(
+            columns[name], gap = gap_variable(
                 columns[name], selection.cells[name], missing, columns, declared=name in declared
             )
-            conversion.variables.append(Values(gap, states, np.zeros(len(missing), bool)))
+            conversion.variables.append(gap)
 
 
 def _require_labels(table: Table, selection: Selection) -> None:
@@ -166,9 +166,8 @@ def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]
         raise DatasetCorrupt(
             f"{table.place(int(words.rows.argmin()))} has no owner: its column {column.name!r} is empty"
         )
-    counts = np.bincount(words.rows)
     common: dict[str, str] = {}
-    for k in np.argsort(-counts, kind="stable").tolist():
+    for k in np.argsort(-np.bincount(words.rows), kind="stable"):
         common.setdefault(key_of(words.words[k]), words.words[k])
     named = [word if len(word) == 1 else common[key_of(word)] for word in words.words]
     merged = [f"{word!r} is read as {name!r}" for word, name in zip(words.words, named, strict=True) if word != name]

@@ -16,6 +16,7 @@ from ....metadata.columns import Column
 from ....metadata.grid import EMPTY, PRESENT
 from ....space import Batch, Space
 from ....variables.variable import Variable
+from ...values import Values
 from ..schemas.declared_rules import breaks_rules
 from .columns import clean
 from .number_cells import BOUND_SIGNS
@@ -39,10 +40,10 @@ rows.
 
 def gap_variable(
     column: Column, cells: Any, missing: NDArray[np.bool_], taken: Collection[str], *, declared: bool
-) -> tuple[Column, Variable, NDArray[np.int32]]:
+) -> tuple[Column, Values]:
     """Creates the missing-value indicator of a column, a categorical variable that marks the column's missing cells.
 
-    Returns the column's metadata with the indicator's name added, the indicator, and its value in each row.
+    Returns the column's metadata with the indicator's name added, and the data of the indicator.
 
     Arguments:
         column: a column that has missing values, or that a schema allows to have them.
@@ -57,7 +58,7 @@ def gap_variable(
     texts = tuple(sorted(text for text, count in counts if count >= _REPEATED))
     name = gap_name(column.name, taken)
     variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
-    return replace(column, gap_variable=name, gap_texts=texts), variable, gap_states(texts, written, missing)
+    return replace(column, gap_variable=name, gap_texts=texts), gap_values(variable, texts, written, missing)
 
 
 def gap_name(column: str, taken: Collection[str]) -> str:
@@ -68,12 +69,12 @@ def gap_name(column: str, taken: Collection[str]) -> str:
     return name
 
 
-def gap_states(texts: Sequence[str], written: Sequence[str], missing: NDArray[np.bool_]) -> NDArray[np.int32]:
-    """Returns the values of an indicator that knows `texts`, given what is `written` in the missing cells."""
+def gap_values(indicator: Variable, texts: Sequence[str], written: Sequence[str], missing: NDArray[np.bool_]) -> Values:
+    """Returns the data of an indicator that knows `texts`, given what is `written` in the missing cells."""
     numbers = {text: EMPTY + 1 + k for k, text in enumerate(texts)}
     states = np.full(len(missing), PRESENT, np.int32)
     states[missing] = [numbers.get(text, EMPTY) for text in written]
-    return states
+    return Values(indicator, states, np.zeros_like(missing))
 
 
 def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:

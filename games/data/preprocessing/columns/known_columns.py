@@ -20,7 +20,7 @@ from ...values import Values
 from ..schemas.schema import DeclaredColumn
 from .columns import OTHER, Table, clean, key_of, word_of
 from .dates import DAY_OR_MONTH_FIRST, compact_dates, local_days
-from .gap_variables import gap_states
+from .gap_variables import gap_values
 from .identifiers import names_codes
 from .inference import FEW_INTEGERS
 from .number_cells import is_gap, number_in
@@ -62,7 +62,6 @@ def table_like(
     }
     conventions = conventions_of(readers.values(), options.get("day_first"))
     declared = {} if how["schema"] is None else {key_of(name): one for name, one in how["schema"].columns.items()}
-
     parts = {}
     for name, reader in readers.items():
         variable = space[name]
@@ -92,8 +91,7 @@ def table_like(
         missing = np.isnan(values)
         parts[name] = Values(variable, np.where(missing, 0, values).astype(variable.dtype), missing)
         if (gap := column.gap_variable) and gap in space:
-            states = gap_states(column.gap_texts, _texts(reader.column[missing]), missing)
-            parts[gap] = Values(space[gap], states, np.zeros_like(missing))
+            parts[gap] = gap_values(space[gap], column.gap_texts, _texts(reader.column[missing]), missing)
     return parts
 
 

@@ -190,10 +190,9 @@ def recoded_rules(variable: Variable, words: Sequence[str]) -> str:
 
 def breaks_rules(batch: Batch) -> Mask:
     """Returns whether each row of a batch breaks a declared rule, `[n]`."""
-    if not any(variable.rules for variable in batch.space):
+    if not (rules := rules_of(batch.space)):
         return np.zeros(len(batch), bool)
-    grid = Grid(batch.space)
-    return np.asarray(DeclaredRules(grid.fields).broken(grid.cells([batch])).any(axis=0))
+    return np.asarray(rules.broken(Grid(batch.space).cells([batch])).any(axis=0))
 
 
 def rules_of(space: Space) -> DeclaredRules:

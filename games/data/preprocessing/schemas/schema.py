@@ -156,10 +156,9 @@ def _declared(name: str, entry: Any, public: bool) -> DeclaredColumn:
     where = f"column {name!r} in the schema"
     require_option(where, entry, isinstance(entry, Mapping) and "kind" in entry, f"a kind: {', '.join(_KEYS)}")
     kind = require_name(f"kind of {where},", str(entry["kind"]), _KEYS)
+    of_gaps = () if kind == "identifier" else ("gaps", "fill")
     for key in entry:
-        require_name(
-            f"key of {kind} {where},", str(key), ("kind", *_KEYS[kind], *("gaps", "fill") * (kind != "identifier"))
-        )
+        require_name(f"key of {kind} {where},", str(key), ("kind", *_KEYS[kind], *of_gaps))
     is_unbounded = kind in ("count", "date", "real") and "bounds" not in entry
     for key in () if is_unbounded else _KEYS[kind]:
         if key != "format" and key not in entry:

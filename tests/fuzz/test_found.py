@@ -123,7 +123,7 @@ RING = "{generator: ring, arguments: {n: 4}}"
             "name: a\nmodel: {kind: table}\ndata: {source: random-tables, options: {rows: 100000000}}\ntopology: "
             + RING,
             ValueError,
-            "at most 10,000,000 rows in all",
+            "rows is 100000000, expected a whole number from 1 to 2,000,000",
         ),
     ],
 )

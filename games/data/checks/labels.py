@@ -42,10 +42,12 @@ def faults_of_classes(
     label = sites[0].dataset.label or spec.label
     merged = merged_classes(sites)
     if placeholder := _placeholder_among(classes, sites[0].dataset):
+        listed = Remedy("data.classes", sorted(map(int, classes))) if placeholder == "-1" else LIST_CLASSES
         yield Note(
             f"the label {label!r} has the value {placeholder!r}, which often marks rows without a label; if so, set ",
             _unlabelled(placeholder, sources, spec),
-            f", and if it is a class, {LIST_CLASSES}",
+            ", and if it is a class, ",
+            listed,
             kind="placeholder",
         )
     elif merged is not None:

@@ -50,7 +50,7 @@ def locate(
             return list(paths.values())
 
     places = " or ".join(map(str, searched)) or "the cache"
-    missing = f"the files of {name!r} ({', '.join(checksums)}) are not in {places}"
+    missing = f"the files of {name!r} are not in {places} (needed: {', '.join(checksums)})"
     if root is not None:
         raise DatasetNotFound(f"{missing}; correct root, or leave it out")
 

@@ -39,7 +39,7 @@ def images():
 
 def as_test_table(folder):
     known = Dataset.of(rows(), "label")
-    return with_values(known, table_like(known, read_cells(saved(rows(), folder)), {}).values())
+    return with_values(known, table_like(known, read_cells(saved(rows(), folder)), {}, {}).values())
 
 
 LOADERS = {

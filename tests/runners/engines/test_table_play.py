@@ -166,11 +166,11 @@ def test_random_tables_are_data_by_seed() -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"tables": 0}, "tables is 0, rows 400, concentration 1.0, expected at least 1, 1, and above 0"),
-        ({"concentration": -1.0}, "concentration -1.0"),
+        ({"tables": 0}, "tables is 0, expected a whole number"),
+        ({"concentration": -1.0}, "concentration is -1.0"),
         ({"sizes": {"table": 2}}, "expected names other than `table` with whole numbers of at least 2"),
         ({"sizes": {"a": 1}}, "whole numbers of at least 2"),
-        ({"sizes": {"a": 1000, "b": 1000}}, "make more than 262144 cells"),
+        ({"sizes": {"a": 1000, "b": 1000}}, "at most 262144 cells"),
     ],
 )
 def test_random_tables_that_cannot_be_are_refused(options: dict[str, Any], message: str) -> None:

@@ -230,7 +230,7 @@ def test_unknown_experiments_are_refused_with_the_nearest(tmp_path: Path) -> Non
         (['alpha.self_weight={"9": 0.5, default: 0.1}'], "names player '9'; the players are 0, 1, 2, 3"),
         (['alpha.self_weight={"0": 0.5}'], "alpha.self_weight lacks player 1, 2, 3; add them, or a `default`"),
         (["alpha.scheme=explicit", 'alpha.edges=[["0", "7", 0.5]]'], "alpha.edges names player '7'"),
-        (["data.source=npz"], "data.source is npz: give data.file, the path of the file"),
+        (["data.source=npz"], "data.source is npz: give data.file"),
     ],
 )
 def test_names_that_are_nobody_s_are_refused(settings: list[str], message: str, tmp_path: Path) -> None:

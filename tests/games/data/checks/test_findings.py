@@ -75,7 +75,7 @@ def classes_in(datasets):
 def test_one_error_has_all_findings_and_the_data_can_still_be_described():
     frame = table(classes=(-1, 0, 1))
     experiment = plan(frame.assign(code=frame["y"].map({-1: "u", 0: "v", 1: "w"})))
-    with pytest.raises(ExperimentError, match=r"(?s)column code alone.*the value -1"):
+    with pytest.raises(ExperimentError, match=r"(?s)column code alone.*the value '-1'"):
         build_game(experiment)
     assert sum("would refuse" in note for note in view_data(experiment).notes) == 2
     build_game(as_stored(experiment, repairs=True))

@@ -53,7 +53,11 @@ def test_everyone_has_everything() -> None:
 
 @pytest.mark.parametrize(
     ("players", "rows", "text"),
-    [(5, 5, "class 0 has 20 rows, fewer than 5 for each of 5 players"), (2, 0, "rows_per_class is 0"), (0, 1, "for 0")],
+    [
+        (5, 5, "class 0 has 20 rows, fewer than 5 for each of 5 players"),
+        (2, 0, "rows_per_class is 0"),
+        (0, 1, "players is 0"),
+    ],
 )
 def test_what_cannot_be_dealt_out_is_refused(players: int, rows: int, text: str) -> None:
     with pytest.raises(SplitError, match=text):

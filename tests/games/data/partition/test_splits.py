@@ -117,7 +117,7 @@ def test_an_explicit_assignment() -> None:
         ({"classes_per_player": 0}, "classes_per_player is 0, expected 1 to 3"),
         (
             {"classes_per_player": 3},
-            r"class 2 has 1 rows, fewer than its 2 owners, the players 0, 1; give it",
+            r"class 2 has 1 rows, fewer than its 2 owners; give it",
         ),
         (
             {"classes_per_player": 2, "classes": 2},
@@ -126,14 +126,14 @@ def test_an_explicit_assignment() -> None:
         ({"classes_per_player": 4, "classes": 4}, "class 2 has 1 rows, fewer than its 2 owners"),
         (
             {"assignment": [[0], [3]], "classes": 4},
-            "class 3 has 0 rows, fewer than its 1 owners, the players 1",
+            "class 3 has 0 rows, fewer than its 1 owners",
         ),
-        ({}, "give exactly one of classes_per_player and assignment"),
+        ({}, "classes_per_player is None"),
         ({"classes_per_player": 1, "assignment": [[0], [1]]}, "give exactly one of classes_per_player"),
         ({"assignment": [[0]]}, "assignment lists the classes of 1 players, expected 2"),
-        ({"assignment": [[0], []]}, "players 1 get no class, expected at least one each"),
-        ({"assignment": [[0], [5]]}, "player 1 is given class 5, expected 0 to 2"),
-        ({"assignment": [[0, 0], [1]]}, "player 0 is given class 0 twice"),
+        ({"assignment": [[0], []]}, r"player 1 is given \[\], expected"),
+        ({"assignment": [[0], [5]]}, r"player 1 is given \[5\], expected different classes from 0 to 2"),
+        ({"assignment": [[0, 0], [1]]}, r"player 0 is given \[0, 0\], expected different"),
     ],
 )
 def test_by_label_refuses(options: dict[str, Any], message: str) -> None:
@@ -147,7 +147,7 @@ def test_labels_must_be_classes(labels: Any) -> None:
         lambda: split_by_label(labels, 1, rng_of(), classes_per_player=1),
         lambda: split_dirichlet(labels, 1, rng_of(), concentration=1.0),
     ):
-        with pytest.raises(SplitError, match=r"the labels have shape .*, expected \[n\] of integers 0, 1, …"):
+        with pytest.raises(SplitError, match=r"the labels are .*, expected \[n\] of integers 0, 1, …"):
             split()
 
 
@@ -216,14 +216,16 @@ def test_concentration_must_be_positive(a: float) -> None:
 
 
 def test_players_that_stay_empty_are_named() -> None:
-    message = r"players \d.* get no rows; all 1000 random draws failed: raise concentration, or take fewer players"
+    message = r"players \d.* get fewer rows than the minimum 1; all 1000 random draws failed: raise concentration, or take fewer players"
     with pytest.raises(SplitError, match=message):
         split_dirichlet([0] * 20, 5, rng_of(), concentration=1e-6)
     with pytest.raises(SplitError, match=message):
         split_quantity(20, 5, rng_of(), concentration=1e-6)
-    with pytest.raises(SplitError, match=r"players \d.* get fewer than 4 rows"):
+    with pytest.raises(SplitError, match=r"players \d.* get fewer rows than the minimum 4"):
         split_dirichlet([0] * 20, 5, rng_of(), concentration=1e-6, minimum=4)
-    with pytest.raises(SplitError, match=r"players 2, 3, 4 get no rows; lower exponent, or take fewer players"):
+    with pytest.raises(
+        SplitError, match=r"players 2, 3, 4 get fewer rows than the minimum 1; lower exponent, or take fewer players"
+    ):
         split_quantity(20, 5, rng_of(), exponent=4.0)
 
 
@@ -269,7 +271,7 @@ def test_iid_sizes_differ_by_at_most_one(n: int, players: int, seed: int) -> Non
 
 
 def test_too_few_rows_and_no_players() -> None:
-    with pytest.raises(SplitError, match="players 2, 3 would get too few"):
+    with pytest.raises(SplitError, match="2 rows are too few for 4 players"):
         split_iid(2, 4, rng_of())
     for split in (
         lambda: split_iid(5, 0, rng_of()),
@@ -277,7 +279,7 @@ def test_too_few_rows_and_no_players() -> None:
         lambda: split_dirichlet([0, 1], 0, rng_of(), concentration=1.0),
         lambda: split_by_label([0, 1], 0, rng_of(), classes_per_player=1),
     ):
-        with pytest.raises(SplitError, match="there are 0 players, expected at least 1"):
+        with pytest.raises(SplitError, match="players is 0, expected"):
             split()
 
 
@@ -385,7 +387,7 @@ def test_split_dataset_knows_all_classes_of_the_variable() -> None:
     """Classes without rows count: they are the variable's, not those that happen to occur."""
     space = Space((Variable("c", "categorical", categories=3),))
     dataset = Dataset("own", space.batch({"c": [0, 0, 1, 1]}), "c")
-    with pytest.raises(SplitError, match="class 2 has 0 rows, fewer than its 1 owners, the players 2"):
+    with pytest.raises(SplitError, match="class 2 has 0 rows, fewer than its 1 owners"):
         split_dataset(dataset, 3, rng_of(), kind="label", classes_per_player=1)
 
 

@@ -67,17 +67,17 @@ def test_index_lists_come_from_files(tmp_path):
 @pytest.mark.parametrize(
     ("indices", "message"),
     [
-        ([[0], [6]], "player 1 has index 6, expected 0 to 5"),
-        ([[-1], [1]], "player 0 has index -1"),
-        ([[0, 2, 2], [1]], "player 0 has row 2 more than once"),
-        ([[0, 2], [2]], "players 0 and 1 both have row 2"),
-        ([[0], []], "player 1 has no rows"),
-        ([[0]], "has 1 entries, expected a list for each of the 2 players"),
+        ([[0], [6]], "player 1 has an index outside 0 to 5"),
+        ([[-1], [1]], "player 0 has an index outside"),
+        ([[0, 2, 2], [1]], "has row 2 more than once"),
+        ([[0, 2], [2]], "has row 2 more than once"),
+        ([[0], []], "player 1 has .* at least one"),
+        ([[0]], "expected a list of indices for each of the 2 players"),
         ([[0.5], [1]], "expected a list of integers"),
         ([[True, False], [1]], "expected a list of integers"),
         ([[0, [1]], [2]], "expected a list of integers"),
         ({"0": [0], "one": [1]}, "has no list for '1'"),
-        ("split.json", "expected a list of row indices for each player"),
+        ("split.json", "expected a list of indices for each"),
         (None, "give exactly one of indices and file"),
     ],
 )
@@ -167,7 +167,7 @@ def test_a_federated_file_is_not_taken_for_a_table(tmp_path, content):
 
 def test_a_column_of_lists_is_refused_unless_named():
     rows = {"tags": [["a"], ["b"]] * 5, "level": np.arange(10) / 3}
-    with pytest.raises(DatasetCorrupt, match="lists or objects in 'tags'"):
+    with pytest.raises(DatasetCorrupt, match="lists or objects in tags"):
         Dataset.of(rows)
     assert "tags" in Dataset.of(rows, columns=list(rows)).batch.space
 

@@ -129,7 +129,7 @@ def test_what_is_no_text_is_refused(folder: Path, tmp_path: Path) -> None:
         load_texts(folder / "empty")
     with pytest.raises(DatasetOptionError, match="texts need `file`.* or `hub`"):
         load_texts()
-    with pytest.raises(DatasetOptionError, match="length is 0, expected a number of bytes"):
+    with pytest.raises(DatasetOptionError, match="length is 0, expected a whole number"):
         load_texts(folder, length=0)
     with pytest.raises(UnknownNameError, match="'paragraf'"):
         load_texts(folder, by="paragraf")

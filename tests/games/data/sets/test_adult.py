@@ -35,7 +35,7 @@ def test_published_files_and_a_merged_table_give_the_same_rows(tmp_path):
 
 @pytest.mark.parametrize(
     ("text", "message"),
-    [("", "cannot be read as a table"), ("1, 2\n", "has 2 columns"), (ROW.format(1, "?", "x"), "has the income 'x'")],
+    [("", "is no table"), ("1, 2\n", "is no table of 15 columns"), (ROW.format(1, "?", "x"), "has the income 'x'")],
 )
 def test_damaged_file_is_named(tmp_path, text, message):
     with pytest.raises(DatasetCorrupt, match=f"adult.test {message}"):

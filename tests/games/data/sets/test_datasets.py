@@ -186,7 +186,7 @@ def test_base_url_must_be_an_address() -> None:
 def test_a_label_must_be_a_scalar_category() -> None:
     batch = load_digits().batch
     for label in ("x", "digit"):
-        with pytest.raises(DatasetOptionError, match=f"'{label}' cannot label data set 'd', expected a scalar"):
+        with pytest.raises(DatasetOptionError, match=f"label is '{label}', expected a scalar"):
             Dataset("d", batch, label)
     unlabelled = Dataset("d", batch)
     assert unlabelled.labels is None
@@ -241,7 +241,7 @@ def test_places_are_looked_at_in_order(
 def test_what_was_downloaded_must_have_the_published_checksum(places: Path, publish: Callable[..., None]) -> None:
     publish("mnist", tiny(0))
     write(places / "cache" / "nashgossip" / "mnist", tiny(1))
-    with pytest.raises(DatasetNotFound, match=f"{TRAIN_IMAGES}.gz cannot be downloaded"):
+    with pytest.raises(DatasetNotFound, match=f"{TRAIN_IMAGES}.gz.* cannot be downloaded"):
         load_mnist_format("mnist")
 
 
@@ -279,7 +279,7 @@ def test_images_are_cropped_and_reduced_to_means_of_areas(places: Path) -> None:
 
 def test_an_explicit_root_is_the_only_place(places: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NASHGOSSIP_DATA", str(write(places / "own", tiny())))
-    with pytest.raises(DatasetNotFound, match=r"are not in .*empty.mnist \(no train-images-idx3-ubyte.gz\)"):
+    with pytest.raises(DatasetNotFound, match=r"are not in .*empty.mnist .*needed: train-images-idx3-ubyte.gz"):
         load_mnist_format("mnist", root=places / "empty")
 
 
@@ -293,7 +293,7 @@ def test_no_network_names_every_way_out(places: Path, monkeypatch: pytest.Monkey
     message = str(caught.value)
     for place in (places / "own" / "fashion-mnist", places / "cache", places / "system"):
         assert str(place) in message
-    assert "cannot be downloaded from http://127.0.0.1:9/closed/ (ConnectionError" in message
+    assert "cannot be downloaded from http://127.0.0.1:9/closed/" in message
     assert "set NASHGOSSIP_DATA to a folder that has them in its subfolder fashion-mnist" in message
     assert "install Debian's package dataset-fashion-mnist" in message
     assert "or connect to the network once" in message
@@ -316,9 +316,7 @@ def test_download_with_a_wrong_checksum(
 ) -> None:
     publish("mnist", tiny(0))
     url = serve(write(places / "server", tiny(1)))
-    with pytest.raises(
-        DatasetCorrupt, match=rf"{TRAIN_IMAGES}.gz from {url} does not have the published checksum md5:"
-    ):
+    with pytest.raises(DatasetCorrupt, match=rf"from {url} does not have the published checksum .*{TRAIN_IMAGES}.gz"):
         load_mnist_format("mnist", base_url=url)
     assert not list((places / "cache").rglob("*.*"))  # nothing stays behind
 
@@ -417,15 +415,15 @@ def test_files_that_do_not_fit_together(places: Path) -> None:
 
     ok = np.zeros((6, 3, 4), np.uint8)
     load(images=ok)
-    with pytest.raises(DatasetCorrupt, match=rf"{TRAIN_IMAGES}.gz holds 5 images and .*{TRAIN_LABELS}.gz 6 labels"):
+    with pytest.raises(DatasetCorrupt, match=rf"{TRAIN_IMAGES}.gz has the shape \(5, 3, 4\) and .*gz \(6,\)"):
         load(images=ok[:5])
-    with pytest.raises(DatasetCorrupt, match=f"{TRAIN_IMAGES}.gz holds 2 dimensions, expected 3"):
+    with pytest.raises(DatasetCorrupt, match=rf"{TRAIN_IMAGES}.gz has the shape \(3, 4\)"):
         load(images=ok[0])
-    with pytest.raises(DatasetCorrupt, match=f"{TRAIN_LABELS}.gz holds 3 dimensions, expected 1"):
+    with pytest.raises(DatasetCorrupt, match=rf"{TRAIN_LABELS}.gz \(6, 3, 4\)"):
         load(labels=ok)
-    with pytest.raises(DatasetCorrupt, match=f"{TRAIN_LABELS}.gz holds label 10, expected 0 to 9"):
+    with pytest.raises(DatasetCorrupt, match=f"{TRAIN_LABELS}.gz .* label from 0 to 9"):
         load(labels=np.full(6, 10, np.uint8))
-    with pytest.raises(DatasetCorrupt, match=r"differ in size: \(3, 5\) in .*train.* and \(3, 4\) in .*t10k"):
+    with pytest.raises(DatasetCorrupt, match="in .*own differ in size"):
         load(images=np.zeros((6, 3, 5), np.uint8))
 
 
@@ -504,7 +502,7 @@ def test_npz_variables_follow_the_types(tmp_path: Path) -> None:
         ),
         ({"x": np.array([[0, 1]])}, "x", "expected one value in each row"),
         ({"x": np.array([0, -1])}, "x", "'x' cannot be the label"),
-        ({}, None, "holds no array, expected at least one"),
+        ({}, None, "holds no array"),
         ({"x": np.array([object()])}, None, "is not an archive of plain arrays from numpy.savez"),
     ],
 )
@@ -553,7 +551,7 @@ def test_npz_requests_that_are_wrong(tmp_path: Path) -> None:
         load_npz(tmp_path / "bare.npy")
     with zipfile.ZipFile(tmp_path / "text.npz", "w") as archive:
         archive.writestr("notes.txt", "hello")
-    with pytest.raises(DatasetCorrupt, match="text.npz is not an archive .*notes.txt is not an array"):
+    with pytest.raises(DatasetCorrupt, match="text.npz is not an archive .*other members"):
         load_npz(tmp_path / "text.npz")
 
 

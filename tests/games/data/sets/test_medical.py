@@ -104,17 +104,17 @@ def test_a_file_is_found_by_its_name_in_the_folder_of_data_sets(
 def test_a_file_that_is_absent_or_none_of_medmnist_says_so(tmp_path: Path) -> None:
     with pytest.raises(
         DatasetNotFound,
-        match="there is no file .*absent.npz .*; put it into the working directory, .*; https://medmnist.com",
+        match="there is no file .*absent.npz; put it into the working directory, .*; https://medmnist.com",
     ):
         load_medmnist(tmp_path / "absent.npz")
     (tmp_path / "text.npz").write_text("no archive")
     with pytest.raises(DatasetCorrupt, match="is not an archive of plain arrays"):
         load_medmnist(tmp_path / "text.npz")
-    with pytest.raises(DatasetCorrupt, match="is not a MedMNIST file: it lacks train_images, train_labels and holds x"):
+    with pytest.raises(DatasetCorrupt, match="is not a MedMNIST file: it lacks train_images or train_labels"):
         load_medmnist(saved(tmp_path / "other.npz", {"x": np.zeros(3)}))
     without = arrays()
     del without["test_labels"]
-    with pytest.raises(DatasetCorrupt, match="it lacks test_labels"):
+    with pytest.raises(DatasetCorrupt, match="it lacks test_images or test_labels"):
         load_medmnist(saved(tmp_path / "without.npz", without), part="train")
 
 
@@ -123,9 +123,9 @@ def test_a_file_that_is_absent_or_none_of_medmnist_says_so(tmp_path: Path) -> No
     [
         (
             {"train_labels": np.zeros((60, 14), np.uint8)},
-            "train_labels has 14 labels per row, expected one class per row",
+            r"train_labels has shape \(60, 14\).*multi-label",
         ),
-        ({"train_labels": np.zeros((59, 1), np.uint8)}, "one class 0, 1, … for each of 60 images"),
+        ({"train_labels": np.zeros((59, 1), np.uint8)}, "one class 0, 1, … for each image"),
         ({"train_labels": np.full((60, 1), -1)}, "one class 0, 1, …"),
         ({"train_labels": np.zeros((60, 1))}, "one class 0, 1, …"),
         ({"train_images": np.zeros((60, 8, 8))}, "expected bytes"),

@@ -188,9 +188,9 @@ def test_damaged_files_are_named(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ({"rows": 0}, "rows is 0, expected a whole number of at least 1"),
-        ({"rows": 100}, "rows is 100, but there are 15"),
-        ({"variables": []}, r"variables is \[\], expected a list of some of c, d, x"),
+        ({"rows": 0}, "rows is 0, expected a whole number from 1 to 15"),
+        ({"rows": 100}, "rows is 100, expected a whole number from 1 to 15"),
+        ({"variables": []}, r"variables is \[\], expected a list"),
     ],
 )
 def test_options_out_of_range_are_refused(options: Any, text: str, tmp_path: Path) -> None:

@@ -58,7 +58,7 @@ def test_census_rows_belong_to_districts_and_n_is_a_category(tmp_path):
 def test_census_is_downloaded_by_region_and_year_and_then_cached(tmp_path, monkeypatch, serve, empty_machine):
     served = write(tmp_path / "server" / "texas", {"tx2018.csv": PEOPLE})
     monkeypatch.setattr(census, "_URL", serve(tmp_path / "server"))
-    with pytest.raises(DatasetCorrupt, match=r"tx2018\.csv from .* does not have the published checksum sha256:"):
+    with pytest.raises(DatasetCorrupt, match=r"does not have the published checksum .*tx2018\.csv"):
         load_census(region="texas", year=2018, columns=COLUMNS)
     monkeypatch.setitem(census._SHA256, "tx2018.csv", hashlib.sha256(PEOPLE.encode()).hexdigest())
     assert len(load_census(region="texas", year=2018, columns=COLUMNS)) == 3
@@ -68,7 +68,7 @@ def test_census_is_downloaded_by_region_and_year_and_then_cached(tmp_path, monke
 
 def test_heart_disease_is_downloaded_and_verified(tmp_path, monkeypatch, serve, empty_machine):
     url = serve(hospitals(tmp_path / "server"))
-    with pytest.raises(DatasetCorrupt, match="does not have the published checksum md5:2d91a8ff"):
+    with pytest.raises(DatasetCorrupt, match="does not have the published checksum .*2d91a8ff"):
         load_heart_disease(base_url=url)
     checksum = f"md5:{hashlib.md5(PATIENTS.encode()).hexdigest()}"
     monkeypatch.setattr(heart_disease, "_CHECKSUMS", dict.fromkeys(heart_disease._CHECKSUMS, checksum))
@@ -81,7 +81,7 @@ def test_heart_disease_is_downloaded_and_verified(tmp_path, monkeypatch, serve, 
 )
 def test_missing_data_names_the_address_the_files_and_the_folder(tmp_path, serve, empty_machine, load, folder, file):
     url = serve(write(tmp_path / "server", {}))
-    with pytest.raises(DatasetNotFound, match=rf"from {url} .*set NASHGOSSIP_DATA .* subfolder {folder}, .*{file}"):
+    with pytest.raises(DatasetNotFound, match=rf"{file}.* from {url} .*set NASHGOSSIP_DATA .* subfolder {folder}"):
         load(base_url=url)
 
 
@@ -122,10 +122,10 @@ def test_the_scaling_of_a_patient_does_not_depend_on_other_patients(tmp_path):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("1,2,3\n4,5,6\n", "has 3 columns, expected 14"),
-        (PATIENTS.replace("145", "high"), "neither a number nor '\\?'"),
-        (PATIENTS.replace("145", "?"), "has 1 complete rows, expected at least 2"),
-        (PATIENTS.replace("41,0,4", "41,0,9"), r"has cp = 9, expected one of \[1, 2, 3, 4\]"),
+        ("1,2,3\n4,5,6\n", "no table of 14 columns"),
+        (PATIENTS.replace("145", "high"), "numbers or '\\?' .*high"),
+        (PATIENTS.replace("145", "?"), "too few complete rows"),
+        (PATIENTS.replace("41,0,4", "41,0,9"), r"codes outside .*'cp': \[1, 2, 3, 4\]"),
     ],
 )
 def test_damaged_heart_disease_files_are_explained(tmp_path, text, message):

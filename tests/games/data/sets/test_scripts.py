@@ -2,12 +2,11 @@
 
 import re
 
-import numpy as np
 import pytest
 
 from nashgossip.games import BatchError, Space
 from nashgossip.games.data import Alphabet
-from nashgossip.games.data.sets.words import SERBIAN_LATIN, WordError, script_of, to_cyrillic, to_latin
+from nashgossip.games.data.sets.words import SERBIAN_LATIN, script_of, to_cyrillic
 
 
 def test_words_come_back_from_rows() -> None:
@@ -18,16 +17,6 @@ def test_words_come_back_from_rows() -> None:
     assert (rows[0] == latin.end).all()
     assert latin.decode(rows) == words
     assert latin.encode([], 8).shape == (0, 8)
-
-
-def test_what_an_alphabet_cannot_hold_is_refused() -> None:
-    latin = Alphabet("latin", "abc")
-    with pytest.raises(WordError, match=re.escape("'abcab' has 5 letters, expected at most 4; make length larger")):
-        latin.encode(["a", "abcab"], 4)
-    with pytest.raises(WordError, match="'añb' has the letter 'ñ', which is not in the latin alphabet 'abc'"):
-        latin.encode(["añb"], 4)
-    with pytest.raises(WordError, match=re.escape("a row holds 0 to 4, expected 0 to 3 (the end symbol)")):
-        latin.decode(np.array([[0, 4]]))
 
 
 def test_a_symbol_outside_the_alphabet_is_refused_by_the_space() -> None:
@@ -50,7 +39,6 @@ def test_serbian_is_spelled_letter_for_letter_in_both_scripts() -> None:
     assert len(SERBIAN_LATIN) == 30
     assert to_cyrillic("srpski") == "српски"
     assert to_cyrillic("njegov") == "његов"
-    assert to_latin(to_cyrillic("džudžan")) == "ǆuǆan"
-    assert to_latin("љубав") == "ǉubav"
-    assert all(to_latin(to_cyrillic(letter)) == letter for letter in SERBIAN_LATIN)
+    assert to_cyrillic("džudžan") == "џуџан"
+    assert len(set(to_cyrillic(" ".join(SERBIAN_LATIN)).split())) == 30
     assert to_cyrillic("injekcija") == "ињекција", "wrong, and said so: spelling does not tell n-j from nj"

@@ -79,7 +79,7 @@ def test_it_is_a_data_set_by_name() -> None:
 def test_without_wordfreq_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "wordfreq", None)
     with pytest.raises(DatasetNotFound, match=re.escape('wordfreq is not installed: pip install "wordfreq')):
-        read_word_list("en")
+        read_word_list("en", length=12, top=10)
 
 
 @pytest.mark.parametrize(
@@ -94,8 +94,8 @@ def test_without_wordfreq_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) ->
         ({"languages": ["en"], "top": 0}, "top is 0, expected a whole number of at least 1"),
         ({"languages": ["en"], "top": 10, "rows": 0}, "rows is 0, expected a whole number of at least 1"),
         ({"languages": ["ko"], "top": 2000}, "the hangul alphabet has 4.. letters, expected at most 150; leave out"),
-        ({"languages": ["en", "en"], "top": 10}, "languages are en, en, expected at least one, each once"),
-        ({}, "languages are none, expected at least one"),
+        ({"languages": ["en", "en"], "top": 10}, r"languages is \['en', 'en'\], expected at least one, each once"),
+        ({}, r"languages is \[\], expected at least one"),
         ({"languages": "en"}, "languages is 'en', expected a list of codes"),
     ],
 )

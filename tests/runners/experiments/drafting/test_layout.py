@@ -1,10 +1,15 @@
 """Which files of a folder are data, and of which kind. Images and their masks are not taken for two classes."""
 
+from functools import partial
+
 import pytest
 
+from nashgossip.runners.experiments.drafting import layout as layouts
+from nashgossip.runners.experiments.drafting.contents import contents_of
 from nashgossip.runners.experiments.drafting.file_kinds import Kind, kind_of
-from nashgossip.runners.experiments.drafting.layout import find_layout
 from nashgossip.runners.experiments.experiment import ExperimentError
+
+find_layout = partial(layouts.find_layout, inspect=partial(contents_of, options={}, dropped=0))
 
 
 def write(root, *patterns, text=""):

@@ -202,7 +202,7 @@ def test_tests_come_from_one_place_and_have_labels(tmp_path: Path) -> None:
             ["data.source=table", "data.file=rows.csv", "data.test={part: test}"],
             "only .npz files and built-in data sets have parts",
         ),
-        (["data.classes=2", "data.test_share=0.5"], "data.test_share leaves no labelled row to test on"),
+        (["data.classes=2", "data.test_share=0.5"], "no test row has a label"),
     ):
         (tmp_path / "one.yaml").write_text(
             "name: one\ntopology: {generator: complete, arguments: {n: 2}}\n"

@@ -91,7 +91,7 @@ def test_durations_of_arrow_are_days_in_training_too():
 
 
 def test_a_duration_is_no_number(read):
-    with pytest.raises(DatasetError, match=r"'kg'.*holds durations"):
+    with pytest.raises(DatasetError, match=r"'kg'.*holds dates or durations"):
         read(PATIENTS.assign(kg=PATIENTS["stay"]))
 
 

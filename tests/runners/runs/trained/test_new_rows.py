@@ -12,7 +12,7 @@ import pyarrow as pa
 import pytest
 from PIL import Image
 
-from nashgossip.games.data.dataset import values_of
+from nashgossip.games.data.dataset import values_by_name
 from nashgossip.games.data.errors import DatasetError
 from nashgossip.games.data.evaluation_rows import source_tests
 from nashgossip.games.data.preprocessing.columns import known_columns
@@ -130,7 +130,7 @@ def assert_same_rows(run, data, given, named, **test):
     messages = [str(call.args) for call in log.call_args_list]
     assert len(messages) == (2 if named else 0), messages
     assert all(named in message for message in messages)
-    expected = {part.variable.name: part for part in values_of(tests)}
+    expected = values_by_name(tests)
     assert {part.variable.name for part in parts} == expected.keys() - {"y"}
     for variable, values, missing in parts:
         np.testing.assert_array_equal(values, expected[variable.name].values)
@@ -142,7 +142,7 @@ def assert_read_as_in_training(run, data, forms, **sections):
     reader = reader_of(played(run, data, **sections))
     with warnings.catch_warnings(action="ignore"):
         (dataset,) = prepared_data(load_stored(Path(run)), [0, 1]).datasets
-    expected = {part.variable.name: part for part in values_of(dataset)}
+    expected = values_by_name(dataset)
     for form, given in forms.items():
         with warnings.catch_warnings(action="ignore"):
             ((_, parts),) = reader.read(given if isinstance(given, list) else [given])

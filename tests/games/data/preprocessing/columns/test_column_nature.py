@@ -130,7 +130,7 @@ def test_a_code_far_below_all_numbers_is_a_missing_value(others, options, gaps):
 def test_the_code_is_missing_in_further_rows_too():
     known = Dataset.of({"x": [*WEIGHTS, -999]})
     further = Table("new", pd.DataFrame({"x": [60.5, -999]}))
-    assert table_like(known, further, {})["x"].missing.tolist() == [False, True]
+    assert table_like(known, further, {}, {})["x"].missing.tolist() == [False, True]
 
 
 def test_a_street_is_no_unit():

@@ -140,10 +140,10 @@ def test_an_invalid_declaration_is_refused(entry, message):
     [
         ({"schema": COLUMNS}, "expected a mapping such as"),
         ({"schema": {"columns": {"cots": REAL}}}, "did you mean 'cost'"),
-        ({"schema": {"columns": {"cost": REAL, "Cost": REAL}}}, "declares column 'cost' twice"),
+        ({"schema": {"columns": {"cost": REAL, "Cost": REAL}}}, "'cost' is declared twice"),
         ({"label": "cost"}, "the label 'cost' has the kind log"),
-        ({"player": "ward"}, "in the schema and in the option player"),
-        ({"kinds": {"cost": "real"}}, "in the schema and in the option kinds"),
+        ({"player": "ward"}, "'ward' is declared twice"),
+        ({"kinds": {"cost": "real"}}, "'cost' is declared twice"),
     ],
 )
 def test_a_schema_that_contradicts_the_table_or_the_options_is_refused(options, message):

@@ -9,7 +9,7 @@ import pytest
 from PIL import Image
 
 from nashgossip.games import Space, Variable
-from nashgossip.games.data.dataset import renamed, values_of
+from nashgossip.games.data.dataset import renamed, values_by_name
 from nashgossip.games.data.preprocessing.classes import with_classes, without_label
 from nashgossip.games.data.preprocessing.encoders.encoder import Encoder, _known_features, load_encoder
 from nashgossip.games.data.preprocessing.matching import with_same_words
@@ -61,7 +61,7 @@ def loaded(container, folder):
     paths = write_folder(folder / "images")
     if container == "paths":
         pd.DataFrame({"x": paths, "label": LABELS}).to_csv(folder / "d.csv", index=False)
-        return dataset_of_paired(read_cells(folder / "d.csv"), folder, "label")
+        return dataset_of_paired(read_cells(folder / "d.csv"), folder, "label", encoders={})
     return load_folder("image", folder / "images")
 
 
@@ -85,7 +85,9 @@ def test_bytes_pass_through_preprocessing(tmp_path, container):
         with_same_words([data, wider])[0],
     ]
     assert all(isinstance(one.batch.compact["x"], Pixels) for one in results)
-    assert np.shares_memory(batch_with_gaps(values_of(data))[0].compact["x"].levels, data.batch.compact["x"].levels)
+    assert np.shares_memory(
+        batch_with_gaps(list(values_by_name(data).values()))[0].compact["x"].levels, data.batch.compact["x"].levels
+    )
     for one in results:
         np.testing.assert_array_equal(one.batch["x"], IMAGES / 255)
 
@@ -130,7 +132,7 @@ def test_one_image_with_16_bits_keeps_its_precision_among_bytes(tmp_path):
 def test_a_missing_path_leaves_the_other_images_as_bytes(tmp_path):
     paths = write_folder(tmp_path / "images")
     pd.DataFrame({"x": [None, *paths[1:]], "label": LABELS}).to_csv(tmp_path / "d.csv", index=False)
-    data = dataset_of_paired(read_cells(tmp_path / "d.csv"), tmp_path, "label")
+    data = dataset_of_paired(read_cells(tmp_path / "d.csv"), tmp_path, "label", encoders={})
     np.testing.assert_array_equal(data.batch.compact["x"].levels, [0 * IMAGES[0], *IMAGES[1:]])
     features = with_encoders(data, {"x": load_encoder("patches")}).batch["x"]
     np.testing.assert_array_equal(features[1:], load_encoder("patches").function(IMAGES[1:] / 255))

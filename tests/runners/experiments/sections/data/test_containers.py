@@ -204,7 +204,7 @@ def test_cells_of_a_test_table_that_do_not_fit():
         ({"make": "other"}, "has make other, expected one of"),
         ({"label": 5}, "has label 5, expected one of 0, 10, 20"),
         ({"heat": "warm"}, "holds texts, expected numbers"),
-        ({"heat": "2024-03-14"}, "do not both hold dates"),
+        ({"heat": "2024-03-14"}, "holds dates or durations"),
         ({"dose": "1.5 kg"}, "is in kg, expected mg"),
     ):
         with pytest.raises(DatasetCorrupt, match=message):

@@ -94,7 +94,7 @@ def test_python_loaders_give_classes_unless_the_kind_is_declared():
     declared = Dataset.of(frame, "price", kinds={"price": "real"})
     assert (declared.label, declared.target) == (None, "price")
     assert in_unit(declared.batch) == pytest.approx(frame["price"])
-    with pytest.raises(DatasetOptionError, match="'cost' cannot be the target"):
+    with pytest.raises(DatasetOptionError, match="target is 'cost', expected"):
         Dataset("rows", declared.batch, target="cost")
 
 

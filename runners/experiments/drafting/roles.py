@@ -57,8 +57,8 @@ def site_column(contents: Contents, keys: Mapping[str, Any], *, private: bool) -
         return next(iter(named), None)
     raise ExperimentError(
         Note(
-            f"{', '.join(near or named)} could each name the sites (under a privacy budget, single rows must not decide "
-            "that); add ",
+            f"{', '.join(near or named)} could each name the sites (under a privacy budget, single rows must not "
+            "decide that); add ",
             Remedy("data.player"),
             " with the column that does, or ",
             Remedy("data.player", None),

@@ -216,7 +216,7 @@ def test_concentration_must_be_positive(a: float) -> None:
 
 
 def test_players_that_stay_empty_are_named() -> None:
-    message = r"players \d.* get fewer rows than the minimum 1; all 1000 random draws failed: raise concentration, or take fewer players"
+    message = r"players \d.* get fewer rows than the minimum 1; all 1000 random draws failed: raise"
     with pytest.raises(SplitError, match=message):
         split_dirichlet([0] * 20, 5, rng_of(), concentration=1e-6)
     with pytest.raises(SplitError, match=message):

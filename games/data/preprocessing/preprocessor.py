@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from ....topology import require_name
 from ....topology._support.values.mappings import by_key, only, without
 from ...metadata.inferences import Inference
 from ...metadata.same_encoders import require_same_encoders
@@ -22,7 +23,7 @@ from ..readers.media.values import RawValues
 from ..sources.groups import column_keys
 from ..sources.options import arguments_of, encoders_of, naming_options
 from ..sources.reading import RawData
-from ..spec import ALL_FEATURES, DataSpec, Source
+from ..spec import ALL_FEATURES, FOLDER, DataSpec, Source
 from ..values import Values
 from .chosen_categories import with_chosen
 from .classes import classes_of, is_number, with_classes, with_numbering
@@ -265,7 +266,11 @@ def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]
 def _require_group(datasets: Sequence[Dataset], group: str | None) -> None:
     if group in (None, ALL_FEATURES) or any(group in dataset.row_keys for dataset in datasets):
         return
-    raise DataSpecError(
-        f"data.group is {group!r}, but {datasets[0].name} has no such column or array; correct it, or leave it out. "
-        "The group `folder` needs files in CLASS/GROUP/FILE"
-    )
+    if group == FOLDER:
+        raise DataSpecError(
+            f"data.group is {FOLDER}, but the classes of {datasets[0].name} have no subfolders; arrange the files as "
+            "CLASS/GROUP/FILE, or leave it out"
+        )
+    names = [name for one in datasets for name in (*(column.name for column in one.columns), *one.batch.space.names)]
+    require_name("column or array in data.group,", str(group), dict.fromkeys(names))
+    raise DataSpecError(f"data.group is {group!r}, which {datasets[0].name} does not keep for each row; leave it out")

@@ -133,6 +133,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
     if isinstance(layout, Path):
         layout = find_layout(layout, *roles, named_sites=given_data.get("players", ()), inspect=inspect)
     data = DataDraft(layout, given_data, inspect, private=_has_budget(given), model=given.get("model"))
+    has_label = data.keys["label"] is not None
     content = _merged({"name": name, "description": "", "data": data.keys}, given)
     if layout.kind in MEDIA:  # These keys only chose the layout.
         content["data"].pop("label", None)
@@ -146,7 +147,7 @@ def draft_experiment(path: Path | Layout, settings: Sequence[Override] = ()) -> 
         description = f"Data of {len(sites)} sites."
     else:
         description = "The sites are simulated by dividing one data set."
-        notes.append(simulate_sites(content["data"], layout, has_label=data.keys["label"] is not None))
+        notes.append(simulate_sites(content["data"], layout, has_label=has_label))
     content["description"] = content["description"] or description
     content["topology"] = _topology(len(sites) or SIMULATED_SITES, given.get("topology", {}))
     if "file" in content["data"] and set(sites) != set(map(str, range(len(sites)))):

@@ -43,13 +43,8 @@ def choose_image_form(
     for own in sources:
         for name in features(own.paths, chosen):
             encoders[name] = None
-            notes.append(
-                Note(
-                    f"assumed: the files that {name!r} names are the data; ",
-                    Remedy("data.drop"),
-                    " leaves a column out",
-                )
-            )
+            remedy = Note(Remedy("data.drop"), " leaves a column out")
+            notes.append(Note(f"assumed: the files that {name!r} names are the data; ", remedy))
         photographs += [name for name in features(own.arrays, chosen) if _needs_features(own.arrays[name])]
         for name in features(own.images, chosen):
             variables.append(name)
@@ -82,18 +77,18 @@ def _decoding(images: Sequence[Path | bytes], given: Mapping[str, Any], *, priva
     headers = set(headers_of(images))
     sides = [max(size) for size in {header.size for header in headers}]
     options: dict[str, Any] = {"colour": given.get("colour", _has_colour(images))}
-    is_unclear = False
+    questions = {}
     if "size" not in given and (len(sides) > 1 or max(sides, default=0) > SIDE):
         options["size"] = min(max(sides), SIDE)
-        is_unclear = min(sides) <= SIDE
+        if min(sides) <= SIDE:
+            questions["differ in size"] = "data.options.size=N (to resize them to N × N)"
     modes = {header.in_colour for header in headers}
     if "colour" not in given and True in modes and (False in modes or not options["colour"]):
-        is_unclear = True
-    if private and is_unclear:
+        questions["are stored in colour, but some look grey"] = "data.options.colour=true (or false)"
+    if private and questions:
         raise ExperimentError(
-            "the images differ in size, or are stored in colour but some look grey, and under a privacy budget single "
-            "images must not decide how all are read; set data.options.size=N (to resize them to N × N) and "
-            "data.options.colour=true (or false)"
+            f"the images {' and '.join(questions)}, and under a privacy budget single images must not decide how all "
+            f"are read; set {' and '.join(questions.values())}"
         )
     return options
 

@@ -57,7 +57,7 @@ def test_a_folder_gives_its_paragraphs_by_folder(folder: Path) -> None:
     assert rows_of(dataset) == ["one two three\nfour", "five six", "né", "salt", "sugar"]
     assert dataset.labels is not None
     assert dataset.labels.tolist() == [0, 0, 0, 1, 1]
-    assert dataset.notes[1] == "label: 2 kinds (poems as 0, recipes as 1)"
+    assert dataset.notes[0] == "label: 2 kinds (poems as 0, recipes as 1)"
     assert is_text(dataset.batch.space["text"])
 
 

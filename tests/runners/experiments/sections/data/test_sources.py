@@ -233,7 +233,7 @@ def test_a_column_of_texts_meets_a_text_source():
         ({"image": "log-mel"}, {}, "takes audio data, but image holds image data"),
         ({"speech": {"kind": "log-mel", "options": {"bands": 0}}}, {}, "the encoder log-mel cannot be loaded .*bands"),
         ({"image": f"{__name__}:constant_size"}, {}, r"returns the shape \(1, 2\) for images/high/0.png and 23 more"),
-        ({"image": f"{__name__}:lengths"}, {}, r"lengths fails on images/high/0.png \(AttributeError"),
+        ({"image": f"{__name__}:lengths"}, {}, r"lengths fails on images/high/0.png .*AttributeError"),
     ],
 )
 def test_a_wrong_encoder_is_refused(encoders, own, message):

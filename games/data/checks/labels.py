@@ -220,7 +220,7 @@ def _codes_of_nines(numbers: NDArray[np.float64]) -> list[float]:
 
 def _unlabelled(value: object, sources: Sequence[Source], spec: DataSpec) -> Note:
     """Returns the settings that name the placeholder of missing labels in the entry of each source."""
-    remedies = []
+    remedies: list[Note] = []
     for source in sources[:4]:
         has_own_entry = source.key == "data.players" and len(source.players) == 1
         entry = spec.players[source.players[0]].name if has_own_entry else "default"

@@ -257,8 +257,9 @@ def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]
             is_time = column.date or column.dtype.startswith("duration")
             if column.variable in parts and column.decimals is not None and not is_time:
                 _, values, missing = parts[column.variable]
-                convert = np.array(column.words, float).take if column.words else column.numbers
-                numbers.append((column.name, convert(values[~missing])))
+                known = values[~missing]
+                own = np.array(column.words, float)[known] if column.words else column.numbers(known)
+                numbers.append((column.name, own))
     sizes = {name: sizes_of(np.concatenate(own)) for name, own in by_key(numbers).items()}
     return {name: limits_of(own) for name, own in sizes.items() if own.size}
 

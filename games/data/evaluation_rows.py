@@ -6,6 +6,7 @@ from functools import partial
 
 import numpy as np
 
+from ..variables.variable import Variable
 from .dataset import Dataset, keys_of_rows, values_by_name, with_values
 from .errors import DataSpecError, abridged
 from .partition.parts import training_rows
@@ -77,37 +78,34 @@ def _source_tests(prepared: PreparedData) -> list[Dataset | None]:
         if (test := preprocessor.source.test) is None:
             continue
         template = preprocessor.template
-        pixels = [name for name, scale in template.coding.scales.items() if scale.intensities]
-        key = template.batch.space, template.columns, repr((test, template.coding.classes, pixels))
+        coding = template.coding
+        key = template.batch.space, template.columns, repr((test, coding.classes, list(coding.pixels)))
         if key not in transformed:
             transformed[key] = _scorable(preprocessor.transform(read(test, spec)))
             if spec.finds_repeats(preprocessor.source):
                 transformed[key] = _without_repeats(transformed[key], prepared)
         found[k] = transformed[key] or None
 
-    if spec.partitioning.test_share and not any(found):
-        raise DataSpecError("data.test_share leaves no labelled row to test on; raise it, or label more rows")
-    if transformed and not any(found):
-        raise DataSpecError("no row of data.test has a label; label some, or use data.test_share")
+    if (spec.partitioning.test_share or transformed) and not any(found):
+        raise DataSpecError("no test row has a label; label more rows, or raise data.test_share")
     return found
 
 
 def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset | None:
     """Concatenates those test sets that have the variables of `like`. An indicator that one lacks is missing there."""
     space = unbounded(like.batch.space)
-
-    def fitting(rows: Dataset) -> dict[str, Values]:
-        forms = {(v.name, v.kind, v.shape, v.categories) for v in rows.batch.space}
-        parts = values_by_name(rows)
-        return {v.name: parts[v.name] for v in space if (v.name, v.kind, v.shape, v.categories) in forms}
-
-    tests = [rows for rows in tests if fitting(rows).keys() >= {v.name for v in space if v.gap_of is None}]
+    needed = {_form(v) for v in space if v.gap_of is None}
+    tests = [rows for rows in tests if needed.issubset(map(_form, rows.batch.space))]
     if not tests:
         return None
-    owned = [(fitting(rows), np.ones(len(rows), bool)) for rows in tests]
+
+    owned = [
+        ({_form(part.variable): part for part in values_by_name(rows).values()}, np.ones(len(rows), bool))
+        for rows in tests
+    ]
     parts = []
     for v in space:
-        _, values, missing = zip(*(own.get(v.name, (v, ~ones, ones)) for own, ones in owned), strict=True)
+        _, values, missing = zip(*(own.get(_form(v), (v, ~ones, ones)) for own, ones in owned), strict=True)
         parts.append(Values(v, np.concatenate(values), np.concatenate(missing)))
     cells = {
         name: np.concatenate([rows.missing_cells.get(name, np.zeros(rows.batch[name].shape, bool)) for rows in tests])
@@ -118,6 +116,10 @@ def _joined(tests: Sequence[Dataset], like: Dataset) -> Dataset | None:
     keys = {name: np.concatenate([keys_of_rows(rows, name) for rows in tests]) for name in sorted(names)}
     title = ", ".join(dict.fromkeys(rows.name for rows in tests))
     return with_values(like, parts, name=title, owners=None, missing_cells=cells, row_keys=keys)
+
+
+def _form(variable: Variable) -> Hashable:
+    return variable.name, variable.kind, variable.shape, variable.categories
 
 
 def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
@@ -133,8 +135,7 @@ def _without_repeats(tests: Dataset, prepared: PreparedData) -> Dataset:
 
 def _by_player(tests: Sequence[Dataset | None], spec: DataSpec, imputation: str) -> list[Dataset | None]:
     """Returns the test rows of each player's source, and reports their missing cells."""
-    incomplete = [rows for rows in tests if rows and rows.missing_cells]
-    for note in dict.fromkeys(note for rows in incomplete for note in imputation_notes(rows, imputation)):
+    for note in dict.fromkeys(note for rows in filter(None, tests) for note in imputation_notes(rows, imputation)):
         _LOG.warning("test rows: %s", note)
     by_position = {k: rows for source, rows in zip(spec.sources, tests, strict=True) for k in source.players}
     return [by_position[k] for k in range(len(spec.players))]

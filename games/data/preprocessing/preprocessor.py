@@ -57,7 +57,7 @@ def fit_transform(raw: Sequence[RawData], spec: DataSpec) -> tuple[list[Preproce
     preprocessors = []
     for one, dataset in zip(raw, datasets, strict=True):
         sheet = one.content.sheet if isinstance(one.content, Table) else None
-        inferred = inferences_of(dataset, one.source, spec)
+        inferred = tuple(inferences_of(dataset, one.source, spec))
         preprocessors.append(Preprocessor(one.source, spec, dataset.select(np.arange(0)), sheet, inferred))
     return preprocessors, datasets
 
@@ -84,7 +84,7 @@ class Preprocessor:
 
     def restricted(self, dataset: Dataset, spec: DataSpec) -> Preprocessor:
         """Returns the preprocessor that also applies `spec.chosen`, which has given `dataset`."""
-        inferred = inferences_of(dataset, self.source, spec)
+        inferred = tuple(inferences_of(dataset, self.source, spec))
         return Preprocessor(self.source, spec, dataset.select(np.arange(0)), self.sheet, inferred, self)
 
     def transform(self, raw: RawData, optional: Container[str] = ()) -> Dataset:
@@ -134,8 +134,7 @@ class Preprocessor:
         encoder = encoders_of(source, self.spec).get(name)
         are_pixels = raw.medium == "image" and encoder is None and len(variable.shape) > 1
         if raw.medium == "image":
-            options: dict[str, Any] = {key: source.options.get(key) for key in ("size", "binarize", "colour")}
-            raw = replace(raw, **options)
+            raw = replace(raw, **only(source.options, ("size", "binarize", "colour")))
         if are_pixels:
             threshold = None if variable.kind != "binary" else 0.5 if raw.binarize is None else raw.binarize
             size = variable.shape[-1] if variable.shape[-1] == variable.shape[-2] else None
@@ -258,11 +257,8 @@ def _column_limits(datasets: Sequence[Dataset]) -> dict[str, tuple[float, float]
             is_time = column.date or column.dtype.startswith("duration")
             if column.variable in parts and column.decimals is not None and not is_time:
                 _, values, missing = parts[column.variable]
-                own = (
-                    np.array(column.words, float)[values[~missing]]
-                    if column.words
-                    else column.numbers(values[~missing])
-                )
+                known = values[~missing]
+                own = np.array(column.words, float)[known] if column.words else column.numbers(known)
                 numbers.append((column.name, own))
     sizes = {name: sizes_of(np.concatenate(own)) for name, own in by_key(numbers).items()}
     return {name: limits_of(own) for name, own in sizes.items() if own.size}

@@ -47,13 +47,10 @@ class Curves:
         times: the `time` of each record, `[T]`.
         errors: the root mean square distance to the equilibrium, `[T]`.
         largest: the largest regret (the Nash gap), in nats, `[T]`.
-        mean: the mean regret, in nats, `[T]`.
         band: three arrays, each `[T]`: the error that theory predicts for the run's actual schedule, the limit 2
             standard deviations below it, and the limit 2 standard deviations above it. It is None if there is no such
             prediction.
         floor: the predicted noise floor, which is shown if there is no band.
-        mode: the amplitude of the slowest mode that is present in the initial error, `[T]`.
-        rate: the predicted slope of the logarithm of that amplitude.
         reference: the name of the point from which the errors are measured.
         pooled: the mean and the largest distance from the pooled data, `[T]` each, if the distances are an MMD.
         pooled_model: that distance for one model of all rows, if one was trained.
@@ -63,11 +60,8 @@ class Curves:
     times: NDArray[np.float64]
     errors: NDArray[np.float64]
     largest: NDArray[np.float64]
-    mean: NDArray[np.float64] | None = None
     band: tuple[NDArray[np.float64], NDArray[np.float64], NDArray[np.float64]] | None = None
     floor: float | None = None
-    mode: NDArray[np.float64] | None = None
-    rate: float | None = None
     reference: str = "equilibrium"
     pooled: tuple[NDArray[np.float64], NDArray[np.float64]] | None = None
     pooled_model: float | None = None
@@ -81,17 +75,14 @@ class Curves:
             return np.array([getattr(r, name) for r in records], np.float64)
 
         prediction = run.prediction
-        replay, mode = prediction.replay, prediction.mode
+        replay = prediction.replay
         return Curves(
             timeline,
             column("time"),
             column("error_rms"),
             column("nash_gap"),
-            column("regret_mean"),
             replay.band() if replay is not None and len(replay.squares) == len(records) else None,
             prediction.noise_floor_rms,
-            None if mode is None else column("amplitude"),
-            mode.rate if mode is not None and prediction.rate is None else prediction.rate,
             reference_name(prediction.long_run),
             (column("pooled_mean"), column("pooled_worst")) if run.mmd is not None else None,
         )
@@ -136,7 +127,6 @@ def draw_curves(runs: Sequence[Curves], names: Sequence[str] = (), *, ax: Panels
         label_time(panel, measured[0].timeline)
         draw_marks(panel, [curves.timeline for curves in runs], [style.get("color") for style in styles])
     if not names:
-        _draw_mode(left, runs[0])
         left.legend(fontsize=8)
         return figure
 
@@ -220,29 +210,11 @@ def _draw_prediction(panel: Axes, curves: Curves, colour: Any, *, with_band: boo
         panel.plot(period, [curves.floor] * 2, color=colour, linestyle="--", label="predicted floor")
 
 
-def _draw_mode(panel: Axes, curves: Curves) -> None:
-    """Plots the slowest mode with its predicted slope, if both are known."""
-    if curves.mode is None or curves.rate is None or not (positive := curves.mode > 0).any():
-        return
-    # The amplitude is a norm over all players, not an RMS. Only its slope can be compared with the error.
-    times, sizes, errors = curves.times[positive], curves.mode[positive], curves.errors
-    places = curves.timeline.at(times)
-    sizes = sizes * ((errors[positive][0] / sizes[0]) or 1.0)
-    panel.plot(places, sizes, color=COLOURS[2], linewidth=1, linestyle="-.", label="slowest mode (rescaled)")
-    line = sizes[0] * np.exp(curves.rate * (times - times[0]))
-    shown = line > 0.3 * np.min([*sizes, *errors[errors > 0]])
-    label = f"predicted slope {curves.rate:.3g}" if np.allclose(places, times) else "predicted decay of the mode"
-    panel.plot(places[shown], line[shown], color=COLOURS[2], linestyle=":", label=label)
-
-
 def _draw_beside(panel: Axes, curves: Curves, style: dict[str, Any] | None) -> None:
     """Plots the regret or the distance to the pooled data. One of several runs has a `style`, and gets one line."""
     if curves.pooled is None:
-        panel.set(ylabel="regret (nats)", title="largest regret" if style else "regret")
-        if (curves.largest > 0).any():
-            _plot_positive(panel, curves, curves.largest, **style or {"label": "largest regret (Nash gap)"})
-        if not style and curves.mean is not None and (curves.mean > 0).any():
-            _plot_positive(panel, curves, curves.mean, linestyle="--", label="mean regret")
+        panel.set(ylabel="regret (nats)", title="largest regret")
+        _plot_positive(panel, curves, curves.largest, **style or {"label": "largest regret (Nash gap)"})
     else:
         panel.set_ylabel("distance to the pooled data (MMD)")
         panel.set_title("pooled data", y=1)
@@ -252,9 +224,9 @@ def _draw_beside(panel: Axes, curves: Curves, style: dict[str, Any] | None) -> N
         if not style:
             panel.plot(times, worst, linestyle="--", label="farthest player")
             panel.axhline(mean[0], color="0.4", linestyle=":", linewidth=1, label="alone (first messages)")
-        if not style and curves.pooled_model is not None:
-            label = "one model of all rows"
-            panel.axhline(curves.pooled_model, color="black", linestyle="-.", linewidth=1, label=label)
+            if curves.pooled_model is not None:
+                label = "one model of all rows"
+                panel.axhline(curves.pooled_model, color="black", linestyle="-.", linewidth=1, label=label)
         panel.set_ylim(0, 1.1 * max(panel.dataLim.ymax, 1e-9))
-    if not style and panel.lines:
+    if not style:
         panel.legend(fontsize=8)

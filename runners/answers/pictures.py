@@ -57,9 +57,6 @@ type Panels = Axes | Sequence[Axes] | NDArray[Any]
 class Picture(Figure):
     """A matplotlib figure that a notebook displays without `%matplotlib inline`."""
 
-    shows = ""
-    """The meaning of the markers or lines, for use in a caption."""
-
     panels: Sequence[Axes] = ()
     """The axes that show the data. If the caller gave `ax`, they are in another figure, and this one is discarded."""
 

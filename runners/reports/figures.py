@@ -22,12 +22,14 @@ def draw_run(outcome: Outcome, directory: RunPath, branch: Run | None = None) ->
         exchanged parameters, `measurements.png` if they were evaluated more than twice, and `samples.png` if they
         generate images or features.
     """
-    return [
-        *save_figure(draw_convergence(branch or outcome), directory, "convergence", ["png"]),
-        *save_figure(draw_consensus(branch or outcome), directory, "consensus", ["png"]),
-        *save_figure(draw_measurements(branch or outcome), directory, "measurements", ["png"]),
-        *save_figure(draw_samples(outcome), directory, "samples", ["png"]),
-    ]
+    run = branch or outcome
+    figures = {
+        "convergence": draw_convergence(run),
+        "consensus": draw_consensus(run),
+        "measurements": draw_measurements(run),
+        "samples": draw_samples(outcome),
+    }
+    return [file for name, figure in figures.items() for file in save_figure(figure, directory, name, ["png"])]
 
 
 def redraw_convergence(directory: RunPath) -> None:

@@ -8,7 +8,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 from scipy.linalg import eigh
-from scipy.sparse import csgraph, csr_array, load_npz
+from scipy.sparse import csgraph, csr_array, diags_array, load_npz
 
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...topology import solve_listening
@@ -54,7 +54,7 @@ class Drawing:
 
     def data(self) -> dict[str, Any]:
         """Returns the coordinates of the drawn players, and the edges, in a form that can be written as JSON."""
-        return {"x": self.x.round(4).tolist(), "y": self.y.round(4).tolist(), "edges": [list(e) for e in self.edges]}
+        return {"x": self.x.round(4).tolist(), "y": self.y.round(4).tolist(), "edges": self.edges}
 
 
 def drawing_of(view: Run) -> Drawing | None:
@@ -75,16 +75,13 @@ def drawing_of(view: Run) -> Drawing | None:
         order = csgraph.breadth_first_order(weights, start, directed=False, return_predecessors=False)
         chosen = np.asarray(order[:_SAMPLE], np.int64)
     part = weights[chosen][:, chosen].tocoo()
-    edges = tuple(
-        (int(j), int(i), round(float(a), 4)) for i, j, a in zip(part.row, part.col, part.data, strict=True) if i != j
-    )
+    edges = tuple(zip(part.col.tolist(), part.row.tolist(), part.data.round(4).tolist(), strict=True))
     xy = lay_out(len(chosen), [(j, i) for j, i, _ in edges])
     shares = _influence(weights)
     column = by_position(view.names)
     note = ""
-    if len(chosen) < count:
-        first = names[chosen[0]]
-        first = view._titles.get(first, first)
+    if count > _MOST_DRAWN:
+        first = view._titles.get(names[start], names[start])
         note = (
             f"The graph shows the {len(chosen):,} of {count:,} players that are nearest to player {first}, "
             f"with all {len(edges):,} edges between them. The curves cover all players."
@@ -113,10 +110,8 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
             last = weights.query("time == time.max() and weight > 0")
             graph = nx.empty_graph(view._titles.values(), nx.DiGraph)
             graph.add_weighted_edges_from(last[["source", "player", "weight"]].itertuples(index=False), weight="alpha")
-        matrix = nx.to_scipy_sparse_array(graph, weight="alpha", format="coo")
-        off = matrix.row != matrix.col
-        pairs = (matrix.data[off], (matrix.col[off], matrix.row[off]))
-        return csr_array(pairs, shape=matrix.shape), list(map(str, view.graph))
+        matrix = nx.to_scipy_sparse_array(graph, weight="alpha").T
+        return csr_array(matrix - diags_array(matrix.diagonal())), list(map(str, view.graph))
     file, topology = view.folder / "listening.npz", view.experiment.topology
     if file.is_file():
         listening = csr_array(load_npz(io.BytesIO(file.read_bytes())))
@@ -134,7 +129,7 @@ def _influence(weights: csr_array) -> NDArray[np.float64] | None:
     These are the column means of the influence matrix B = (I − W)⁻¹D. The result is None if real data does not reach
     every player.
     """
-    count, own = weights.shape[0], 1 - np.asarray(weights.sum(axis=1)).reshape(-1)
+    count, own = weights.shape[0], 1 - weights.sum(axis=1)
     sources = np.flatnonzero(own > _ROUNDING)
     if not len(sources) or np.isinf(csgraph.dijkstra(weights.T, indices=sources, unweighted=True, min_only=True)).any():
         return None
@@ -158,11 +153,10 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
     >>> lay_out(2, [(0, 1)]).tolist() in ([[0.0, 0.0], [1.0, 0.0]], [[1.0, 0.0], [0.0, 0.0]])
     True
     """
-    graph: nx.Graph[int] = nx.Graph()
-    graph.add_nodes_from(range(count))
+    graph: nx.Graph[int] = nx.empty_graph(count)
     graph.add_edges_from(edges)
     if count <= _MOST_BY_PATHS and nx.is_connected(graph):
-        places = nx.kamada_kawai_layout(graph)
+        xy = np.array(list(nx.kamada_kawai_layout(graph).values()))
     else:
         # A little noise separates players that the eigenvectors put in one place.
         start = np.random.default_rng(0).normal(scale=0.005, size=(count, 2))
@@ -171,11 +165,9 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
             laplacian = np.diag(adjacency.sum(axis=1)) - adjacency
             vectors = eigh(laplacian, subset_by_index=[1, 2])[1]  # eigenvector 0 is constant
             start += vectors / np.abs(vectors).max(axis=0)
-        places = dict(enumerate(_relaxed(start, adjacency)))
-    xy = np.array([places[k] for k in range(count)])
-    low, high = xy.min(axis=0), xy.max(axis=0)
-    wide = high - low > 1e-6
-    return np.where(wide, (xy - low) / np.where(wide, high - low, 1.0), 0.0)
+        xy = _relaxed(start, adjacency)
+    extent = np.ptp(xy, axis=0)
+    return np.divide(xy - xy.min(axis=0), extent, out=np.zeros_like(xy), where=extent > 1e-6)
 
 
 def _relaxed(xy: NDArray[np.float64], adjacency: NDArray[Any]) -> NDArray[np.float64]:

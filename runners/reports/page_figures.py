@@ -4,14 +4,11 @@ Matplotlib takes most of a report's time. Small matrices are therefore shaded ta
 and the plots of small games are SVG, whose text the browser renders.
 """
 
-from contextlib import suppress
 from typing import NamedTuple
 
 import pandas as pd
 from markupsafe import Markup
 
-from ...games.game import title_of
-from ...topology import UnanchoredError, influence
 from ..answers.facts import seeks_equilibrium
 from ..answers.pictures import Picture
 from ..engines.clocks import Axis
@@ -20,13 +17,10 @@ from .frame import png_url, svg_markup
 from .plots.convergence import draw_pooled_distance
 from .plots.curves import draw_consensus, draw_measurements, draw_training_losses
 from .plots.gains import draw_gains
-from .plots.matrices import SHARES_AT_EQUILIBRIUM, draw_influence, draw_resemblance, draw_sources, source_shares
+from .plots.matrices import draw_influence, draw_resemblance, draw_sources, influence_shares, source_shares
 from .plots.mixtures import draw_mixtures
 from .plots.parts import MOST_NAMED
-from .plots.weights import draw_learned_graph, draw_weights
-
-_DENSE = 5_000
-"""The largest number of players for which a report computes the influence figure."""
+from .plots.weights import draw_weights
 
 _WIDE = 6.0
 """The width in inches above which a plot takes the full width of the page."""
@@ -74,8 +68,7 @@ def page_figures(run: Run, axis: Axis | None) -> list[PageFigure]:
         "How far the players' parameters are from their mean.": draw_consensus(run, axis),
         "Predicted and measured class shares of the generated rows.": draw_mixtures(run),
         "The aggregation weights that the weighting rule chose.": weights,
-        "The graph of the final weights, and the weights of one player over time.": weights and draw_learned_graph(run),
-        f"Influence: {influences.shows if isinstance(influences, Picture) else SHARES_AT_EQUILIBRIUM}.": influences,
+        "Influence: the share of each player's data (column) in each player's model (row) at equilibrium.": influences,
     }
     return [_on_page(run, caption, figure, caption in mixing) for caption, figure in figures.items() if figure]
 
@@ -105,12 +98,9 @@ def _resemblance(run: Run) -> Picture | _Tables | None:
 
 
 def _influence(run: Run) -> Picture | _Tables | None:
-    graph = run.graph
-    if graph is None or len(graph) > _DENSE or not seeks_equilibrium(run.experiment.play.exchange):
+    if not seeks_equilibrium(run.experiment.play.exchange):
         return None
-    if len(graph) > _MOST_TABULATED:
+    if len(run.names) > _MOST_TABULATED:
         return draw_influence(run)
-    names = [title_of(graph, player) for player in graph]
-    with suppress(UnanchoredError):
-        return {"share of the model": pd.DataFrame(influence(graph), names, names)}
-    return None
+    shares = influence_shares(run)
+    return None if shares is None else {"share of the model": shares}

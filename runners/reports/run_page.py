@@ -16,22 +16,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.metrics.declaration import filled_in
-from ...games import Exchange, Gossip
 from ...games.game import titles_of
-from ...games.personal import ENSEMBLE
 from ...topology._support.characters import escaped
-from ...topology._support.phrases import counted
-from ...topology._support.plugins import split_reference
 from ...topology._support.values.mappings import without
 from ...topology.graph import names_of
 from ..answers.colours import COLOURS
 from ..answers.columns import PLAYER_COLUMNS
 from ..answers.content import GAIN_NOTE, score_columns
 from ..answers.facts import seeks_equilibrium
-from ..answers.findings import sentence_of
-from ..answers.scores.coverage import GENERATORS_TOO
 from ..answers.wording import NAT_IN_BITS, REGRET_NOTE, amount_text, outcome_label, unit_notes
-from ..convergence.reference.long_run import LONG_RUN_NOTES
 from ..engines.clocks import Axis
 from ..experiments.experiment import UNNAMED
 from ..experiments.sections.changes.building import shown_graph
@@ -46,7 +39,8 @@ from ..runs.samples import Sheet, read_sheets, read_story
 from ..runs.trained.names import message_content
 from ..scoring.gain_summary import METRICS
 from ..scoring.player_scores import population_columns, with_population_columns
-from ..storage.cache_references import is_saved_object
+from ..scoring.resemblance import Resemblance
+from ..scoring.table_quality import TableQuality
 from ..storage.paths import RunPath
 from .answer.building import answer_of_run
 from .answer.chart import score_charts
@@ -55,10 +49,7 @@ from .layout import Drawing, drawing_of
 from .numbers import number_text
 from .page_figures import gain_figure, page_figures
 
-_PERSONAL = (
-    "Test metrics and gains on this page describe personal models, which send nothing. Samples and all "
-    "other metrics describe the generators."
-)
+_NASH_CAPTION = "The Nash condition: does each checked player generate its own training mixture?"
 
 MOST_POINTS = 600
 """The maximum number of points in time that a report shows."""
@@ -106,6 +97,8 @@ def page_of(
         shown = f"All {len(at)} records are shown."
     answer = answer_of_run(view)
     players = players_table(view)
+    checks = _nash_cells(view)
+    failed = [title for title, result, _ in checks if result == "failed"]
     samples = view.folder / "samples.png"
     if models is None:
         models = {**view._model_names(), "messages": message_content(view.experiment)}
@@ -126,7 +119,7 @@ def page_of(
         charts=score_charts(answer),
         samples=png_url(samples.read_bytes()) if samples.is_file() else None,
         facts={**models, **answer.lines, **fork_line(view.about or {})},
-        played=[*(played or _played(view)), *_weights(view)],
+        played=[*(played or _played(view)), *_spectral_radius(view)],
         diagnosis=view.diagnosis,
         troubles=_troubles_table(view),
         shown=shown,
@@ -137,14 +130,14 @@ def page_of(
         players_notes=_notes_on(players),
         regret_note=REGRET_NOTE,
         nat_in_bits=NAT_IN_BITS,
-        nash_checks=_nash_table(view),
-        failed_players=_failed_players(view),
+        nash_checks=checks and PageTable.first(_NASH_CAPTION, ["player", "check", "largest difference"], checks),
+        failed_players=failed and names_of(failed),
         gain_note=GAIN_NOTE,
         gain_picture=gain_figure(view),
         quality=view.table_quality,
-        rules=_rules_table(view),
+        rules=view.table_quality and _rules_table(view.table_quality),
         resemblance=view.resemblance,
-        resembling=_resemblance_table(view),
+        resembling=view.resemblance and _resemblance_table(view.resemblance),
         pictures=page_figures(view, axis) if live is None or view.ended else [],
         words=words_file.read_text("utf-8") if words_file.is_file() and not written["rows"] else "",
         written=written,
@@ -153,81 +146,34 @@ def page_of(
 
 def _title(view: Run) -> str:
     """Returns the experiment's name. Data that was given as an object has no name, so the title describes the game."""
-    experiment = view.experiment
-    if experiment.name != UNNAMED:
-        return experiment.name
-    players = counted(len(view.names), "player") if view.names else "Players"
-    label = experiment.data.label
-    return f"{players} learning from each other" if label is None else f"{players} learning to predict {label}"
+    if view.experiment.name != UNNAMED:
+        return view.experiment.name
+    label = view.experiment.data.label
+    return "Players learning from each other" if label is None else f"Players learning to predict {label}"
 
 
 def _played(view: Run) -> list[str]:
-    """Returns sentences that describe the experiment."""
+    """Returns sentences that describe the experiment. The page also has all its settings."""
     experiment = view.experiment
-    count = len(view.graph) if view.graph is not None else len(view.names) or (view.summary or {}).get("players", 0)
-    edges = "" if view.graph is None else f", {sum(i != j for i, j in view.graph.edges)} directed edges between them"
-    shape = experiment.topology.generator or experiment.topology.file or "a file"
-    if is_saved_object(str(shape)):
-        shape = "that was passed from Python"
-    played = f"on the graph {shape}{edges}"
+    count = len(view.names) or (view.summary or {}).get("players", 0)
+    graph = f"the graph {experiment.topology.generator}" if experiment.topology.generator else "a given graph"
     if experiment.changes.kind in RECURRING_KINDS:
-        played = f"on changing graphs of the kind {experiment.changes.kind} ({shown_graph(count)})"
-    scheme = "" if experiment.alpha.scheme is None else f" by the scheme {experiment.alpha.scheme}"
-    if experiment.alpha.rule is not None:
-        scheme += f", with weights from the rule {split_reference('weighting rule', experiment.alpha.rule)[0]}"
-    kinds = [experiment.model.kind, *(own["kind"] for own in experiment.model.players.values() if own.get("kind"))]
-    model = experiment.model.family if experiment.model.kind == "family" else " or ".join(dict.fromkeys(kinds))
-    learns = f"Each player weights its own data and its neighbours' rows{scheme}, and its model is {model}."
-    if (exchange := Exchange.of(experiment.play.exchange)) is not None:
-        route = "with a server, and not along the graph" if exchange.name == "fedavg" else "instead of rows"
-        learns = f"The players exchange parameters {route} ({exchange.name})."
-        if exchange.forwards:
-            learns = f"Each player fits its model, {model}, once, and forwards {exchange.forwards} ({exchange.name})."
+        graph = f"changing graphs of the kind {experiment.changes.kind} ({shown_graph(count)})"
     end = float(view.times[-1]) if view.ended and len(view.times) else None
     length = length_text(experiment.play, view.clock, end)
     return [
         experiment.description or f"The experiment {experiment.name}.",
-        f"{count} players {played}. {learns}",
+        f"{count} players on {graph}, with messages of {message_content(experiment)}.",
         f"Played on the runner {experiment.play.runner} with seed {experiment.seed}, for {length}.",
-        *_personal_models(view, exchange),
-        *(_messages(experiment.gossip, experiment.play.samples) if exchange is None else []),
     ]
 
 
-def _personal_models(view: Run, exchange: Exchange | None) -> Iterator[str]:
-    """Yields the sentences on which models are scored, until the status of the finished run states this."""
-    model = view.experiment.model
-    has_personal = model.personal.kind or any(own.get("personal") for own in model.players.values())
-    has_generators = exchange is None or exchange.forwards
-    if has_personal and has_generators and not view.ended:
-        yield GENERATORS_TOO if model.personal.kind == ENSEMBLE and exchange is None else _PERSONAL
-
-
-def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
-    """Yields sentences on how messages were sampled and encoded. Default settings are not mentioned."""
-    if gossip.sampling == "stratified":
-        yield (
-            f"By default a message has {rows:,} rows, stratified if the model supports it. Such a message reveals "
-            "more about its sender than independent rows do."
-        )
-    if gossip.balanced:
-        yield "A balanced message has equally many rows of each class that its sender knows, with importance weights."
-    if gossip.encoding != "plain":
-        yield f"Messages have the encoding {gossip.encoding}."
-
-
-def _weights(view: Run) -> list[str]:
-    """Returns the sentence on the spectral radius of fixed weights, or on the reference of changing graphs."""
-    if not seeks_equilibrium(view.experiment.play.exchange):
-        return []
+def _spectral_radius(view: Run) -> Iterator[str]:
+    """Yields the sentence on the spectral radius, if the players play the game with fixed weights."""
     prediction = view.prediction or {}
-    if (method := prediction.get("long_run")) is not None:
-        return (
-            [] if view.diagnosis else [f"{sentence_of(LONG_RUN_NOTES[method]).capitalize()}."]
-        )  # A diagnosis lists it.
-    if (rho := prediction.get("spectral_radius")) is None or view.experiment.alpha.rule is not None:
-        return []
-    return [f"The spectral radius of the weights is {rho:.3g}."]
+    is_fixed = view.experiment.alpha.rule is None and not prediction.get("long_run")
+    if is_fixed and seeks_equilibrium(view.experiment.play.exchange) and prediction.get("spectral_radius"):
+        yield f"The spectral radius of the weights is {prediction['spectral_radius']:.3g}."
 
 
 _MOST_MOMENTS = 5
@@ -268,15 +214,10 @@ def players_table(view: Run) -> PageTable:
     for metric in METRICS:
         if metric in names and all(p.get(metric) == p.get(f"{metric}_all") for p in shown):
             names.remove(metric)
-    if "staleness_since_sent" in names and all(p["staleness_since_sent"] == p["staleness"] for p in shown):
-        names.remove("staleness_since_sent")  # without messages in transit, it equals `staleness`
     classes = next((list(shares) for p in shown if (shares := p.get("shares_by_class"))), [])
     classes = classes if len(classes) <= _MOST_CLASSES else []
-    place = names.index("own_class_names") + 1 if classes else 0  # the shares follow the player's own classes
-    heads, cells = [columns[name] for name in names], [[_cell(p.get(name)) for name in names] for p in shown]
-    heads[place:place] = [f"share of {name}" for name in classes]
-    for row, player in zip(cells, shown, strict=True):
-        row[place:place] = _share_cells(player, classes)
+    heads = [columns[name] for name in names] + [f"share of {name}" for name in classes]
+    cells = [[_cell(p.get(name)) for name in names] + _share_cells(p, classes) for p in shown]
     return PageTable(title, heads, cells, max(0, count - len(shown)))
 
 
@@ -311,18 +252,6 @@ def _nash_cells(view: Run) -> list[list[str]]:
     ]
 
 
-def _failed_players(view: Run) -> str:
-    """Names the players that have failed their check of the Nash condition, if any."""
-    failed = [title for title, result, _ in _nash_cells(view) if result == "failed"]
-    return names_of(failed) if failed else ""
-
-
-def _nash_table(view: Run) -> PageTable | None:
-    cells = _nash_cells(view)
-    caption = "The Nash condition: does each checked player generate its own training mixture?"
-    return PageTable.first(caption, ["player", "check", "largest difference"], cells) if cells else None
-
-
 def _troubles_table(view: Run) -> PageTable:
     heads, cells = ("time", "player", "event"), []
     for event in view.troubles[:MOST_FAILURES]:
@@ -332,19 +261,15 @@ def _troubles_table(view: Run) -> PageTable:
     return PageTable(caption, [*heads, "detail"], cells, len(view.troubles) - len(cells))
 
 
-def _rules_table(view: Run) -> PageTable | None:
-    if view.table_quality is None or not (rules := view.table_quality.rules):
-        return None
-    cells = [[text, *("" if share is None else f"{share:.1%}" for share in shares)] for text, *shares in rules]
+def _rules_table(quality: TableQuality) -> PageTable | None:
+    cells = [[text, *(number_text(share, ".1%") for share in shares)] for text, *shares in quality.rules]
     heads = ["rule", "generated rows", "held-out rows"]
-    return PageTable.first("Rules of the training rows, and the rows that break them", heads, cells)
+    return PageTable.first("Rules of the training rows, and the rows that break them", heads, cells) if cells else None
 
 
-def _resemblance_table(view: Run) -> PageTable | None:
-    if view.resemblance is None:
-        return None
+def _resemblance_table(resemblance: Resemblance) -> PageTable:
     heads = ["column", "resemblance", "worst pair", "with the column"]
-    cells = [list(map(_cell, row)) for row in view.resemblance.frame().itertuples(index=False)]
+    cells = [list(map(_cell, row)) for row in resemblance.frame().itertuples(index=False)]
     return PageTable("Similarity of generated and real columns, where 1 is best", heads, cells)
 
 
@@ -423,10 +348,9 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
                 measures[name] = {"label": filled_in(label, view._reference), **_packed(values)}
-    rule = view.experiment.alpha.rule
-    learned = rule is not None and split_reference("weighting rule", rule)[0] == "learned"
-    if drawing is not None and drawing.influence is not None and (learned or view.frame("weights").empty):
-        label = f"influence (mean share in all models{', with the last weights' if learned else ''})"
+    has_rule = view.experiment.alpha.rule is not None  # The drawing then has the last weights.
+    if drawing is not None and drawing.influence is not None and (has_rule or view.frame("weights").empty):
+        label = f"influence (mean share in all models{', with the last weights' if has_rule else ''})"
         measures["influence"] = {"label": label, **_packed(drawing.influence[None])}
     return {
         "times": _json_numbers(view.times[at]),

@@ -23,7 +23,6 @@ OF_RUNS = {
     "classify": lambda run: runners.classify(run, "new.npz", player=0).to_dict(),
     "compare": lambda run: len(runners.compare([run, run]).table),
     "draw_graph": lambda run: len(runners.draw_graph(run).axes),
-    "draw_influence": lambda run: len(draw_influence(run).axes),
     "draw_mixtures": lambda run: len(runners.draw_mixtures(run).axes),
     "draw_samples": lambda run: len(runners.draw_samples(run).axes),
     "generate": lambda run: runners.generate(run, rows=3).table().to_dict(),
@@ -126,12 +125,7 @@ def test_a_loaded_run_is_drawn_without_its_directory(tmp_path):
 @pytest.mark.parametrize(
     ("name", "kind", "keys"),
     [
-        *(
-            (name, kind, {})
-            for name in OF_RUNS
-            if name.startswith("draw") and name != "draw_influence"
-            for kind in ("run", "outcome")
-        ),
+        *((name, kind, {}) for name in OF_RUNS if name.startswith("draw") for kind in ("run", "outcome")),
         *(("draw_figure", "study", {"kind": kind}) for kind in ("lines", "dots", "scatter")),
         ("draw_figure", "study", {"kind": "curves", "y": "error_rms"}),
         ("draw_figure", "study", {"kind": "map", "x": KEY, "y": ["replicate", "nash_gap_max", "nash_gap_max"]}),

@@ -111,6 +111,12 @@ class MetricComparison:
         """The unit of `text`, which may be empty."""
         return self.display.unit
 
+    def verdict(self, player: str) -> str:
+        """Returns `gained`, `lost` or `unclear`."""
+        if player in self.gained:
+            return "gained"
+        return "lost" if player in self.lost else "unclear"
+
     def text(self, training: Training) -> str:
         """Formats a mean without its unit."""
         return self.display.text(self._means[training]) if training in self._means else "–"

@@ -21,7 +21,6 @@ from ..class_shares import ClassShares
 from ..mmd.convergence import Approach
 from ..monitor import Monitor, average
 from ..reference.base import Kind, Reference
-from ..reference.long_run import LONG_RUN_NOTES
 from ..trace import Record
 from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
@@ -407,7 +406,9 @@ def _silent_edges(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
 def _long_run_note(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
     """Notes what errors refer to if the graph keeps changing."""
     source = run.prediction.long_run
-    return diagnosis if source is None else diagnosis.with_notes(LONG_RUN_NOTES[source])
+    if source == "unknown":
+        return diagnosis.with_notes(Finding("long-run mean unknown"))
+    return diagnosis if source is None else diagnosis.with_notes(Finding("long-run mean", source=source))
 
 
 def _fork_note(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:

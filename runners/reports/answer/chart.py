@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+import numpy as np
 from matplotlib.ticker import MaxNLocator
 
 from ....agents.metrics.declaration import Heading
@@ -82,58 +83,61 @@ class ScoreChart:
 def score_charts(answer: Answer) -> list[ScoreChart]:
     """Lays out the main comparison of each population that has a finite score."""
     comparisons = filter(None, (*answer.comparisons[:1], answer.other_population))
-    charts = [_chart(answer, comparison) for comparison in comparisons]
-    return [chart for chart in charts if chart is not None]
+    return [chart for comparison in comparisons if (chart := _chart(answer, comparison))]
 
 
 def _chart(answer: Answer, comparison: MetricComparison) -> ScoreChart | None:
-    values = _finite_values(comparison, _shown_players(comparison))
+    factor = comparison.display.factor
+    values: _Values = {
+        player: {training: factor * one for training, one in comparison.scores[player].items() if math.isfinite(one)}
+        for player in _shown_players(comparison)
+    }
     if not any("played" in scores for scores in values.values()):
         return None
-    notes = _order_notes(comparison)
+    subject = Heading(comparison.name, comparison.unit)
+    notes = [f"Each player's {subject} on {rows_phrase(comparison.rows)}; {comparison.display.better} is better."]
+    if comparison.players > _PANEL_LINES:
+        notes.append(f"{len(values)} of {comparison.players:,} are shown, from the most to the least improved.")
+    trained = {player: without(scores, "constant") for player, scores in values.items()}
     on_same_rows = [one for one in answer.scores if one.rows == comparison.rows]
-    if not constant_note(on_same_rows) and _is_constant_far(values):
-        values = _without_constant(values)
+    if not constant_note(on_same_rows) and np.ptp(_numbers(values)) > _FAR * np.ptp(_numbers(trained)) > 0:
+        values = trained
         notes.append(f"A constant answer scores {comparison.text('constant')} on average, and is not drawn.")
-    if comparison.metric == "r2" and _range(values)[0] < _LOWEST_R2:
-        values = {player: {k: max(v, _LOWEST_R2) for k, v in scores.items()} for player, scores in values.items()}
-        notes.append(f"Scores below {_LOWEST_R2:g} are drawn at {_LOWEST_R2:g}.")
+    lowest = min(_numbers(values))
+    if comparison.metric == "r2" and lowest < _LOWEST_R2:
+        lowest = _LOWEST_R2
+        notes.append(f"Scores below {lowest:g} are drawn at {lowest:g}.")
+    if comparison.gained or comparison.lost:
+        notes.append("▲ marks a significant gain, and ▼ a significant loss.")
 
-    axis = _Axis.around(*_range(values))
+    highest = max(lowest, *_numbers(values))
+    margin = max(0.06 * (highest - lowest), 0.005 * abs(highest), 0.005)
+    low = lowest - margin
+    high = highest + margin
+
+    def place(value: float) -> float:
+        return round(100 * (value - low) / (high - low), 2)
+
     lines = [
-        _line(answer, comparison, player, {k: axis.place(v) for k, v in scores.items()})
+        ChartLine(
+            answer.titles.get(player, player),
+            {training: place(max(value, lowest)) for training, value in scores.items()},
+            {training: comparison.display.text(value) for training, value in comparison.scores[player].items()},
+            comparison.verdict(player),
+        )
         for player, scores in values.items()
     ]
-    if any(line.verdict != "unclear" for line in lines):
-        notes.append("▲ marks a significant gain, and ▼ a significant loss.")
-    drawn = {training for line in lines for training in line.places}
+    ticks = np.round(MaxNLocator(6 if len(lines) <= _PANEL_LINES else 4, steps=[1, 2, 5, 10]).tick_values(low, high), 9)
+    last_tick = min(high, _BEST.get(comparison.metric, high))
+    panels = min(_MOST_PANELS, math.ceil(len(lines) / _PANEL_LINES))
     return ScoreChart(
         f"For {POPULATIONS[comparison.rows]}",
-        " ".join([_subject(comparison), *notes]),
+        " ".join(notes),
         comparison.baseline,
-        only(_LEGEND, drawn),
-        axis.ticks(6 if len(lines) <= _PANEL_LINES else 4, _BEST.get(comparison.metric, math.inf)),
-        _panels(lines),
+        only(_LEGEND, {training for line in lines for training in line.places}),
+        {f"{tick:zg}": place(tick) for tick in ticks.tolist() if low <= tick <= last_tick},
+        blocks_of(lines, math.ceil(len(lines) / panels)),
     )
-
-
-@dataclass(frozen=True)
-class _Axis:
-    low: float
-    high: float
-
-    @staticmethod
-    def around(low: float, high: float) -> _Axis:
-        margin = max(0.06 * (high - low), 0.005 * abs(high), 0.005)
-        return _Axis(low - margin, high + margin)
-
-    def place(self, value: float) -> float:
-        return round(100 * (value - self.low) / (self.high - self.low), 2)
-
-    def ticks(self, most: int, limit: float) -> dict[str, float]:
-        values = MaxNLocator(most, steps=[1, 2, 5, 10]).tick_values(self.low, self.high)
-        rounded = [round(float(value), 9) for value in values]
-        return {f"{value:zg}": self.place(value) for value in rounded if self.low <= value <= min(self.high, limit)}
 
 
 def _shown_players(comparison: MetricComparison) -> list[str]:
@@ -153,53 +157,5 @@ def _shown_players(comparison: MetricComparison) -> list[str]:
     return [players[k] for k in evenly_spaced(len(players), _MOST_PLAYERS)]
 
 
-def _order_notes(comparison: MetricComparison) -> list[str]:
-    notes = []
-    if comparison.players > _PANEL_LINES:
-        notes.append(f"Players are sorted by their {'gain' if comparison.baseline in comparison.means else 'score'}.")
-    if comparison.players > _MOST_PLAYERS:
-        notes.append(f"{_MOST_PLAYERS} of {comparison.players:,} are shown, evenly spaced from the first to the last.")
-    return notes
-
-
-def _finite_values(comparison: MetricComparison, players: Sequence[str]) -> _Values:
-    factor = comparison.display.factor
-    return {
-        player: {k: factor * v for k, v in comparison.scores[player].items() if math.isfinite(v)} for player in players
-    }
-
-
-def _without_constant(values: _Values) -> _Values:
-    return {player: without(scores, "constant") for player, scores in values.items()}
-
-
-def _range(values: _Values) -> tuple[float, float]:
-    numbers = [value for scores in values.values() for value in scores.values()]
-    return min(numbers), max(numbers)
-
-
-def _is_constant_far(values: _Values) -> bool:
-    low, high = _range(_without_constant(values))
-    lowest, highest = _range(values)
-    return highest - lowest > _FAR * (high - low) > 0
-
-
-def _line(answer: Answer, comparison: MetricComparison, player: str, places: Mapping[Training, float]) -> ChartLine:
-    verdict = "unclear"
-    if player in comparison.gained:
-        verdict = "gained"
-    elif player in comparison.lost:
-        verdict = "lost"
-    texts = {training: comparison.display.text(value) for training, value in comparison.scores[player].items()}
-    return ChartLine(answer.titles.get(player, player), places, texts, verdict)
-
-
-def _subject(comparison: MetricComparison) -> str:
-    score = Heading(comparison.name, comparison.unit)
-    return f"Each player's {score} on {rows_phrase(comparison.rows)}; {comparison.display.better} is better."
-
-
-def _panels(lines: Sequence[ChartLine]) -> list[Sequence[ChartLine]]:
-    count = min(_MOST_PANELS, math.ceil(len(lines) / _PANEL_LINES))
-    length = math.ceil(len(lines) / count)
-    return blocks_of(lines, length)
+def _numbers(values: _Values) -> list[float]:
+    return [value for scores in values.values() for value in scores.values()]

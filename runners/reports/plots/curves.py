@@ -5,12 +5,10 @@ from operator import methodcaller
 from typing import Any
 
 import numpy as np
-from matplotlib.axes import Axes
-from matplotlib.collections import LineCollection
+import pandas as pd
 from numpy.typing import NDArray
 
 from ....agents.metrics.measures import MEASURES, own_metrics
-from ....agents.metrics.results import RegretEstimate
 from ....games.game import titles_of
 from ...answers.convergence_plot import draw_marks
 from ...answers.pictures import Picture, curve_style, new_picture, plain_texts, round_ticks
@@ -22,7 +20,7 @@ from ...evaluation.player_outcome import titles_in
 from ...runs.axes import timeline_of
 from ...runs.run import Run
 from ...scoring.honest_scores import honest_measurements
-from .parts import shared_legend
+from .parts import draw_spread, shared_legend
 
 _FEWEST_MEASUREMENTS = 2
 """The number of measurements that every run has: one at the start and one at the end.
@@ -32,14 +30,6 @@ Built-in metrics are plotted over time only for runs with more measurements than
 
 _MOST_LINES = 10
 """The largest number of players for which a plot shows a separate curve for each player."""
-
-
-_MOST_LOSS_LINES = 12
-"""The largest number of players that get a line style and an entry in the legend."""
-
-
-_MOST_MARKED = 30
-"""The largest number of points that get markers."""
 
 
 _Panel = tuple[str, str, Callable[[Measurement], Sequence[Any]]]
@@ -64,7 +54,7 @@ _MEASURED: tuple[_Panel, ...] = (
     ),
     ("distance from real rows", "energy coefficient", _variety("distance")),
     ("real classes lost", "number of classes", _variety("lost")),
-    ("estimated regret", "lower bound of the regret (nats)", lambda m: m.regrets),
+    ("estimated regret", "lower bound of the regret (nats)", lambda m: [one and one.gain for one in m.regrets]),
     *((m.meaning, m.title, methodcaller("figure", m.name)) for m in MEASURES),
     ("loss on test texts", "bits per byte", lambda m: m._score("bits_per_byte")),
     ("distinct word bigrams", "fraction of bigrams", _variety("distinct")),
@@ -83,7 +73,7 @@ def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture |
     """Draws the players' metrics over time, or returns None if there is none to draw.
 
     Each metric that has values gets a panel. If the run was measured only at the start and the end, only the user's
-    metrics are drawn. Estimated regrets are drawn with their 95 % intervals.
+    metrics are drawn.
     """
     measurements = run.measurements
     own = own_metrics(figures for measurement in measurements for figures in measurement.figures)
@@ -95,51 +85,28 @@ def draw_measurements(run: Outcome | Run, axis: Axis | None = None) -> Picture |
     if len(measurements[0].players) > _MOST_LINES:  # Only means are drawn.
         measurements = honest_measurements(run) if isinstance(run, Outcome) else run._honest_measurements()
     timeline = timeline_of(run, axis)
-    placed = list(zip(timeline.at([m.time for m in measurements]).tolist(), measurements, strict=True))
+    times = timeline.at([measurement.time for measurement in measurements])
     series = []
     for title, unit, read in wanted:
-        empty = (None,) if title in own else (None, 0)  # A built-in metric that is always 0 is not informative.
-        if any(value not in empty for measurement in measurements for value in read(measurement)):
-            series.append((title, unit, [(x, read(measurement)) for x, measurement in placed]))
+        values = pd.DataFrame([read(measurement) for measurement in measurements], times, dtype=float)
+        if (values.notna() if title in own else values).any(axis=None):  # A built-in metric may always be 0.
+            series.append((title, unit, values.dropna(how="all")))
     if not series:
         return None
     titles = titles_of(run.graph)
     names = [f"player {titles.get(str(player), player)}" for player in measurements[0].players]
     figure, panels = new_picture(4.6, 3.6, len(series))
-    for panel, (title, unit, measured) in zip(panels, series, strict=True):
+    for panel, (title, unit, values) in zip(panels, series, strict=True):
         if len(names) > _MOST_LINES:
-            _draw_many(panel, measured)
+            draw_spread(panel, values)
         else:
-            _draw_each(panel, measured, names)
+            for k, (name, (_, column)) in enumerate(zip(names, values.items(), strict=True)):
+                panel.plot(column.dropna(), label=name, **curve_style(k, len(values)))
         if panel.dataLim.ymax > 0:  # negative values, such as log-densities, may be far from zero
             panel.axhline(0, color="black", linewidth=0.6)
         panel.set(xlabel=timeline.label, ylabel=unit, title=title)
     shared_legend(figure, loc="outside right upper")  # A player has the same style in every panel.
     return figure
-
-
-def _draw_each(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]], names: Sequence[str]) -> None:
-    """Draws a line for each player. Estimated regrets get 95 % intervals."""
-    for k, name in enumerate(names):
-        points = [(time, values[k]) for time, values in measured if values and values[k] is not None]
-        if points and isinstance(points[0][1], RegretEstimate):
-            times, gains, bars = zip(*((time, v.gain, 1.96 * v.error) for time, v in points), strict=True)
-            panel.errorbar(times, gains, yerr=bars, capsize=2, linewidth=1, label=name, **curve_style(k, len(times)))
-        elif points:
-            panel.plot(*zip(*points, strict=True), label=name, **curve_style(k, len(points)))
-
-
-def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> None:
-    """Draws the mean over players, and a band from the 5th to the 95th percentile."""
-    by_time = {
-        time: [v.gain if isinstance(v, RegretEstimate) else v for v in values if v is not None]
-        for time, values in measured
-    }
-    times = [time for time, values in by_time.items() if values]
-    low, high = np.transpose([np.quantile(by_time[time], (0.05, 0.95)) for time in times])
-    count = max(len(values) for values in by_time.values())
-    panel.plot(times, [np.mean(by_time[time]) for time in times], marker=".", label=f"mean of {count:,} players")
-    panel.fill_between(times, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")
 
 
 @plain_texts
@@ -150,15 +117,12 @@ def draw_training_losses(run: Run) -> Picture | None:
         return None
     figure, (panel,) = new_picture(6.0, 3.6)
     panel.set(xlabel="gradient steps", ylabel="mean loss of the minibatches", title="training loss")
-    if len(players) > _MOST_LOSS_LINES:
-        lines = LineCollection([row["training_loss"] for row in players], color="C0", linewidth=0.6, alpha=0.4)
-        panel.add_collection(lines)
-        panel.autoscale_view()
-    else:
-        titles = titles_in(players)
-        for k, row in enumerate(players):
-            steps, losses = zip(*row["training_loss"], strict=True)
-            panel.plot(steps, losses, label=f"player {titles[row['player']]}", **curve_style(k, len(steps)))
+    titles = titles_in(players)
+    for k, row in enumerate(players):
+        steps, losses = zip(*row["training_loss"], strict=True)
+        style = curve_style(k, len(steps)) if len(players) <= _MOST_LINES else {"color": "C0", "alpha": 0.4}
+        panel.plot(steps, losses, label=f"player {titles[row['player']]}", **style)
+    if len(players) <= _MOST_LINES:
         shared_legend(figure, loc="outside right upper")
     return figure
 
@@ -178,7 +142,7 @@ def draw_consensus(run: Outcome | Run, axis: Axis | None = None) -> Picture | No
     figures = (run.consensus if isinstance(run, Outcome) else (run.summary or {}).get("consensus")) or {}
     timeline = timeline_of(run, axis)
     figure, (panel,) = new_picture(5.0, 3.6)
-    panel.plot(timeline.at(times), distances, marker="." if len(times) <= _MOST_MARKED else "", label="measured")
+    panel.plot(timeline.at(times), distances, label="measured", **curve_style(0, len(times)))
     if factor := figures.get("predicted_factor"):
         line = distances[0] * factor ** (2 * (times - times[0]))
         within = line >= distances.min()
@@ -186,8 +150,7 @@ def draw_consensus(run: Outcome | Run, axis: Axis | None = None) -> Picture | No
         label = f"{kind}:\nfactor {factor:.4f}² per {run.clock.step}"
         panel.plot(timeline.at(times[within]), line[within], color="black", linestyle="--", linewidth=1, label=label)
     draw_marks(panel, [timeline])
-    if factor or timeline.marks:
-        panel.legend(fontsize=8)
+    panel.legend(fontsize=8)
     panel.set(xlabel=timeline.label, ylabel="mean squared distance to the mean model", yscale="log")
     panel.set_title("consensus distance")
     if len(exact) and exact[-1] > times[-1]:  # A logarithmic axis cannot show 0.

@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from matplotlib.axes import Axes
-from matplotlib.collections import PolyCollection
 
 from ....agents.metrics.gains import CLEAR
 from ...answers.pictures import COLOURS, Picture, plain_texts
@@ -41,12 +40,14 @@ def draw_gains(run: Run) -> Picture | None:
     figure = Picture(figsize=(max(5.0, 3.6 * len(metrics)), height * len(kinds)), layout="constrained")
     for rows, part in zip(kinds, figure.subfigures(len(kinds), squeeze=False)[:, 0], strict=True):
         part.suptitle(f"for {population_phrase(rows)}", fontsize=10)
-        panels = part.subplots(1, len(metrics), squeeze=False, gridspec_kw={"wspace": 0.06})[0]
+        panels = part.subplots(1, len(metrics), squeeze=False, sharey=named)[0]
+        panels[0].set_ylabel("player" if named else "players, sorted by gain")
+        if named:
+            name_rows(panels[0], list(titles.values()))
         for metric, panel in zip(metrics, panels, strict=True):
             gains = {titles[p["player"]]: p["gains"].get(rows, {}).get(metric) for p in players}
             display = DISPLAYS[metric]
             _draw_panel(panel, gains, abs(display.factor), named=named)
-            _label_players(panel, list(gains), named=named, first=metric == metrics[0])
             panel.set_xlabel(f"{'gain' if display.better == 'higher' else 'reduction'} in {display.heading}")
     shared_legend(figure, loc="outside lower center", ncols=3)
     return figure
@@ -77,23 +78,7 @@ def _draw_panel(panel: Axes, gains: Mapping[str, Mapping[str, Any] | None], scal
             text = "not measured" if (gain := gains[name]) is None else f"infinite: {gain['verdict']}"
             panel.text(0.5, y, text, fontsize=7, ha="center", va="center", transform=panel.get_yaxis_transform())
     panel.axvline(0.0, color="black", linewidth=0.8)
-    panel.grid(axis="x", linewidth=0.4, alpha=0.6)
+    panel.grid(linewidth=0.4, alpha=0.6)
     panel.spines[["top", "right"]].set_visible(False)
     panel.locator_params(axis="x", nbins=5)
     panel.set_ylim(len(order) - 0.4, -0.6)
-
-
-def _label_players(panel: Axes, names: Sequence[str], *, named: bool, first: bool) -> None:
-    """Labels the vertical axis. Only the `first` panel of a row has names, and stripes lead across the others."""
-    if not named:
-        panel.set_ylabel("players, sorted by gain")
-        return
-    stripes = [[(0, y - 0.5), (1, y - 0.5), (1, y + 0.5), (0, y + 0.5)] for y in range(0, len(names), 2)]
-    across = panel.get_yaxis_transform()
-    panel.add_collection(PolyCollection(stripes, color="0.95", linewidth=0, zorder=0, transform=across), autolim=False)
-    if first:
-        panel.set_ylabel("player")
-        name_rows(panel, names)
-    else:
-        panel.set_yticks([])
-        panel.spines["left"].set_visible(False)

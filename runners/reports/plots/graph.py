@@ -4,20 +4,18 @@ import networkx as nx
 import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.colors import LogNorm, Normalize
-from numpy.typing import NDArray
 
 from ....games import Game
 from ....games.game import title_of
 from ....topology import influence, require_name
 from ....topology._support.values.mappings import by_position
-from ....topology.graph import DiGraph
 from ...answers.facts import reference_name
 from ...answers.pictures import Picture, bare_picture, plain_texts
 from ...evaluation.outcome import Outcome
 from ...runs.run import as_run
 from ...storage.stored import Stored
 from ..layout import lay_out
-from .parts import name_nodes
+from .parts import LONGEST_NAME, MOST_NAMED
 
 
 @plain_texts
@@ -58,9 +56,8 @@ def draw_graph(run: Game | Outcome | Stored, by: str | None = None, *, ax: Axes 
         if isinstance(run, Outcome):
             by_player = {str(p.player): getattr(p, by) for p in run.players}
         else:
-            last = run.figures(by, run.detailed[-1:])
-            by_player = dict(zip(run.names, last[0], strict=True)) if len(last) else {}
-        values = np.array([by_player.get(str(player), np.nan) for player in graph], np.float64)
+            by_player = dict(zip(run.names, run.figures(by, run.detailed[-1:]).flat, strict=False))
+        values = np.array([by_player.get(str(player)) for player in graph], float)
     finite = values[np.isfinite(values)]
     if not len(finite):
         return None
@@ -68,12 +65,7 @@ def draw_graph(run: Game | Outcome | Stored, by: str | None = None, *, ax: Axes 
         reference = reference_name(run.prediction.long_run) if isinstance(run, Outcome) else run._reference
         labels[by] = f"distance to the {reference} (RMS)"
     norm = LogNorm() if by != "influence" and (finite > 0).all() else Normalize()
-    return _coloured_graph(graph, values, norm, labels[by], ax)
 
-
-def _coloured_graph(
-    graph: DiGraph, values: NDArray[np.float64], norm: Normalize, label: str, ax: Axes | None
-) -> Picture:
     figure, (panel,) = bare_picture((5.4, 4.6), ax=ax)
     lines = [(i, j) for i, j in graph.edges if i != j]
     number = by_position(graph)
@@ -86,7 +78,10 @@ def _coloured_graph(
     size = max(12.0, min(160.0, 4000.0 / len(graph)))
     x, y = xy.T
     dots = panel.scatter(x, y, c=values, cmap="cividis", norm=norm, s=size, edgecolor="black", linewidth=0.6, zorder=2)
-    name_nodes(panel, [title_of(graph, player) for player in graph], xy)
+    if len(graph) <= MOST_NAMED:
+        for player, place in places.items():
+            name = title_of(graph, player)[:LONGEST_NAME]
+            panel.annotate(name, place, xytext=(8, 4), textcoords="offset points", fontsize=8)
     panel.set_axis_off()
-    panel.figure.colorbar(dots, label=label)
+    panel.figure.colorbar(dots, label=labels[by])
     return figure

@@ -1,72 +1,44 @@
 """Heat maps of the influence between players, of the sources of their rows, and of the resemblance of columns."""
 
-import numpy as np
 import pandas as pd
-from numpy.typing import NDArray
 
-from ....games import Game
 from ....games.game import title_of
 from ....topology import UnanchoredError, influence
 from ...answers.convergence_plot import draw_marks
-from ...answers.pictures import Picture, bare_picture, label_time, new_picture, plain_texts, round_ticks
+from ...answers.pictures import Picture, bare_picture, label_time, new_picture, plain_texts
 from ...engines.clocks import Axis
-from ...evaluation.outcome import Outcome
 from ...runs.axes import timeline_of
-from ...runs.run import Run, as_run
-from ...storage.stored import Stored
+from ...runs.run import Run
 from .parts import MOST_NAMED, draw_matrix
 
-SHARES_AT_EQUILIBRIUM = "the share of each player's data (column) in each player's model (row) at equilibrium"
-"""The meaning of the influence matrix, for a caption."""
+_MOST_PLAYERS = 200
+"""The most players of an influence matrix that is drawn. In a larger heat map, cells are too small to see."""
 
-_MOST_ROWS = 200
-"""The most rows of the influence matrix that are used. In a larger heat map, cells are too small to see."""
+
+def influence_shares(run: Run) -> pd.DataFrame | None:
+    """Returns the share of each player's data (column) in each player's model (row) at equilibrium.
+
+    The result is None if there is no graph, if it is too large, or if real data does not reach every player.
+    """
+    if run.graph is None or len(run.graph) > _MOST_PLAYERS:
+        return None
+    names = [title_of(run.graph, player) for player in run.graph]
+    try:
+        return pd.DataFrame(influence(run.graph), names, names)
+    except UnanchoredError:
+        return None
 
 
 @plain_texts
-def draw_influence(run: Game | Outcome | Stored) -> Picture | None:
-    """Draws the influence matrix B as a heat map, or summarises its rows if there are more than 200 players.
-
-    Row i describes player i's model at the equilibrium. The row holds the share of each player's data in that model,
-    and sums to 1. The summary shows the sum of the k largest shares against k, for a fixed random sample of 200 rows.
-    The result is None if there is no graph, or if real data does not reach every player.
-
-    Arguments:
-        run: a `Game`, an `Outcome`, a `Run` or its directory.
-    """
-    graph = (run if isinstance(run, Game | Outcome) else as_run(run)).graph
-    if graph is None:
+def draw_influence(run: Run) -> Picture | None:
+    """Draws the `influence_shares` as a heat map, if there are any."""
+    shares = influence_shares(run)
+    if shares is None:
         return None
-    players = list(graph)
-    try:
-        if len(players) > _MOST_ROWS:
-            sample = np.random.default_rng(0).choice(len(players), _MOST_ROWS, replace=False)
-            return _cumulative_shares(influence(graph, listeners=[players[k] for k in sample]))
-        shares = influence(graph)
-    except UnanchoredError:
-        return None
-    names = [title_of(graph, player) for player in players] if len(players) <= MOST_NAMED else []
+    names = list(shares) if len(shares) <= MOST_NAMED else []
     figure, (panel,) = bare_picture((5.4, 4.6))
     draw_matrix(panel, shares, names, names, "influence (share of the model)")
     panel.set(xlabel="owner of the data (player)", ylabel="owner of the model (player)")
-    figure.shows = SHARES_AT_EQUILIBRIUM
-    return figure
-
-
-def _cumulative_shares(rows: NDArray[np.float64]) -> Picture:
-    """Draws the sum of the k largest entries against k, for some rows of the influence matrix, `[n, N]`."""
-    sums, count = np.sort(rows, axis=1)[:, ::-1].cumsum(axis=1), rows.shape[1]
-    low, median, high = np.quantile(sums, (0.05, 0.5, 0.95), axis=0)
-    k = np.arange(1, count + 1)
-    figure, (panel,) = new_picture(5.4, 4.0)
-    panel.plot(k, median, label=f"median of {len(rows)} random players")
-    panel.fill_between(k, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")
-    panel.plot(k, k / count, color="black", linestyle="--", linewidth=0.8, label=f"equal shares of all {count:,}")
-    panel.set(xscale="log", xlabel="number of most influential players", ylim=(0, 1.02))
-    panel.set_ylabel("share of their data in a player's model")
-    round_ticks(panel.xaxis, sparse=True)
-    panel.legend(fontsize=8)
-    figure.shows = "the share of a player's model at equilibrium that comes from the players who influence it most"
     return figure
 
 

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
+from ....games.families.base import Array
 from ....games.game import title_of, titles_of
 from ....topology.graph import first_names
 from ...answers.pictures import Panels, Picture, bare_picture, show_image
@@ -25,6 +26,9 @@ type Sides = Mapping[str, _Samples]
 
 SIDE_INCHES = 5.25
 """The width of one side."""
+
+GREY: Mapping[str, Any] = {"cmap": "gray_r", "vmin": 0, "vmax": 1}
+"""The style of sample sheets."""
 
 _SIDE_CHARACTERS = 60
 """The number of characters of a caption that fit above one side."""
@@ -107,6 +111,11 @@ def draw_modalities(outcome: Outcome, sides: Sides, ax: Panels | None = None) ->
     return figure
 
 
+def on_white(sheet: Array) -> Array:
+    """Makes the gaps of a coloured sample sheet white. In a grey sheet, they are transparent."""
+    return np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet
+
+
 def _blocks(samples: Sides, examiner: Examiner, omitted: list[str]) -> Iterator[_Block]:
     """Yields the block of each array variable, and of each set of scalar variables. Adds the rest to `omitted`."""
     holders: dict[tuple[tuple[Variable, ...], str | None], list[Hashable]] = {}
@@ -146,11 +155,9 @@ def _grid(description: str, name: str, sides: list[_Samples], examiner: Examiner
     plan = plan_sheet(sides[-1], examiner, name)
     assert plan is not None  # every player has generated this image
     plan = plan if plan.style is not None else replace(plan, lines=min(plan.lines, 2))
-    sheets = [plan.pixels(side, examiner) for side in sides]
-    sheets = [np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet for sheet in sheets]
+    sheets = [on_white(plan.pixels(side, examiner)) for side in sides]
     inches = min(4.7 * sheets[-1].shape[0] / sheets[-1].shape[1], 1.0 * len(plan.players) * plan.lines)
-    style = {"cmap": "gray_r", "vmin": 0, "vmax": 1}
-    return _Block(name, description, plan.players, sheets, max(inches, 0.2 * len(plan.players)), style)
+    return _Block(name, description, plan.players, sheets, max(inches, 0.2 * len(plan.players)), GREY)
 
 
 def _as_spectrograms(sides: list[_Samples], name: str, shape: tuple[int, int]) -> list[_Samples]:
@@ -187,9 +194,7 @@ def _means(names: list[str], encoder: str | None, sides: list[_Samples], examine
     units = [final[0].space[name].units for name in names]
     if any(one is not None and (one.mean, one.deviation) != (0, 1) for one in units):
         what += " (standardised)"
-    classes = examiner.class_shares.names or range(count)
-    lines = f", one line per class ({classes[0]} to {classes[min(count, len(classes)) - 1]})" if count > 1 else ""
-    description = f"means of {what}{lines}; blank below {_FEWEST_ROWS} rows"
+    description = f"means of {what}{', one line per class' if count > 1 else ''}; blank below {_FEWEST_ROWS} rows"
     inches = len(final) * min(0.7, max(0.3, 0.06 * (count + 1)))
     style = {"aspect": "auto", "vmin": low, "vmax": high}
     return _Block(first_names(names, 4), description, tuple(sides[-1]), maps, inches, style)

@@ -3,13 +3,14 @@
 from collections.abc import Sequence
 from typing import Any
 
+import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 MOST_NAMED = 40
 """The largest number of players for which a plot shows the players' names."""
 
-_LONGEST_NAME = 20
+LONGEST_NAME = 20
 
 
 def draw_matrix(
@@ -19,21 +20,21 @@ def draw_matrix(
     # With a fixed aspect ratio, the layout can push the axis labels off the figure.
     image = panel.imshow(values, cmap="cividis", interpolation="nearest", vmin=0, vmax=vmax, aspect="auto")
     if columns:
-        panel.set_xticks(range(len(columns)), [name[:_LONGEST_NAME] for name in columns], rotation=90, fontsize=8)
+        panel.set_xticks(range(len(columns)), [name[:LONGEST_NAME] for name in columns], rotation=90, fontsize=8)
         name_rows(panel, rows)
     panel.figure.colorbar(image, label=label)
 
 
 def name_rows(panel: Axes, names: Sequence[str]) -> None:
     """Writes the names at the positions 0, 1, … of the vertical axis."""
-    panel.set_yticks(range(len(names)), [name[:_LONGEST_NAME] for name in names], fontsize=8)
+    panel.set_yticks(range(len(names)), [name[:LONGEST_NAME] for name in names], fontsize=8)
 
 
-def name_nodes(panel: Axes, names: Sequence[str], places: Any) -> None:
-    """Writes the names beside the nodes of a graph at `places`, `[N, 2]`, unless there are too many."""
-    if len(names) <= MOST_NAMED:
-        for name, place in zip(names, places, strict=True):
-            panel.annotate(name[:_LONGEST_NAME], place, xytext=(8, 4), textcoords="offset points", fontsize=8)
+def draw_spread(panel: Axes, values: pd.DataFrame) -> None:
+    """Draws the mean over players, and a band from the 5th to the 95th percentile. Each player has a column."""
+    panel.plot(values.mean(axis=1), marker=".", label=f"mean of {values.count(axis=1).max():,} players")
+    low, high = values.quantile([0.05, 0.95], axis=1).to_numpy()
+    panel.fill_between(values.index, low, high, alpha=0.25, linewidth=0, label="5th to 95th percentile")
 
 
 def shared_legend(figure: Figure, **options: Any) -> None:

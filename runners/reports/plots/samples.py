@@ -6,13 +6,14 @@ import numpy as np
 from PIL import Image
 
 from ....games.game import titles_of
+from ....topology._support.phrases import counted
 from ...answers.pictures import Panels, Picture, bare_picture, panels_in, plain_texts, show_image
 from ...evaluation.outcome import Outcome
 from ...runs.record_tables.records import evenly_spaced
 from ...runs.run import Run, as_run
 from ...runs.samples import MOST_SHOWN, plan_sheet, read_sheets
 from ...storage.stored import Stored
-from .modalities import SIDE_INCHES, Sides, draw_modalities, has_modalities
+from .modalities import GREY, SIDE_INCHES, Sides, draw_modalities, has_modalities, on_white
 
 _MOST_SHEETS = 6
 
@@ -50,9 +51,7 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
     size = SIDE_INCHES * len(sides), 0.55 + 0.52 * len(names) * plan.lines
     figure, panels = bare_picture(size, len(sides), ax=ax)
     for panel, (title, batches) in zip(panels, sides.items(), strict=True):
-        sheet = plan.pixels(batches, outcome.examiner)
-        shown = np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet
-        show_image(panel, shown, names, title, cmap="gray_r", vmin=0, vmax=1)
+        show_image(panel, on_white(plan.pixels(batches, outcome.examiner)), names, title, **GREY)
     is_cut = len(names) == MOST_SHOWN < len(outcome.players)
     panels[0].set_ylabel(f"{MOST_SHOWN} of {len(outcome.players):,} players" if is_cut else "player", fontsize=9)
     return figure
@@ -60,7 +59,8 @@ def draw_samples(outcome: Outcome | Stored, *, ax: Panels | None = None) -> Pict
 
 def _sides(outcome: Outcome, given_axes: int) -> Sides:
     """Returns the samples that are drawn side by side. Axes that the caller gave keep their meaning in every run."""
-    end = {f"at the end, after {_training(outcome.last.moves or outcome.last.time)}": outcome.after}
+    moves = counted(round(outcome.last.moves or outcome.last.time), "move")
+    end = {f"at the end, after {moves} of training per player": outcome.after}
     if given_axes == 1:
         return end
     if any(outcome.before.values()):
@@ -68,11 +68,6 @@ def _sides(outcome: Outcome, given_axes: int) -> Sides:
     if given_axes:
         return {"no samples from the start": {}, **end}
     return end
-
-
-def _training(time: float) -> str:
-    moves = f"{time:,.1f}".removesuffix(".0")
-    return f"{moves} {'move' if moves == '1' else 'moves'} of training per player"
 
 
 def _sheets(run: Run, ax: Panels | None) -> Picture | None:

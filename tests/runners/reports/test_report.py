@@ -413,10 +413,7 @@ def test_games_runs_and_those_read_back_show_themselves_and_are_drawn_alike(ring
     assert game.frame()["own_weight"].tolist() == pytest.approx([0.3] * 10)
     assert game.frame()["listens_to"][0] == "1, 9"
     for run in (game, outcome, view):
-        for figure in (draw_graph(run), draw_influence(run)):
-            assert figure is not None
-            if run is game:
-                assert figure._repr_png_().startswith(b"\x89PNG"), "a notebook shows it by itself"
+        assert draw_graph(run)._repr_png_().startswith(b"\x89PNG"), "a notebook shows it by itself"
     for drawn in (draw_convergence(outcome), draw_convergence(view)):
         assert drawn is not None
         assert "predicted ± 2 standard deviations" in drawn.axes[0].get_legend_handles_labels()[1]

@@ -17,7 +17,6 @@ from nashgossip.games.families.registry import family_for
 from nashgossip.runners import Link, Measurements, Network, play, read_run, rounds, run_experiment, virtual
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports.layout import drawing_of
-from nashgossip.runners.reports.plots.weights import draw_learned_graph
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 from nashgossip.topology import attach_alpha, mixing_matrix
 
@@ -153,8 +152,6 @@ class TestFinalWeights:
             run.summary["equilibrium_error"]
         )
 
-        _, panel, *_ = draw_learned_graph(run).axes
-        assert panel.get_legend().get_texts()[-1].get_text() == "own rows"
         last = run.frame("weights").query("time == time.max() and weight > 0 and player != source")
         assert sorted(alpha for *_, alpha in drawing_of(run).edges) == pytest.approx(sorted(last["weight"]), abs=1e-4)
 

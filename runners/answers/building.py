@@ -16,7 +16,6 @@ from ..scoring.player_scores import PlayerScore, final_scores, measured_scores
 from .content import Answer
 from .facts import Figures, convergence_texts, cost_text, honesty_sentence, privacy_sentence, unpaid_sentence
 from .scores.comparisons import MetricComparison, all_comparisons
-from .scores.coverage import missing_sentence
 from .wording import number, outcome_label
 
 Players = Sequence[Mapping[str, Any]]
@@ -53,16 +52,19 @@ def final_answer(
     gain = summary["gain"]
     titles = titles_in(players)
     comparisons = all_comparisons(scores, gain.get("cares_about"))
-    missing = _missing(comparisons, scores, players)
     scored = summary.get("personal_models")
     scored_later = bool(comparisons) and not scored and _has_personal(_counted(players))
-    status = _status(diagnosis["status"], scored, scored_later=scored_later, names_missing=not missing)
+    status = _status(diagnosis["status"], scored, scored_later=scored_later)
 
-    details = {"run": _run_text(summary), **convergence_texts(figures, clock, exchange)}
+    run = f"{counted(summary['players'], 'player')} on {summary['runner']}, seed {summary['seed']}"
+    details = {
+        "run": f"{run}; outcome: {outcome_label(summary['outcome'])}",
+        **convergence_texts(figures, clock, exchange),
+    }
     attack = honesty_sentence({titles[one["player"]]: one["conduct"] for one in players}, summary.get("honest_error"))
     if attack and attack not in status:  # The status of a baseline, such as FedAvg, does not describe the attack.
         details["attack"] = attack
-    gain_notes = [gain["note"], *_few_rows_notes(_counted(players))]
+    gain_notes = [gain["note"], *_few_rows_notes(_counted(players), titles)]
     metrics = summary.get("metrics") or {}
     facts = {
         "edges": diagnosis.get("flow"),
@@ -79,19 +81,19 @@ def final_answer(
     # A loss has no scale on which a reader could judge it. An exponential family has its theory instead.
     lacks_headline = not comparisons or (black_boxes and comparisons[0].metric in (*_LOSSES, "perplexity"))
     pooled_distance = details.pop("pooled data", "") if lacks_headline else ""
-    sources = _take_sources(details, figures, diagnosis) if pooled_distance else ""
+    sources = details.pop("sources") if pooled_distance and figures.get("mmd.mixed") is not None else ""
     return Answer(
         comparisons,
         status,
         {title: text for title, text in facts.items() if text},
-        missing,
+        _missing(comparisons[0], scores, players) if comparisons else "",
         titles,
         details,
         gain,
-        list(_warnings(summary, players)),
+        list(_warnings(summary, players, titles)),
         [*diagnosis.get("warnings", ()), *signatures],
         pooled_distance,
-        sources,
+        "" if diagnosis.get("status_has_sources") else sources,
         diagnosis["status"].get("ending", ""),
     )
 
@@ -120,13 +122,13 @@ def first_scores(measurements: Sequence[Measurement]) -> Iterable[PlayerScore]:
     return measured_scores(measurements[0], "before exchange")
 
 
-def _status(stored: Mapping[str, str], scored: int | None, *, scored_later: bool, names_missing: bool) -> str:
+def _status(stored: Mapping[str, str], scored: int | None, *, scored_later: bool) -> str:
     """Joins the stored sentences on how the run ended, and on what its scores describe.
 
     `scored` is the number of personal models that were scored during play. If they were `scored_later`, by the driver,
     the stored sentence on them is out of date.
     """
-    texts = {topic: text for topic, text in stored.items() if names_missing or topic != "missing"}
+    texts = dict(stored)
     if scored_later and "personal" in texts:
         texts["personal"] = "The scores describe the personal models."
     whole = " ".join(texts.values())
@@ -138,11 +140,6 @@ def _status(stored: Mapping[str, str], scored: int | None, *, scored_later: bool
 def _has_personal(players: Players) -> bool:
     """Returns whether any player is scored by its personal model."""
     return any(player.get("personal_model") and not player.get("generator_scored") for player in players)
-
-
-def _run_text(summary: Mapping[str, Any]) -> str:
-    players = counted(summary["players"], "player")
-    return f"{players} on {summary['runner']}, seed {summary['seed']}; outcome: {outcome_label(summary['outcome'])}"
 
 
 def _take_theory(details: dict[str, str], figures: Figures, agreement: str | None) -> str:
@@ -161,16 +158,7 @@ def _take_theory(details: dict[str, str], figures: Figures, agreement: str | Non
     return "; ".join(filter(None, clauses)) or "no prediction was tested"
 
 
-def _take_sources(details: dict[str, str], figures: Figures, diagnosis: Mapping[str, Any]) -> str:
-    """Removes the progress of the sources from the `details`, and returns it unless the status has it."""
-    if figures.get("mmd.mixed") is None:
-        return ""
-    sources = details.pop("sources")
-    return "" if diagnosis.get("status_has_sources") else sources
-
-
-def _warnings(summary: Mapping[str, Any], players: Players) -> Iterator[str]:
-    titles = titles_in(players)
+def _warnings(summary: Mapping[str, Any], players: Players, titles: Mapping[str, str]) -> Iterator[str]:
     if unpaid := unpaid_sentence([(titles[one["player"]], one["epsilon"], one["exhausted"]) for one in players]):
         yield unpaid
     if rejected := sum(sum(one["rejected"].values()) for one in players if one["rejected"]):
@@ -188,56 +176,25 @@ def _counted(players: Players) -> list[Mapping[str, Any]]:
     return [one for one in players if one["conduct"] is None and one["present"] is not False]
 
 
-def _missing(comparisons: Sequence[MetricComparison], scores: Sequence[PlayerScore], players: Players) -> str:
-    """Names the players that have a personal model or any score, but lack a score of the first comparison."""
-    if not comparisons:
-        return ""
-    first = comparisons[0]
+def _missing(first: MetricComparison, scores: Sequence[PlayerScore], players: Players) -> str:
+    """Names the players that have a personal model or any score, but are not in the first comparison."""
     scored = {score.player for score in scores if score.training != "constant"}
     expected = [one["player"] for one in _counted(players) if one.get("personal_model") or one["player"] in scored]
-    relevant = [score for score in scores if (score.rows, score.metric) == (first.rows, first.metric)]
-    played = {score.player for score in relevant if score.training == "played"}
-    alone = {score.player for score in relevant if score.training == "alone"}
-    # If no player has a score for training alone, the stored status names those whose training failed.
-    without_alone = [name for name in expected if alone and name in played and name not in alone]
     titles = titles_in(players)
-    uniform = _with_uniform_rows(first, scores) - played
-    without_score = [titles[name] for name in expected if name not in played and name not in uniform]
-    sentences = missing_sentence(without_score, [titles[name] for name in without_alone])
-    if without_alone:
-        mean = first.display.text(sum(first.unpaired[name] for name in without_alone) / len(without_alone))
-        whose = "it out; its" if len(without_alone) == 1 else "them out; their mean"
-        sentences += f" The means leave {whose} {first.name} is {f'{mean} {first.unit}'.strip()}."
-    if uniform:
-        names = names_of([titles[name] for name in expected if name in uniform])
-        sentences += f" The {first.name} leaves out {names}, whose rows all have the same label."
+    sentences = []
+    if names := [titles[player] for player in expected if player not in first.scores]:
+        sentences.append(f"The {first.name} leaves out {names_of(names)}, whose score or baseline is undefined.")
     if "before exchange" in first.means and any(one.get("generator_scored") for one in players):
-        sentences += " The score before the exchange is that of the generators."
-    return sentences.strip()
+        sentences.append("The score before the exchange is that of the generators.")
+    return " ".join(sentences)
 
 
-def _with_uniform_rows(comparison: MetricComparison, scores: Sequence[PlayerScore]) -> set[str]:
-    """Returns the scored players whose rows all have the same label, so that AUC and R² are undefined."""
-    on_rows = [score for score in scores if score.rows == comparison.rows]
-    # On such rows, a constant answer is always right, or always wrong if it is the other one of two classes.
-    signs = {"auc": [("accuracy", 1.0), ("accuracy", 0.0)], "r2": [("rmse", 0.0)]}.get(comparison.metric, [])
-    uniform = {one.player for one in on_rows if one.training == "constant" and (one.metric, one.value) in signs}
-    return uniform & {score.player for score in on_rows if score.training == "played"}
-
-
-def _few_rows_notes(players: Players) -> Iterator[str]:
+def _few_rows_notes(players: Players, titles: Mapping[str, str]) -> Iterator[str]:
     """Names the player with the fewest rows of each kind if it has few, because a mean weights all players equally."""
-    titles = titles_in(players)
     for rows, noun in _ROW_NAMES.items():
-        counts = [(count, player["player"]) for player in players for count in _scored_rows(player, rows)]
-        if not counts:
-            continue
-        fewest, name = min(counts)
+        counts = [
+            (gain["count"], one["player"]) for one in players for gain in (one["gains"] or {}).get(rows, {}).values()
+        ]
+        fewest, name = min(counts, default=(_FEW_ROWS, ""))
         if fewest < _FEW_ROWS:
             yield f"player {titles[name]} has the equivalent of only {counted(fewest, noun)}, so that score is noisy"
-
-
-def _scored_rows(player: Mapping[str, Any], rows: Rows) -> list[int]:
-    """Returns the number of rows behind each of a player's gains on one kind of rows."""
-    gains = player["gains"] or {}
-    return [gain["count"] for gain in gains.get(rows, {}).values()]

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, asdict, dataclass, fields, replace
 from functools import partial
-from typing import Any, cast, final
+from typing import Any, final
 
 import numpy as np
 
@@ -82,11 +82,7 @@ def player_columns(players: Sequence[PlayerOutcome]) -> list[Column[PlayerOutcom
     """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
     names = own_metrics(player.figures for player in players)
     own = [Column(name, name, partial(_figure, name), terminal=(name, "your own metric")) for name in names]
-    columns = list(PLAYER_COLUMNS)
-    if any(player.generator_scored for player in players):
-        legend = ("personal", "the model that accuracy, AUC, R² and RMSE describe; the others describe the generator")
-        columns = [replace(one, terminal=legend) if one.name == "personal_model" else one for one in columns]
-    return [*columns, *own]
+    return [*PLAYER_COLUMNS, *own]
 
 
 def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
@@ -128,9 +124,8 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     taken = {"trial", "point", "replicate", "shares", "regret_error", "gain_note", "bits_together"}
     taken |= {"predicted_error_rms", *RECORD_METRICS}
     taken |= {column.name.replace(".", "_") for column in RUN_COLUMNS if column.single}
-    columns: list[Any] = [*PLAYER_COLUMNS, *COUNTERS, *population_columns()]
+    columns: list[Any] = [*PLAYER_COLUMNS, *COUNTERS, *population_columns(), *fields(Scores), *fields(Variety)]
     taken |= {one.name for one in columns}
-    taken |= {one.name for one in (*fields(Scores), *fields(Variety))}
     if names and not any(map(numeric_target, specs)):
         taken -= set(REGRESSION_COLUMNS)
     for name in names:
@@ -172,9 +167,9 @@ def _gain(
     over seeds. `options` apply to the first column.
     """
 
-    def read(field: str, player: PlayerOutcome) -> Number:
+    def read(field: str, player: PlayerOutcome) -> Any:
         gain = None if player.gains is None else player.gains.get(metric, rows)
-        return None if gain is None else cast("Number", getattr(gain, field))
+        return None if gain is None else getattr(gain, field)
 
     return [
         Column(name, meaning, partial(read, "value"), written=rows is None, **options),
@@ -183,6 +178,8 @@ def _gain(
 
 
 _ROW_NATS = "nats per row"
+
+_RANGE = ("max", "mean", "min")
 
 PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("player", "player", lambda p: str(p.player), kind=str),
@@ -193,7 +190,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "personal model",
         "personal",
         kind=str | None,
-        terminal=("personal", "the model that scores and gains describe; other columns describe the generator"),
+        terminal=("personal", "the player's own predictor; the status says which scores describe it"),
     ),
     Column(
         "generator_scored",
@@ -288,7 +285,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "accuracy",
         "accuracy",
         limits=FRACTION,
-        aggregates=("max", "mean", "min"),
+        aggregates=_RANGE,
         terminal=("accuracy", "on test rows, or else on the held-out rows of all players"),
         percent=True,
     ),
@@ -296,21 +293,21 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "auc",
         "AUC",
         limits=FRACTION,
-        aggregates=("max", "mean", "min"),
+        aggregates=_RANGE,
         terminal=("AUC", "area under the ROC curve, on the same rows as accuracy"),
     ),
     Column(
         "r2",
         "R²",
         limits=AT_MOST_ONE,
-        aggregates=("max", "mean", "min"),
+        aggregates=_RANGE,
         terminal=("R²", "explained variance of test rows, or else of the held-out rows of all players"),
     ),
     Column(
         "rmse",
         "RMSE",
         limits=NON_NEGATIVE,
-        aggregates=("max", "mean", "min"),
+        aggregates=_RANGE,
         terminal=("RMSE", "root mean squared error in the target's unit, on the same rows as R²"),
     ),
     Column("log_class", "log-probability of the true class", "scores.log_class"),

@@ -120,7 +120,8 @@ class Answer:
         sentences = [f"Mean {first.name} for {population_phrase(first.rows)}: {result_phrase(first)}."]
         sentences += [constant_note(self.scores), self.missing]
         for other in self.comparisons[1:]:
-            if other.metric == "auc" and _adds_verdict(other, first):
+            adds_verdict = len(other.gained) > len(first.gained) or len(other.lost) > len(first.lost)
+            if other.metric == "auc" and other.rows == first.rows and adds_verdict:
                 sentences.append(f"By AUC: {result_phrase(other)}.")
             elif other.metric == "rmse" and other.rows == first.rows:
                 sentences.append(f"Mean RMSE: {_values_phrase(other)}.")
@@ -201,8 +202,11 @@ def constant_note(scores: Sequence[MetricComparison], *, names_rows: bool = Fals
     for one in scores:
         is_rare = (scores[0].metric, one.metric) == ("auc", "accuracy")
         if one.rows == scores[0].rows and one.constant is not None and (is_rare or one.is_constant_close):
+            answer = "commonest class" if one.metric == "accuracy" else "mean"
+            score = f"{one.text('constant')} {one.unit}".strip()
             where = f" on {rows_phrase(one.rows)}" if names_rows else ""
-            return _constant_sentence(one, where, is_better=one.constant > one.means["played"])
+            game = _value_phrase(one, "played")
+            return f"Always answering the {answer} has an {one.name} of {score}{where}, against {game}."
     return ""
 
 
@@ -226,22 +230,6 @@ def _population_sentence(other: MetricComparison) -> str:
     return f"Mean {other.name} for {POPULATIONS[other.rows]}: {', '.join(values)}{losses}."
 
 
-def _constant_sentence(comparison: MetricComparison, where: str, *, is_better: bool) -> str:
-    opening = f"Always answering the {'commonest class' if comparison.metric == 'accuracy' else 'mean'}"
-    score = f"{comparison.text('constant')} {comparison.unit}".strip()
-    game = _value_phrase(comparison, "played")
-    if is_better and comparison.text("constant") != comparison.text("played"):
-        return f"{opening} is better{where}: its {comparison.name} is {score}, against {game}."
-    return f"{opening} has an {comparison.name} of {score}{where}, against {game}."
-
-
-def _adds_verdict(other: MetricComparison, first: MetricComparison) -> bool:
-    """Returns whether more players gained, or more lost, by another metric on the same rows."""
-    more_gained = len(other.gained) > len(first.gained)
-    more_lost = len(other.lost) > len(first.lost)
-    return other.rows == first.rows and (more_gained or more_lost)
-
-
 def _values_phrase(comparison: MetricComparison) -> str:
     return ", ".join(_value_phrase(comparison, training) for training in comparison.means)
 
@@ -259,9 +247,8 @@ def _cells(comparison: MetricComparison) -> dict[str, str]:
         "metric": comparison.display.heading,
         "rows": SHORT_ROWS[comparison.rows],
         "players": f"{comparison.players:,}",
+        **{training: comparison.text(training) for training in comparison.means},
     }
-    for training in comparison.means:
-        cells[training] = comparison.text(training)
     if comparison.constant is not None:
         cells["constant"] = comparison.text("constant")
     if "alone" in comparison.means:

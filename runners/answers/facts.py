@@ -10,6 +10,7 @@ from typing import Any
 from rich.filesize import decimal
 
 from ...topology._support.phrases import Detail
+from ...topology._support.values.mappings import by_key
 from ...topology.graph import first_names, names_of
 from ..engines.clocks import Clock
 from .wording import shrinkage
@@ -165,10 +166,7 @@ def honesty_sentence(attacks: Mapping[Any, str | None], honest: Mapping[str, Any
     """
     if honest is None:
         return None
-    by_name: dict[str, list[str]] = {}
-    for player, name in attacks.items():
-        if name is not None:
-            by_name.setdefault(name, []).append(str(player))
+    by_name = by_key((name, str(player)) for player, name in attacks.items() if name is not None)
     listed = "; ".join(f"{name}: {first_names(players, _NAMED)}" for name, players in by_name.items())
     count = sum(map(len, by_name.values()))
     verb = "is" if count == 1 else "are"

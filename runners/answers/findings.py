@@ -13,30 +13,31 @@ from collections.abc import Callable, Mapping
 from string import Formatter
 from typing import Any, final
 
+from ...topology._support.values.mappings import without
 from ...topology.graph import first_names, names_of
 from ..convergence.diagnosis.findings import Finding
 from ..convergence.diagnosis.outcomes import DiagnosisData
 from ..convergence.diagnosis.small_players import MORE_ROWS
 from ..convergence.mmd.source_shares import SourceShares
-from ..evaluation.worded_diagnosis import Comparison, Signature
+from ..evaluation.worded_diagnosis import Comparison, Diagnosis, Signature
 from .wording import shrinkage
 
 
-def diagnosis_texts(data: DiagnosisData) -> dict[str, Any]:
-    """Returns the fields of `Diagnosis` that have sentences, by name."""
-    return {
+def worded(data: DiagnosisData) -> Diagnosis:
+    """Returns the diagnosis with a sentence in place of each finding."""
+    texts = {
         "reasons": tuple(map(sentence_of, (data.reason, *data.notes))),
         "signatures": tuple(
             Signature(one.name, sentence_of(one.finding), sentence_of(one.finding, REMEDIES), one.players)
             for one in data.signatures
         ),
         "comparisons": tuple(
-            Comparison(one.figure, one.verdict, one.predicted, one.measured, one.error, sentence_of(one.finding))
-            for one in data.comparisons
+            Comparison(**without(vars(one), "finding"), sentence=sentence_of(one.finding)) for one in data.comparisons
         ),
         "objections": tuple(map(sentence_of, data.objections)),
         "nash_checks": "; ".join(map(sentence_of, data.nash_checks)) or None,
     }
+    return Diagnosis(**without(vars(data), "reason", "notes") | texts)
 
 
 def sources_note(sources: SourceShares | Finding) -> str | None:

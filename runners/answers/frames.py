@@ -19,12 +19,10 @@ def score_rows(answer: Answer, players: Players) -> Iterator[tuple[Any, ...]]:
     for one in answer.scores:
         population = "own" if one.rows == "held_out" else "all"
         sign = -1 if one.metric in LOSSES else 1
-        verdicts = dict.fromkeys(one.gained, "gained") | dict.fromkeys(one.lost, "lost")
         pairs = {player: (scores["played"], scores.get("alone", math.nan)) for player, scores in one.scores.items()}
         pairs |= {player: (played, math.nan) for player, played in one.unpaired.items()}
         for player, (played, alone) in pairs.items():
-            verdict = verdicts.get(player, "unclear")
-            yield sites[player], population, one.metric, played, alone, sign * (played - alone), verdict
+            yield sites[player], population, one.metric, played, alone, sign * (played - alone), one.verdict(player)
 
 
 def sources_frame(columns: Mapping[str, Any] | None, note: str | None) -> Any:

@@ -1,7 +1,7 @@
 """Which variables travel on the edges of a game, and which players a label can reach."""
 
 from collections.abc import Hashable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 from ...games import Game
@@ -9,9 +9,12 @@ from ...games.game import title_of
 from ...games.specs.classes import label_of
 from ...games.specs.rows import own_variables, variable_patterns
 from ...games.specs.task import numeric_target
+from ...topology._support.values.mappings import by_key
 from ...topology.graph import first_names, names_of
 
 _MOST_NAMED = 8
+
+type Edge = tuple[Hashable, Hashable]
 
 _Groups = set[frozenset[str]]
 """Disjoint groups of variables. A player can learn how the variables of one group depend on each other."""
@@ -26,33 +29,33 @@ class LabelFlow:
         own: the variables of each player's private rows.
         edges: the variables that each edge (sender, receiver) can carry.
         unreached: the players that cannot learn how the label depends on their own variables.
-        titles: how warnings refer to each player; by default by its name.
+        titles: how warnings refer to each player.
         indicators: the variables that only mark missing values.
     """
 
     label: str | None
     own: Mapping[Hashable, tuple[str, ...]]
-    edges: Mapping[tuple[Hashable, Hashable], tuple[str, ...]]
+    edges: Mapping[Edge, tuple[str, ...]]
     unreached: tuple[Hashable, ...]
-    titles: Mapping[Hashable, str] = field(default_factory=dict)
-    indicators: frozenset[str] = frozenset()
+    titles: Mapping[Hashable, str]
+    indicators: frozenset[str]
 
     @property
-    def label_only(self) -> list[tuple[Hashable, Hashable]]:
+    def label_only(self) -> list[Edge]:
         """The edges that carry nothing but the label."""
         return [edge for edge, names in self.edges.items() if names == (self.label,)]
 
     def warnings(self) -> Iterator[str]:
         """Yields a sentence on the players that no label reaches, and one on the edges that carry only the label."""
         if self.unreached:
-            who = names_of(map(self.title, self.unreached), _MOST_NAMED)
+            who = names_of([self.titles[player] for player in self.unreached], _MOST_NAMED)
             yield (
                 f"no label can reach {who}, as no chain of edges links {self.label!r} to a variable of the player's "
                 "own rows; give it a generator that models the label, label some of these rows, or add a neighbour "
                 "whose rows pair such a variable with a labelled one"
             )
         if self.label_only:
-            edges = edge_names((self.title(j), self.title(i)) for j, i in self.label_only)
+            edges = self._names(self.label_only)
             yield (
                 f"only the label {self.label!r} travels on {first_names(edges, _MOST_NAMED)}, so "
                 "these neighbours learn nothing from each other but class shares; connect them through a player whose "
@@ -61,22 +64,20 @@ class LabelFlow:
 
     def description(self) -> str:
         """Returns a text on what the edges carry, and on the players that can learn nothing from the others."""
-        by_variables: dict[frozenset[str], list[tuple[Hashable, Hashable]]] = {}
-        for edge, names in self.edges.items():
-            by_variables.setdefault(frozenset(names), []).append(edge)
+        by_variables = by_key((frozenset(names), edge) for edge, names in self.edges.items())
         clauses = []
         for edges in list(by_variables.values())[:_MOST_NAMED]:
-            titles = edge_names((self.title(j), self.title(i)) for j, i in edges)
+            titles = self._names(edges)
             carried = [name for name in self.edges[edges[0]] if name not in self.indicators]
             clauses.append(f"{first_names(carried, _MOST_NAMED)} on {first_names(titles, _MOST_NAMED // 2)}")
         if len(by_variables) > _MOST_NAMED:
             clauses.append("`nashgossip topology` lists the other edges")
         informed = {i for (_, i), names in self.edges.items() if names != (self.label,)}
-        if idle := [self.title(player) for player in self.own if player not in informed]:
+        if idle := [self.titles[player] for player in self.own if player not in informed]:
             clauses.append(
                 f"{names_of(idle, _MOST_NAMED)} can learn nothing from the others but the distribution of the label"
             )
-        if unreached := [self.title(player) for player in self.unreached if player in informed]:
+        if unreached := [self.titles[player] for player in self.unreached if player in informed]:
             clauses.append(f"no label can reach {names_of(unreached, _MOST_NAMED)}")
         return "; ".join(clauses)
 
@@ -91,9 +92,8 @@ class LabelFlow:
             "warnings": list(self.warnings()),
         }
 
-    def title(self, player: Hashable) -> str:
-        """Returns how texts refer to a player."""
-        return self.titles.get(player, str(player))
+    def _names(self, edges: Iterable[Edge]) -> list[str]:
+        return edge_names((self.titles[j], self.titles[i]) for j, i in edges)
 
 
 def label_flow(game: Game) -> LabelFlow | None:
@@ -130,33 +130,31 @@ def label_flow(game: Game) -> LabelFlow | None:
     return LabelFlow(label, own, edges, unreached, titles, indicators)
 
 
-def edge_names(edges: Iterable[tuple[Hashable, Hashable]]) -> list[str]:
+def edge_names(edges: Iterable[Edge]) -> list[str]:
     """Names directed edges, and joins those that exist in both directions.
 
     >>> edge_names([("a", "b"), ("b", "a"), ("b", "c")])
     ['a ↔ b', 'b → c']
     """
-    names: dict[tuple[Hashable, Hashable], str] = {}
+    names: dict[Edge, str] = {}
     for j, i in edges:
         names |= {(i, j): f"{i} ↔ {j}"} if (i, j) in names else {(j, i): f"{j} → {i}"}
     return list(names.values())
 
 
 def _linked(
-    patterns: Mapping[Hashable, list[tuple[str, ...]]], edges: Mapping[tuple[Hashable, Hashable], tuple[str, ...]]
+    patterns: Mapping[Hashable, list[tuple[str, ...]]], edges: Mapping[Edge, tuple[str, ...]]
 ) -> dict[Hashable, _Groups]:
     """Returns the groups of variables that each player has linked once no message adds a link."""
     linked: dict[Hashable, _Groups] = {player: set() for player in patterns}
-    receivers: dict[Hashable, list[Hashable]] = {player: [] for player in patterns}
     for player, rows in patterns.items():
         for names in rows:
             _link(linked[player], frozenset(names))
-    for sender, receiver in edges:
-        receivers[sender].append(receiver)
+    receivers = by_key(edges)
     changed = set(patterns)
     while changed:
         sender = changed.pop()
-        for receiver in receivers[sender]:
+        for receiver in receivers.get(sender, ()):
             for group in linked[sender]:
                 if _link(linked[receiver], group.intersection(edges[sender, receiver])):
                     changed.add(receiver)

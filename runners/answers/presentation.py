@@ -13,14 +13,14 @@ from ..scoring.run_results import RunResults
 from .building import counted_scores, final_answer
 from .columns import MOST_PLAYERS, OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .content import Answer, constant_note
-from .ending import agreement_with_theory, ending_sentence, quotes_sources
+from .ending import agreement_with_theory, ending_sentence, quotes_reason
 from .findings import sources_note
 from .frames import sources_frame
 from .in_python import as_html, as_text, titled_texts
 from .label_flow import label_flow
 from .model_names import generator_names, has_predictor, model_names
 from .scores.comparisons import all_comparisons
-from .scores.coverage import accuracy_sentence, missing_scores, personal_sentence
+from .scores.coverage import missing_scores, personal_sentence
 from .scores.gain_sentences import gain_headline
 
 _SECTIONS = ("honest_error", "consensus", "mmd", "pooled")
@@ -104,7 +104,7 @@ class Presentation:
             "outcome": diagnosis.outcome,
             "headline": self.headline(),
             "status": self._status(),
-            "status_has_sources": quotes_sources(self.run),
+            "status_has_sources": self.run._reason_has_sources and quotes_reason(self.run),
             "theory": agreement_with_theory(self.run),
             "flow": self._flow(),
             "reasons": list(diagnosis.reasons),
@@ -142,7 +142,6 @@ class Presentation:
             "ending": self.ending(),
             "personal": personal_sentence(players, generators=not self.run.diagnosis.by_quality),
             "missing": missing_scores(players),
-            "unlabelled": accuracy_sentence(players),
         }
         return {topic: text for topic, text in sentences.items() if text}
 

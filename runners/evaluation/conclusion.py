@@ -44,7 +44,6 @@ from . import parts
 from .copied_rows import Copying, Searches
 from .outcome import Outcome
 from .player_outcome import PlayerOutcome
-from .worded_diagnosis import worded_on_demand
 
 _SET_ASIDE = Gains(note="it failed and was set aside")
 
@@ -102,9 +101,8 @@ def conclude(
         *_kept_image_signatures(last),
     )
     diagnosis = replace(diagnosis, signatures=signatures)
-    worded = worded_on_demand(diagnosis, parts.diagnosis_texts)
     for k in range(len(leaks)):
-        warn_caller(worded.signatures[k].sentence, MessageFunctionWarning)
+        warn_caller(parts.worded(diagnosis).signatures[k].sentence, MessageFunctionWarning)
     prediction, rate = _fitted_rates(prediction, diagnosis, approach)
     if isinstance(game, Game):
         examiner = examiner or parts.DefaultEvaluator(game)
@@ -131,7 +129,7 @@ def conclude(
         before=before or {},
         after=last.samples,
         states=last.states,
-        diagnosis=worded,
+        diagnosis=diagnosis,
         measurements=compared_measurements(monitor),
         examiner=examiner,
         aside=last.aside,
@@ -150,6 +148,7 @@ def conclude(
         pooled=monitor.pooled_distances(),
         _sources=sources,
         _outages=outages,
+        _reason_has_sources="mixing" in diagnosis.reason.values,
     )
 
 

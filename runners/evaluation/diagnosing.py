@@ -7,8 +7,8 @@ from ..convergence.diagnosis.comparison import SenderScores
 from ..convergence.diagnosis.evidence import gather
 from ..convergence.diagnosis.outcomes import SIGNIFICANCE, classify, compare_with_theory
 from ..convergence.trace import Record
-from .parts import diagnosis_texts
-from .worded_diagnosis import Diagnosis, worded_on_demand
+from .parts import worded
+from .worded_diagnosis import Diagnosis
 
 
 def diagnose(
@@ -47,4 +47,4 @@ def diagnose(
     data = classify(
         run, comparisons, significance=significance, tolerance=tolerance, senders=senders, measured=measured
     )
-    return worded_on_demand(data, diagnosis_texts)
+    return worded(data)

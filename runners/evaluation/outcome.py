@@ -3,7 +3,7 @@
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, get_args
+from typing import TYPE_CHECKING, Any, cast, get_args
 
 from ...agents import State
 from ...agents.metrics.gains import CaresAbout
@@ -11,6 +11,7 @@ from ...games import Batch, Prediction
 from ...games.phases import Change
 from ...topology import require_name
 from ..convergence.diagnosis.findings import Finding
+from ..convergence.diagnosis.outcomes import DiagnosisData
 from ..convergence.measurement import Measurement as Measurement
 from ..convergence.mmd.source_shares import SourceShares
 from ..convergence.trace import Record as Record
@@ -37,6 +38,21 @@ class _ExaminerField:
 
     def __set__(self, outcome: object, examiner: "parts.Examiner | parts.DefaultEvaluator | None") -> None:
         vars(outcome)["examiner"] = examiner
+
+
+class _DiagnosisField:
+    """The field `Outcome.diagnosis`. Its findings are worded when it is first read, which loads the answers."""
+
+    def __get__(self, outcome: object, owner: type | None = None) -> Diagnosis:
+        if outcome is None:
+            raise AttributeError("the field has no default")
+        values = vars(outcome)
+        if isinstance(values["diagnosis"], DiagnosisData):
+            values["diagnosis"] = parts.worded(values["diagnosis"])
+        return cast("Diagnosis", values["diagnosis"])
+
+    def __set__(self, outcome: object, diagnosis: Diagnosis | DiagnosisData) -> None:
+        vars(outcome)["diagnosis"] = diagnosis
 
 
 @dataclass(frozen=True, eq=False)
@@ -91,7 +107,7 @@ class Outcome:
     before: Mapping[Hashable, Batch | None]
     after: Mapping[Hashable, Batch | None]
     states: Mapping[Hashable, State]
-    diagnosis: Diagnosis
+    diagnosis: _DiagnosisField = _DiagnosisField()
     measurements: Sequence[Measurement] = ()
     examiner: _ExaminerField = _ExaminerField()
     changes: Sequence[Change] = ()
@@ -101,15 +117,16 @@ class Outcome:
     graph: "nx.DiGraph[Any] | None" = None
     privacy_caveats: tuple[str, ...] = ()
     copying: Copying | None = None
-    _shares: Iterable[Share] = field(default=(), repr=False)
+    _shares: Iterable[Share] = ()
     clock: Clock = field(default_factory=Clock)
-    personal_states: Mapping[Hashable, State] = field(default_factory=dict, repr=False)
+    personal_states: Mapping[Hashable, State] = field(default_factory=dict)
     cares_about: CaresAbout | None = None
     consensus: Mapping[str, Any] | None = None
     mmd: Mapping[str, Any] | None = None
     pooled: Mapping[str, float] | None = None
-    _sources: SourceShares | Finding = field(default=Finding("no embedding"), repr=False)
-    _outages: Sequence[Outage] = field(default=(), repr=False)
+    _sources: SourceShares | Finding = field(default=Finding("no embedding"))
+    _outages: Sequence[Outage] = ()
+    _reason_has_sources: bool = False
 
     def __repr__(self) -> str:
         ending = parts.presentation_of(self).ending()

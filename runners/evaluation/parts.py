@@ -7,7 +7,7 @@ there is something for it to do, so a game that only asks for its verdict loads 
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, final
+from typing import TYPE_CHECKING, final
 
 from ...games import Batch, FleetGame, Game
 from ...games.checks.personal_scope import has_personal
@@ -19,6 +19,7 @@ from ..engines.measurements import Measurements
 from ..engines.observation import Observation
 from .copied_rows import Copying, Searches, searched_columns
 from .player_outcome import PlayerOutcome
+from .worded_diagnosis import Diagnosis
 
 if TYPE_CHECKING:  # The core takes the annotations of its members from here.
     from ..answers.content import Answer as Answer
@@ -112,11 +113,11 @@ def table_quality_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> 
     return table_quality(game, generated)
 
 
-def diagnosis_texts(data: DiagnosisData) -> dict[str, Any]:
-    """Returns the fields of `Diagnosis` that have sentences, by name."""
+def worded(data: DiagnosisData) -> Diagnosis:
+    """Returns the diagnosis with a sentence in place of each finding."""
     from ..answers import findings
 
-    return findings.diagnosis_texts(data)
+    return findings.worded(data)
 
 
 def presentation_of(run: "RunResults") -> "Presentation":

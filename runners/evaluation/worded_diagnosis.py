@@ -1,12 +1,11 @@
 """The diagnosis of a run as users see it, with sentences in place of findings."""
 
-from collections.abc import Callable, Hashable, Mapping
-from dataclasses import dataclass, fields
-from typing import Any, ClassVar, Literal
+from collections.abc import Hashable
+from dataclasses import dataclass
+from typing import Literal
 
 from ...topology._support.reprs import short_repr
 from ..convergence.diagnosis.comparison import SenderScores
-from ..convergence.diagnosis.outcomes import DiagnosisData
 
 
 @dataclass(frozen=True)
@@ -49,19 +48,6 @@ class Comparison:
 
 
 @dataclass(frozen=True)
-class _Worded:
-    """A field of `Diagnosis` that is worded when it is read. A value that the constructor has set takes precedence."""
-
-    name: str
-    default: Any = ()
-
-    def __get__(self, diagnosis: Any, owner: type) -> Any:
-        if diagnosis is None or diagnosis._word is None:  # The class itself, or a diagnosis built from sentences
-            return self.default
-        return diagnosis._word(diagnosis._data)[self.name]
-
-
-@dataclass(frozen=True)
 class Diagnosis:
     """The outcome of a run, with the reasons for it.
 
@@ -88,45 +74,17 @@ class Diagnosis:
     """
 
     outcome: str
-    reasons: tuple[str, ...] = _Worded("reasons")  # type: ignore[assignment]
-    signatures: tuple[Signature, ...] = _Worded("signatures")  # type: ignore[assignment]
-    comparisons: tuple[Comparison, ...] = _Worded("comparisons")  # type: ignore[assignment]
+    reasons: tuple[str, ...] = ()
+    signatures: tuple[Signature, ...] = ()
+    comparisons: tuple[Comparison, ...] = ()
     senders: SenderScores | None = None
     stationary: bool = False
-    objections: tuple[str, ...] = _Worded("objections")  # type: ignore[assignment]
+    objections: tuple[str, ...] = ()
     by_class_shares: bool = False
     changing_weights: bool = False
     final_weights: bool = False
     by_quality: bool = False
     tested: bool = True
-    nash_checks: str | None = _Worded("nash_checks", None)  # type: ignore[assignment]
-
-    # Only `worded_on_demand` sets these two.
-    _data: ClassVar[DiagnosisData]
-    _word: ClassVar[Any] = None
+    nash_checks: str | None = None
 
     __repr__ = short_repr
-
-    def __getstate__(self) -> dict[str, Any]:
-        # A pickle holds the sentences, so that loading it needs neither the findings nor the code that words them.
-        return {field.name: getattr(self, field.name) for field in fields(self)}
-
-
-_PLAIN = (
-    "outcome",
-    "senders",
-    "stationary",
-    "by_class_shares",
-    "changing_weights",
-    "final_weights",
-    "by_quality",
-    "tested",
-)
-"""The fields of `Diagnosis` that have no sentences."""
-
-
-def worded_on_demand(data: DiagnosisData, word: Callable[[DiagnosisData], Mapping[str, Any]]) -> Diagnosis:
-    """Returns a diagnosis that calls `word` for its fields with sentences, when one of them is read."""
-    diagnosis = object.__new__(Diagnosis)
-    vars(diagnosis).update({name: getattr(data, name) for name in _PLAIN}, _data=data, _word=word)
-    return diagnosis

@@ -24,12 +24,11 @@ class RunResults(Protocol):
 
     seed: int
     outcome: str
-    diagnosis: Diagnosis
     prediction: Prediction
-    rate: float | None
     players: Sequence[PlayerOutcome]
     last: Record
     clock: Clock
+    _reason_has_sources: bool
     measurements: Sequence[Measurement]
     changes: Sequence[Change]
     aside: Mapping[Hashable, str]
@@ -47,7 +46,7 @@ class RunResults(Protocol):
     def class_names(self) -> tuple[str, ...]: ...
 
     @property
-    def gain(self) -> Mapping[str, Any]: ...
+    def diagnosis(self) -> Diagnosis: ...
 
     @property
     def _player_rows(self) -> list[dict[str, Any]]: ...

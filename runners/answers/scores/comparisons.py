@@ -119,7 +119,7 @@ class MetricComparison:
 
     def text(self, training: Training) -> str:
         """Formats a mean without its unit."""
-        return self.display.text(self._means[training]) if training in self._means else "–"
+        return self.display.text(self._means[training])
 
     @cached_property
     def _means(self) -> dict[Training, float]:

@@ -1,11 +1,11 @@
 """The sentences on which players gained or lost over training alone."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final, cast
 
 from ....agents.metrics.gains import Metric, Rows
 from ....topology._support.values.mappings import by_key
-from ....topology.graph import first_names, names_of
+from ....topology.graph import first_names
 from ...scoring.gain_summary import METRICS, rows_by_importance
 from .comparisons import MetricComparison
 
@@ -24,32 +24,24 @@ _MOST_NAMED = 5
 def gain_headline(scores: Sequence[MetricComparison], cares_about: str | None, titles: Mapping[str, str]) -> str:
     """Returns sentences that state which players gained or lost over training alone, or "" if no gain was measured.
 
-    They cover both populations, each by its first metric, and begin with the one that the players care about. If a
-    player has opposite verdicts on the two, a sentence first explains why.
+    They cover both populations, each by its first metric, and begin with the one that the players care about.
     """
     compared = by_key((one.rows, one) for one in scores if "alone" in one.means)
     if not compared:
         return ""
     order = rows_by_importance(cares_about or "own")
     first, *others = (compared[rows][0] for rows in order if rows in compared)
-    opposite = [one for one in others if {*first.gained} & {*one.lost} or {*first.lost} & {*one.gained}]
 
     sentences = []
     if cares_about and POPULATIONS[first.rows] != POPULATIONS[order[0]]:
         whose = "their own" if cares_about == "own" else "everybody's"
         sentences.append(f"The players care about {whose} distribution, on which no gain was measured.")
-    opening = "Compared with training alone, by"
-    if opposite:
-        sentences.append("Compared with training alone, the result depends on whose data the players care about.")
-        opening = "By"
-    verdicts = verdict_phrase(first, titles)
-    sentences.append(f"{opening} {_metric_name(first)} for {population_phrase(first.rows)}, {verdicts}.")
-    sentences += _disagreements(compared[first.rows], titles)
+    metric = METRICS[cast("Metric", first.metric)]
+    population = population_phrase(first.rows)
+    sentences.append(f"Compared with training alone, by {metric} for {population}, {verdict_phrase(first, titles)}.")
     for one in others:
-        however = " however," if one in opposite else ""
-        metric = "" if one.metric == first.metric else f" by {_metric_name(one)}"
-        sentences.append(f"For {population_phrase(one.rows)},{however} {verdict_phrase(one)}{metric}.")
-        sentences += _disagreements(compared[one.rows], titles)
+        by_metric = "" if one.metric == first.metric else f" by {METRICS[cast('Metric', one.metric)]}"
+        sentences.append(f"For {population_phrase(one.rows)}, {verdict_phrase(one)}{by_metric}.")
     return " ".join(sentences)
 
 
@@ -79,22 +71,3 @@ def verdict_phrase(comparison: MetricComparison, titles: Mapping[str, str] | Non
             names = f" ({first_names([titles[one] for one in players], _MOST_NAMED)})" if titles and players else ""
             phrases.append(f"{count:,}{'' if phrases else f' of {total:,} players'} {verb}{names}")
     return f"{', '.join(phrases[:-1])} and {phrases[-1]}"
-
-
-def _disagreements(on_same_rows: Sequence[MetricComparison], titles: Mapping[str, str]) -> Iterator[str]:
-    """Yields sentences on the players whose accuracy and log-likelihood changed significantly in opposite ways."""
-    by_metric = {one.metric: one for one in on_same_rows}
-    accuracy = by_metric.get("accuracy")
-    likelihood = by_metric.get("log_likelihood")
-    if accuracy is None or likelihood is None:
-        return
-    for players, opposite, phrase in (
-        (accuracy.lost, set(likelihood.gained), "accuracy fell although log-likelihood rose"),
-        (accuracy.gained, set(likelihood.lost), "accuracy rose although log-likelihood fell"),
-    ):
-        if names := [titles[player] for player in players if player in opposite]:
-            yield f"For {names_of(names)}, {phrase}."
-
-
-def _metric_name(comparison: MetricComparison) -> str:
-    return METRICS[cast("Metric", comparison.metric)]

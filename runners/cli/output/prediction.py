@@ -125,7 +125,7 @@ def _prediction_table(predicted: Mapping[str, Any]) -> Table:
 
 def variable_parts(flow: LabelFlow) -> Iterator[Table | str]:
     """Yields two tables, which group the players by their private variables and the edges by what they carry."""
-    players = {names: list(map(flow.title, group)) for names, group in _grouped(flow.own).items()}
+    players = {names: [flow.titles[one] for one in group] for names, group in _grouped(flow.own).items()}
     edges = {names: edge_names(group) for names, group in _grouped(flow.edges).items()}
     for heads, groups in ((("private rows hold", "players"), players), (("messages can carry", "edges"), edges)):
         table = bare_table(*heads)

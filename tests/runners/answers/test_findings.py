@@ -1,19 +1,18 @@
-"""Every finding has a template, and a diagnosis that is worded on demand behaves like one built from sentences."""
+"""Every finding has a template, and is worded by it."""
 
 import ast
-import pickle
 import re
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
 from string import Formatter
 
 import pytest
 
 from nashgossip.runners import Diagnosis
-from nashgossip.runners.answers.findings import REMEDIES, TEMPLATES, diagnosis_texts, sentence_of
+from nashgossip.runners.answers.findings import REMEDIES, TEMPLATES, sentence_of, worded
 from nashgossip.runners.convergence.diagnosis.findings import Finding, SignatureData
 from nashgossip.runners.convergence.diagnosis.outcomes import DiagnosisData, with_objections
-from nashgossip.runners.evaluation.worded_diagnosis import Signature, worded_on_demand
+from nashgossip.runners.evaluation.worded_diagnosis import Signature
 
 RUNNERS = Path(__file__).resolve().parents[3] / "runners"
 
@@ -83,18 +82,10 @@ def test_an_objection_decides_unless_the_run_has_failed_otherwise(outcome, decid
     assert (data.reason, *data.notes) == ((objection, DATA.reason) if decides else (DATA.reason, objection))
 
 
-def test_only_sentences_need_the_wording():
-    diagnosis = worded_on_demand(DATA, word=None)
-    assert (diagnosis.outcome, diagnosis.tested, diagnosis.stationary) == ("diverging", False, False)
-
-
 def test_a_worded_diagnosis_equals_one_built_from_sentences():
-    diagnosis = worded_on_demand(DATA, diagnosis_texts)
+    diagnosis = worded(DATA)
     reason = TEMPLATES["not finite"]
     built = Diagnosis(
         "diverging", (reason,), (Signature("unstable", reason, REMEDIES["unstable"], (1,)),), tested=False
     )
     assert diagnosis == built
-    assert asdict(diagnosis) == asdict(built)
-    assert replace(diagnosis, reasons=("other",)).reasons == ("other",)
-    assert vars(pickle.loads(pickle.dumps(diagnosis))) == vars(built)

@@ -15,8 +15,6 @@ from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.runners import build_game, draw_samples, load_experiment, play, read_run
 from nashgossip.runners.answers.label_flow import label_flow
-from nashgossip.runners.answers.scores.comparisons import MetricComparison
-from nashgossip.runners.answers.scores.gain_sentences import gain_headline
 from nashgossip.runners.cli.main import app
 from nashgossip.topology import attach_alpha
 
@@ -91,8 +89,8 @@ def test_run_warns_and_reports_the_accuracy_of_each_player(file, tmp_path):
     done = CliRunner().invoke(app, ["run", file, *UNPAIRED, "--details", "--out", str(tmp_path / "r")])
     text = " ".join(done.output.split())
     assert "no label can reach player 2" in text
-    assert "Without labelled rows, test accuracy is 100.0 % for player 1 (" in text
-    first = read_run(tmp_path / "r").players[0]
+    first, second, _ = read_run(tmp_path / "r").players
+    assert (second["own_labels"], second["accuracy"]) == (False, 1.0)
     assert (first["own_variables"], first["own_labels"], first["accuracy"]) == (["image"], True, 1.0)
     assert CliRunner().invoke(app, ["report", str(tmp_path / "r")]).exit_code == 0
     assert "accuracy alone, overall population" in (tmp_path / "r" / "report.html").read_text()
@@ -118,14 +116,3 @@ def test_samples_show_each_variable_of_each_player(file, encoder, caption):
     assert shown == [["0", "1"], ["1", "2"]]
     draw_samples(outcome, ax=(axes := Figure().subplots(2, 2)))
     assert all(panel.images for panel in axes.flat)
-
-
-def test_headline_names_only_players_whose_metrics_clearly_disagree():
-    scores = {player: {"played": 0.5, "alone": 0.5} for player in "abcd"}
-    likelihood = MetricComparison("test", "log_likelihood", scores, gained=("a", "b"), lost=("c",))
-    accuracy = MetricComparison("test", "accuracy", scores, gained=("c",), lost=("a", "d"))
-    headline = gain_headline([likelihood, accuracy], None, {player: player for player in scores})
-    assert headline.endswith(
-        "For player a, accuracy fell although log-likelihood rose. "
-        "For player c, accuracy rose although log-likelihood fell."
-    )

@@ -54,9 +54,9 @@ def test_the_gain_equals_an_independent_computation():
             gain = player.gains.get(rows=rows)
             assert (gain.value, gain.error) == pytest.approx((differences.mean(), stats.sem(differences)), abs=1e-9)
     assert outcome.headline.endswith(
-        ". Compared with training alone, the result depends on whose data the players care about. By log-likelihood "
+        ". Compared with training alone, by log-likelihood "
         "for each player's own population (own held-out rows), 1 of 3 players gained (small), 1 lost (other) and 1 "
-        "shows no clear difference. For the overall population (all held-out rows), however, 2 of 3 players "
+        "shows no clear difference. For the overall population (all held-out rows), 2 of 3 players "
         "gained and 1 shows no clear difference."
     )
     summary, gains = outcome.summary()["gain"], [player.gain for player in outcome.players]

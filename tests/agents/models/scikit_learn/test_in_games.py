@@ -197,6 +197,6 @@ def test_headline_names_the_players_without_a_score():
     run = run_experiment(settings, out="run", progress=False)
     sentences = "Player z has no score. Player y has no score for training alone."
     assert sentences in run.headline
-    assert sentences in answer_of_run(run).lead
-    assert sentences not in answer_of_run(run).lines["status"]
+    assert "leaves out players y, z" in answer_of_run(run).lead
+    assert sentences in answer_of_run(run).lines["status"]
     assert "a class is missing" in answer_of_run(run).lines["gain"]

@@ -10,6 +10,7 @@ from nashgossip.games import Defence, Game, Gaussian, LearnedWeights, PlayerSpec
 from nashgossip.games.adversaries import Screen
 from nashgossip.games.embedding.choice import feature_map_of
 from nashgossip.runners import Virtual, draw_convergence, play
+from nashgossip.runners.answers.presentation import Presentation
 from nashgossip.topology import attach_alpha, influence, membership, one_peer_exponential
 
 from .test_distance import Mixer, game_of, with_player
@@ -69,15 +70,15 @@ def test_a_rule_has_its_distance_on_graphs_that_change(make):
 def test_a_rule_that_aims_elsewhere_is_not_said_to_fail():
     outcome = play(game_of(rule=mostly_alone), moves=12)
     assert outcome.equilibrium_error["rms"] > 0.5 * outcome.mmd["first"]
-    assert outcome.diagnosis._data.reason.kind == "aims elsewhere"
+    assert "may aim elsewhere" in outcome.diagnosis.reasons[0]
     assert (outcome.outcome, outcome.diagnosis.signatures, outcome.mmd["moves_needed"]) == ("budget reached", (), None)
     assert (outcome.mmd["predicted"], outcome.mmd["model_error"]) == (None, None)
 
 
 def test_a_run_with_a_rule_is_told_to_play_longer_only_while_its_distance_falls():
     short, settled = (play(game_of(rule=rule), moves=n) for rule, n in ((graph_weights, 2), (mostly_alone, 12)))
-    assert short.diagnosis._data.reason.values["more"].kind == "falls further"
-    assert settled.diagnosis._data.reason.values["more"] is None
+    assert "play.moves" in short.diagnosis.reasons[0]
+    assert "play.moves" not in settled.diagnosis.reasons[0]
 
 
 def test_a_rule_gives_no_regret_for_weights_that_the_players_do_not_use():
@@ -124,8 +125,9 @@ def test_a_biased_model_is_named_as_the_limit_once_the_data_has_mixed():
 
     game = game_of(Shifted, nx.cycle_graph(4), samples=2000)
     outcome = play(game, moves=8)
-    reason = outcome.diagnosis._data.reason
-    assert (reason.kind, reason.values["mixing"].kind) == ("limited by models", "gossip worked")
+    assert outcome.diagnosis.reasons[0].startswith("gossip worked")
+    assert "The model limits the distance" in outcome.diagnosis.reasons[0]
+    assert Presentation(outcome).diagnosis_values()["status_has_sources"]
     assert outcome.mmd["first_error"] > 0.5 * outcome.equilibrium_error["rms"]
     assert outcome.mmd["moves_needed"] is None
     assert outcome.headline.count(". ") == 1
@@ -134,9 +136,9 @@ def test_a_biased_model_is_named_as_the_limit_once_the_data_has_mixed():
 def test_more_moves_are_advised_only_where_they_help():
     assert play(game_of(), moves=2).mmd["moves_needed"] > 0
     similar = play(game_of(apart=0.0, samples=4000), moves=1)
-    assert (similar.diagnosis._data.reason.kind, similar.mmd["moves_needed"]) == ("nothing to mix", None)
+    assert ("little to mix" in similar.headline, similar.mmd["moves_needed"]) == (True, None)
     constant = play(game_of(partial(Mixer, variance=0.0)), moves=3)
-    assert (constant.diagnosis._data.reason.kind, constant.mmd["moves_needed"]) == ("mixing fails", None)
+    assert (", and the estimated shares" in constant.headline, constant.mmd["moves_needed"]) == (True, None)
 
 
 def test_a_good_model_has_no_first_error_beyond_noise():

@@ -84,7 +84,6 @@ def test_player_with_one_class_is_named_as_lacking_an_auc(tmp_path):
 def test_constant_is_shown_if_it_is_close_or_better(metric, constant, advantage, shown):
     found = answer(**{metric: (constant + advantage, constant)})
     assert ("Always answering" in found.lead) == ("constant" in score_columns(found.comparisons)) == shown
-    assert ("is better" in found.lead) == (advantage < 0)
 
 
 @pytest.mark.parametrize(("share", "first"), [(0.79, "accuracy"), (0.8, "auc")])

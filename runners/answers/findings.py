@@ -98,11 +98,6 @@ TEMPLATES = {
     "baseline": "{description}",
     "one exchange": "the players exchange rows only once, so they are not expected to reach an equilibrium",
     "only samples": "only samples of the models are known, so they are judged by their quality",
-    "too few moves": "a run of so few moves is judged by the quality of its models",
-    "too few measurements": (
-        "the last half of the run has too few independent measurements to test convergence; for a test, set "
-        "play.moves={moves} and play.measurements={measurements}"
-    ),
     "too few records": (
         "the last half has too few independent records ({count} in all) to test whether the {metric}, {level:.3g} in "
         "that half, still changes: {advice}"
@@ -114,11 +109,8 @@ TEMPLATES = {
     "converged up to protection": "the players converged to the {goal}, up to the error of their protected rows",
     "started too close": "the players settled within the noise, but started too close to it to confirm convergence",
     "approaching as predicted": "the players are still approaching the {goal}, as predicted{more}",
-    "under way": "{progress}, where fully expressive models would be at {expected:.2g}",
-    "under way to a verdict": (
-        "{progress}, where fully expressive models would be at {expected:.2g}{more} for a verdict"
-    ),
-    "moves needed": "; about {moves} more moves are needed per player",
+    "under way": "{progress}, where fully expressive models would be at {expected:.2g}{more}",
+    "moves needed": "; about {moves} more moves are needed per player for a verdict",
     "too short to settle": "{progress}; about {moves} more moves are needed to test whether they have settled",
     "distance still changes": "{progress}, and that distance is still {trend}",
     "network may still learn": "{progress}; that has changed little of late, but a network may still be learning",
@@ -176,8 +168,7 @@ TEMPLATES = {
         "the equilibrium last changed with the graph at time {since:.4g} of {end:.4g}, and the last phase is too short"
         " to show that the players have settled"
     ),
-    "unused edge": "since time {since:.3g} no move has used a new message from the edge {edges[0]}",
-    "unused edges": "since time {since:.3g} no move has used a new message from {count:,} edges: {edges:edges}",
+    "unused edges": "since time {since:.3g} no move has used a new message from the {edges:edge|edges} {edges:edges}",
     # The players' own checks of the Nash condition
     "Nash check passed": "each player generates its training mixture, as far as its own check can tell",
     "Nash check incomplete": "the check at each player is incomplete for {players:names}, because {causes:join or }",
@@ -245,7 +236,6 @@ TEMPLATES = {
     "delay": "delivered messages arrive {moves:.3g} moves late",
     "no delay": "no delay is measurable",
     "measured shrinkage": ", but it shrinks by {rate:shrinkage}",
-    "estimated shrinkage": ", but it seems to shrink by about {rate:shrinkage}",
     "false data": (
         "{suspects:join and } {groups:seems|seem} to send false data (score {score:.3g}; honest players score about 1 "
         "or less, and a false alarm occurs in up to {false_alarms:.0f} of 100 runs)"

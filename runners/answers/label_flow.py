@@ -10,7 +10,7 @@ from ...games.specs.classes import label_of
 from ...games.specs.rows import own_variables, variable_patterns
 from ...games.specs.task import numeric_target
 from ...topology._support.values.mappings import by_key
-from ...topology.graph import first_names, names_of
+from ...topology.graph import first_names, names_of, used_edges
 
 _MOST_NAMED = 8
 
@@ -115,8 +115,7 @@ def label_flow(game: Game) -> LabelFlow | None:
     label = labels.pop() if len(labels) == 1 else None
     if not any(label in space for space in spaces):
         label = None
-    weighted = ((j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"])
-    edges = {(j, i): game.edge_space(j, i).names for j, i in weighted}
+    edges = {(j, i): game.edge_space(j, i).names for j, i in used_edges(game.graph)}
     patterns = {player: variable_patterns(game.specs[player]) for player in game.players}
     linked = _linked(patterns, edges)
 

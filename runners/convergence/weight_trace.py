@@ -2,6 +2,7 @@
 
 from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any, final
 
 import numpy as np
@@ -19,6 +20,9 @@ type Share = tuple[float, Hashable, Hashable, float]
 The weight is the one that the player's weighting rule gave to the neighbour at that time.
 """
 
+type Weights = dict[Hashable, dict[Hashable, float]]
+"""The weights of one record, by player and then by neighbour."""
+
 _NUMBERS_KEPT = 200_000
 
 
@@ -31,33 +35,34 @@ class SharesTrace:
 
     def __init__(self, players: Sequence[Hashable]) -> None:
         self._players = players
-        self._named: dict[Hashable, Hashable] | None = None
-        self._kept: deque[tuple[float, dict[tuple[int, Hashable], float]]] = deque()
+        self._kept: deque[tuple[float, Weights]] = deque()
         self._numbers = 0
+
+    @cached_property
+    def _named(self) -> dict[str, Hashable]:
+        return {str(player): player for player in self._players}
 
     def add(self, time: float, views: Sequence[PlayerView]) -> None:
         """Adds the weights of one record, if any player has a weighting rule."""
-        shares = {(i, j): share for i, own in shares_of(views).items() for j, share in own.items()}
-        if not shares:
+        weights = {  # A stored record has the names of senders as text.
+            self._players[i]: {self._named[str(sender)]: share for sender, share in own.items()}
+            for i, own in shares_of(views).items()
+        }
+        if not weights:
             return
-        if isinstance(next(iter(shares))[1], str):  # a stored record has the names of senders as text
-            self._named = self._named or {str(player): player for player in self._players}
-            shares = {(i, self._named[str(j)]): share for (i, j), share in shares.items()}
-        self._kept.append((time, shares))
-        self._numbers += len(shares)
+        self._kept.append((time, weights))
+        self._numbers += sum(map(len, weights.values()))
         while self._numbers > _NUMBERS_KEPT and len(self._kept) > 1:
-            self._numbers -= len(self._kept.popleft()[1])
+            self._numbers -= sum(map(len, self._kept.popleft()[1].values()))
 
     def __iter__(self) -> Iterator[Share]:
-        for time, shares in self._kept:
-            yield from ((time, self._players[i], sender, share) for (i, sender), share in shares.items())
+        for time, weights in self._kept:
+            for player, own in weights.items():
+                yield from ((time, player, sender, share) for sender, share in own.items())
 
-    def last(self) -> dict[Hashable, dict[Hashable, float]]:
-        """Returns the weights of the newest record, by player and then by neighbour."""
-        rows: dict[Hashable, dict[Hashable, float]] = {}
-        for (i, sender), share in self._kept[-1][1].items() if self._kept else ():
-            rows.setdefault(self._players[i], {})[sender] = share
-        return rows
+    def last(self) -> Weights:
+        """Returns the weights of the newest record."""
+        return self._kept[-1][1] if self._kept else {}
 
     def mean(self, since: float, listening: NDArray[np.float64]) -> NDArray[np.float64] | None:
         """Returns the aggregation weights α averaged over the records from a given time on, `[N, N]`.
@@ -69,16 +74,16 @@ class SharesTrace:
             listening: the mixing matrix of the graph, `[N, N]`, with α_ii on the diagonal. It supplies the rows of the
                 players that have no weighting rule.
         """
-        kept = [shares for time, shares in self._kept if time >= since]
+        kept = [weights for time, weights in self._kept if time >= since]
         if not kept:
             return None
         place = by_position(self._players)
         mean = np.array(listening, np.float64)
-        defended = sorted({i for shares in kept for i, _ in shares})
+        defended = sorted({place[player] for weights in kept for player in weights})
         mean[defended] = 0.0
-        for shares in kept:
-            for (i, sender), share in shares.items():
-                mean[i, place[sender]] += share / len(kept)
+        for time, player, sender, share in self:
+            if time >= since:
+                mean[place[player], place[sender]] += share / len(kept)
         for i in defended:
             mean[i, i] = 1.0 - mean[i].sum()
         return mean

@@ -32,7 +32,7 @@ from ..convergence.mmd.curve import distance_curve
 from ..convergence.mmd.source_shares import source_shares
 from ..convergence.mmd.summary import mmd_figures
 from ..convergence.monitor import WINDOW, Monitor
-from ..convergence.reference.costs import attack_name, honest_error, hostile_weight, privacy_figures
+from ..convergence.reference.costs import attack_name, honest_error, privacy_figures
 from ..convergence.reference.final_weights import final_graph, with_final_weights
 from ..convergence.reference.replayed import compared_measurements, replayed
 from ..convergence.trace import Record, with_list
@@ -70,11 +70,9 @@ def conclude(
     first move, and `first_searches` the searches for copies among them.
     """
     phases = monitor.reference.phases
-    if monitor.last is None:
-        raise ValueError("the monitor has received no observation, expected at least one")
     graph, monitor = _at_final_weights(game, monitor)
-    assert monitor.last is not None  # The new monitor has the same records.
-    assert monitor.newest is not None
+    if monitor.last is None or monitor.newest is None:
+        raise ValueError("the monitor has received no observation, expected at least one")
     curve = distance_curve(monitor)
     sources = source_shares(monitor, curve)
     approach = None
@@ -84,13 +82,13 @@ def conclude(
     errors = monitor.errors() if curve is None else curve.errors
     regrets = monitor.regrets()
     prediction = replayed(monitor) if curve is None else curve.prediction()
-    diagnosis = diagnose_run(monitor, prediction, _measured_rows(last), approach)
+    measured_rows = max((len(rows) for rows in last.samples.values() if rows), default=0)
+    diagnosis = diagnose_run(monitor, prediction, measured_rows, approach)
     verdicts = {}
     if isinstance(game, Game):
         verdicts = player_verdicts(game, last, diagnosis, prediction.spectral_radius)
         is_sample = measurements is not None and bool(measurements._finishing.unchecked)
         diagnosis = with_nash_condition(diagnosis, game, verdicts, is_sample=is_sample)
-    honest = _honest_figures(game, monitor, prediction)
     copying = parts.copying_of(game, last, first_searches or {})
     leaks = list(_private_row_signatures(game, last))
     signatures = (
@@ -98,8 +96,9 @@ def conclude(
         *_copying_signatures(copying),
         *diagnosis.signatures,
         *small_player_signatures(game, last._views),
-        *_kept_image_signatures(last),
     )
+    if kept := tuple(player for player, found in last._findings.items() if found.kept_private_images):
+        signatures += (SignatureData("private images kept", Finding("private images kept", players=kept), kept),)
     diagnosis = replace(diagnosis, signatures=signatures)
     for k in range(len(leaks)):
         warn_caller(parts.worded(diagnosis).signatures[k].sentence, MessageFunctionWarning)
@@ -115,12 +114,16 @@ def conclude(
             players = parts.with_constant_answers(players, game, measurements)
     else:
         players = _players(monitor, last, regrets, errors, None)
+    present = slice(None) if phases is None else phases.present[-1]
     return Outcome(
         runner=runner,
         seed=seed,
         outcome=diagnosis.outcome,
-        nash_gap={"max": monitor.nash_gap(), "mean": _mean_regret(regrets, phases)},
-        equilibrium_error=_equilibrium_error(errors, phases),
+        nash_gap={"max": monitor.nash_gap(), "mean": None if regrets is None else float(regrets[present].mean())},
+        equilibrium_error={
+            "max": None if errors is None else float(errors[present].max()),
+            "rms": None if errors is None else root_mean_square(errors[present]),
+        },
         prediction=prediction,
         rate=rate,
         players=players,
@@ -134,7 +137,7 @@ def conclude(
         examiner=examiner,
         aside=last.aside,
         privacy=privacy_figures(game, last.players, changing=monitor.reference.changing),
-        honest_error=honest,
+        honest_error=honest_error(game, monitor, prediction),
         changes=() if phases is None else tuple(_changes(monitor, monitor.last.time, phases)),
         graph=graph,
         privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
@@ -186,14 +189,6 @@ def _copying_signatures(copying: Copying | None) -> Iterator[SignatureData]:
     yield SignatureData("copied rows", Finding("copied rows", evidence=evidence, advice=advice), players)
 
 
-def _kept_image_signatures(last: Observation) -> list[SignatureData]:
-    """Returns a warning that names the players whose personal models fell back on their private images, if any did."""
-    players = tuple(player for player, found in last._findings.items() if found.kept_private_images)
-    if not players:
-        return []
-    return [SignatureData("private images kept", Finding("private images kept", players=players), players)]
-
-
 def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[DiGraph | None, Monitor]:
     """Returns the graph at the end of the run, and the monitor that compares the run with its equilibrium."""
     if isinstance(game, FleetGame):
@@ -206,23 +201,6 @@ def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[DiGraph
     return last_game.graph, monitor
 
 
-def _measured_rows(last: Observation) -> int:
-    return max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
-
-
-def _honest_figures(
-    game: Game | FleetGame, monitor: Monitor, prediction: Prediction
-) -> Mapping[str, float | int | None] | None:
-    """Returns the section `honest_error` of the summary, or None if all players are honest."""
-    compared = monitor.reference.game
-    if isinstance(compared, FleetGame):
-        return None
-    figures = honest_error(compared, monitor, prediction)
-    if figures is not None and isinstance(game, Game):
-        figures["hostile_weight"] = hostile_weight(game, monitor)
-    return figures
-
-
 def _fitted_rates(
     prediction: Prediction, diagnosis: DiagnosisData, approach: Approach | None
 ) -> tuple[Prediction, float | None]:
@@ -233,22 +211,6 @@ def _fitted_rates(
     if approach is not None or not is_certain(prediction.schedule):  # In rounds without delay the formula is exact.
         prediction = replace(prediction, rate=speed.predicted)
     return prediction, speed.measured
-
-
-def _mean_regret(regrets: Array | None, phases: Phases | None) -> float | None:
-    return None if regrets is None else float(_of_present(regrets, phases).mean())
-
-
-def _equilibrium_error(errors: Array | None, phases: Phases | None) -> dict[str, float | None]:
-    if errors is None:
-        return {"max": None, "rms": None}
-    errors = _of_present(errors, phases)
-    return {"max": float(errors.max()), "rms": root_mean_square(errors)}
-
-
-def _of_present(values: Array, phases: Phases | None) -> Array:
-    """Returns the values of the players that are present at the end."""
-    return values if phases is None else values[phases.present[-1]]
 
 
 def _players(

@@ -4,8 +4,7 @@ from collections.abc import Sequence
 
 from ...games import FleetGame, Game, Prediction
 from ..convergence.diagnosis.comparison import SenderScores
-from ..convergence.diagnosis.evidence import gather
-from ..convergence.diagnosis.outcomes import SIGNIFICANCE, classify, compare_with_theory
+from ..convergence.diagnosis.outcomes import SIGNIFICANCE, diagnose_trace
 from ..convergence.trace import Record
 from .parts import worded
 from .worded_diagnosis import Diagnosis
@@ -42,9 +41,14 @@ def diagnose(
     for name, value in (("significance", significance), ("tolerance", tolerance)):
         if not 0 < value < 1:
             raise ValueError(f"{name} is {value}, expected above 0 and below 1")
-    run = gather(game, trace, prediction)
-    comparisons = compare_with_theory(game, trace, prediction, significance=significance, before=before)
-    data = classify(
-        run, comparisons, significance=significance, tolerance=tolerance, senders=senders, measured=measured
+    data = diagnose_trace(
+        game,
+        trace,
+        prediction,
+        significance=significance,
+        tolerance=tolerance,
+        before=before,
+        senders=senders,
+        measured=measured,
     )
     return worded(data)

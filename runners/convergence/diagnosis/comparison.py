@@ -1,6 +1,6 @@
 """Statistical tests of a run against theory: its convergence rate, its noise floor, and the bias of its senders."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, final
 
@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ....games import Game, Prediction
 from ....games.families.base import ExponentialFamily
 from ....games.families.composite import ClassConditional
+from ....games.game import specs_of
 from ....games.theory.equilibrium import ClosedForm
 from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.prediction import ABOVE_NOISE, Mode
@@ -24,8 +25,8 @@ Array = NDArray[np.float64]
 
 def compare(
     times: Array,
-    squares: Array | None,
-    amplitudes: Sequence[float | None],
+    squares: Array,
+    amplitudes: Array,
     prediction: Prediction,
     *,
     significance: float,
@@ -39,7 +40,7 @@ def compare(
 
     Arguments:
         times: the time of each record, `[T]`.
-        squares: the mean squared error over all players, `[T]`, or None if it is unknown.
+        squares: the mean squared error over all players, `[T]`, with NaN where it is unknown.
         amplitudes: at each record, the component of the error along `prediction.mode`, which is the eigenvector on
             which the convergence rate is measured.
         significance: the false-alarm probability of each comparison.
@@ -54,7 +55,7 @@ def compare(
             rate = _rate(times, amplitudes, mode, prediction.schedule, significance, before)
         else:
             rate = _replayed_rate(times, amplitudes, mode, replay)
-    if squares is not None and np.isfinite(squares).all():
+    if np.isfinite(squares).all():
         if replay is None:
             floor = _floor(times[late], squares[late], prediction, significance)
         else:
@@ -83,13 +84,11 @@ def _replayed_floor(squares: Array, late: NDArray[np.bool_], replay: Replay) -> 
     return None if root == 0 else judged("floor", root, measured, error / (2 * root), _limit(replay))
 
 
-def _replayed_rate(
-    times: Array, amplitudes: Sequence[float | None], mode: Mode, replay: Replay
-) -> ComparisonData | None:
-    kept = _measurable(times.tolist(), amplitudes, mode)
+def _replayed_rate(times: Array, amplitudes: Array, mode: Mode, replay: Replay) -> ComparisonData | None:
+    kept = _measurable(times, amplitudes, mode)
     if kept is None or replay.amplitudes is None or replay.along is None:
         return None
-    measured = np.array(amplitudes, np.float64)[kept]
+    measured = amplitudes[kept]
     expected = replay.amplitudes[kept]
     if not (expected > 0).all():
         return None
@@ -100,9 +99,9 @@ def _replayed_rate(
 
 
 def _rate(
-    times: Array, amplitudes: Sequence[float | None], mode: Mode, schedule: Schedule, significance: float, before: float
+    times: Array, amplitudes: Array, mode: Mode, schedule: Schedule, significance: float, before: float
 ) -> ComparisonData | None:
-    slope = measured_slope(times.tolist(), amplitudes, mode, schedule, before=before)
+    slope = measured_slope(times, amplitudes, mode, schedule, before=before)
     if slope is None:
         return None
     if slope.error is None:
@@ -191,8 +190,8 @@ _LEAST_POINTS = 3
 
 
 def measured_slope(
-    times: Sequence[float],
-    amplitudes: Sequence[float | None],
+    times: Array,
+    amplitudes: Array,
     mode: Mode,
     schedule: Schedule,
     *,
@@ -214,7 +213,7 @@ def measured_slope(
 
     Arguments:
         times: the time of each record, in increasing order.
-        amplitudes: the component of the error along the mode at each record, or None where it is unknown.
+        amplitudes: the component of the error along the mode at each record, or NaN where it is unknown.
         mode: the predicted mode.
         schedule: the schedule that was played.
         before: how long noise had already accumulated at time 0.
@@ -225,27 +224,22 @@ def measured_slope(
     kept = _measurable(times, amplitudes, mode)
     if kept is None:
         return None
-    t = np.array(times, np.float64)[kept]
-    a = np.array(amplitudes, np.float64)[kept]
+    t = times[kept]
+    a = amplitudes[kept]
     value = float(_line(t, a)[1] @ np.log(a))
     return Slope(value, _slope_error(t, a, mode, before) if is_certain(schedule) else None, len(kept))
 
 
-def _measurable(times: Sequence[float], amplitudes: Sequence[float | None], mode: Mode) -> list[int] | None:
+def _measurable(times: Array, amplitudes: Array, mode: Mode) -> NDArray[np.intp] | None:
     """Returns the indices of the records from which the convergence rate is fitted, or None if there are too few.
 
     These records start at the time `mode.after`, and end before the amplitude of the error falls to the noise level.
     """
-    least, kept = max(ABOVE_NOISE * (mode.noise or 0.0), np.finfo(float).tiny), list[int]()
-    for k, (time, amplitude) in enumerate(zip(times, amplitudes, strict=True)):
-        if time < mode.after:
-            continue
-        if amplitude is None or not amplitude > least:
-            break
-        kept.append(k)
-    if len(kept) < _LEAST_POINTS or times[kept[-1]] == times[kept[0]]:
-        return None
-    return kept if np.isfinite([amplitudes[k] for k in kept]).all() else None  # type: ignore[arg-type]
+    late = np.flatnonzero(times >= mode.after)
+    least = max(ABOVE_NOISE * (mode.noise or 0.0), np.finfo(float).tiny)
+    kept = late[np.logical_and.accumulate(amplitudes[late] > least)]
+    is_usable = len(kept) >= _LEAST_POINTS and np.ptp(times[kept]) > 0 and np.isfinite(amplitudes[kept]).all()
+    return kept if is_usable else None
 
 
 def _line(t: Array, a: Array) -> Array:
@@ -337,13 +331,12 @@ def fit(times: Array, values: Array, *, slowest: float | None = None) -> Fit:
     predicted = 0.0 if slowest is None else float(np.exp(2 * min(slowest, 0.0) * spacing))
     phi = min(max(phi, predicted, 0.0), 0.999)
     count = n * (1 - phi) / (1 + phi)
-    variance = squares / max(n - 2, 1)
-    stretch = (1 + phi) / (1 - phi)
+    variance = squares / (n - 2) * ((1 + phi) / (1 - phi))
     return Fit(
         float(values.mean()),
-        float(np.sqrt(variance * stretch / n)),
+        float(np.sqrt(variance / n)),
         slope,
-        float(np.sqrt(variance * stretch / (centred @ centred))),
+        float(np.sqrt(variance / (centred @ centred))),
         count - 2,
     )
 
@@ -449,9 +442,7 @@ class SenderScores:
     accused: tuple[tuple[int, ...], ...]
 
 
-def score_senders(
-    replay: Replay, mean: Array, closed_form: ClosedForm, game: Game | None = None
-) -> SenderScores | None:
+def score_senders(replay: Replay, mean: Array, closed_form: ClosedForm, game: Game) -> SenderScores | None:
     """Tests for players whose messages are not samples of their models.
 
     If the messages of player j have the bias b_j, the mean parameters of all players shift by H_·j b_j in the long run,
@@ -470,7 +461,7 @@ def score_senders(
         replay: the replay of the run, with `level` and `covariance`.
         mean: the measured mean parameters, averaged over the same records as `replay.level`, `[N, d]`.
         closed_form: the closed form of the game.
-        game: the game, which is needed if its messages are stratified or rounded.
+        game: the game that was played.
 
     Returns:
         The scores, or None if there are more than 120 players, the run has no noise, or the share of private rows in
@@ -493,24 +484,26 @@ def score_senders(
     pushed = np.linalg.solve(np.eye(n) - listening, listening)  # H
     clear = np.einsum("ij,ik,kj->j", pushed, precision, pushed)  # 1 / variance of each estimate of b_j
     heard = np.flatnonzero(clear > 0)
-    pushed, weights, clear = pushed[:, heard], clear[heard], clear[heard].copy()
+    pushed = pushed[:, heard]
+    weights = clear[heard]
     family, at = closed_form.family, closed_form.equilibrium
-    variance, stratified = family.variance(at), dict[int, int]()
-    if game is not None and not has_plain_noise(game):
+    specs = specs_of(game)
+    variance = final = family.variance(at)
+    stratified = {}
+    if not has_plain_noise(game):
         variance = message_variances(game, closed_form)
-        stratified = {k: game.specs[p].samples for k, p in enumerate(game.players) if game.specs[p].stratified}
+        stratified = {k: spec.samples for k, spec in enumerate(specs) if spec.stratified}
     unit = np.sqrt(np.maximum(variance.mean(axis=0), _SINGULAR * variance.max()) / variance.mean())
-    excess = np.zeros_like(variance)  # by which early messages vary more, relative to the mean variance
-    if game is not None:
-        samples = float(np.mean([spec.samples for spec in game.specs.values()]))
-        initial, final = family.variance(closed_form.start), family.variance(at)
-        early = _early_share(replay, initial.mean() / samples)
-        initial = initial * _rare_class_factors(family, closed_form.start, samples) ** 2
-        excess = early * np.maximum(initial - final, 0.0) / final.mean()
-        unit = np.hypot(unit * _rare_class_factors(family, at.mean(axis=0), samples), np.sqrt(excess.mean(axis=0)))
-        at = at + early * (closed_form.start - at)
+    samples = float(np.mean([spec.samples for spec in specs]))
+    initial = family.variance(closed_form.start)
+    early = _early_share(replay, initial.mean() / samples)
+    initial = initial * _rare_class_factors(family, closed_form.start, samples) ** 2
+    # Early messages vary more by this much, relative to the mean variance.
+    excess = early * np.maximum(initial - final, 0.0) / final.mean()
+    unit = np.hypot(unit * _rare_class_factors(family, at.mean(axis=0), samples), np.sqrt(excess.mean(axis=0)))
+    at = at + early * (closed_form.start - at)
     bound = variance + excess * variance.mean()
-    clear *= variance[heard].mean(axis=1) / (bound[heard] / unit**2).mean(axis=1)
+    clear = weights * (variance[heard].mean(axis=1) / (bound[heard] / unit**2).mean(axis=1))
     residual, scores, accused = (mean - replay.level) / unit, np.ones(n), list[tuple[int, ...]]()
     while len(heard) and len(accused) < n // 2:
         bias = (pushed.T @ precision @ residual) / weights[:, None]
@@ -518,9 +511,9 @@ def score_senders(
         if not accused:
             scores[heard] = ratios
         best = int(np.argmax(ratios))
-        balanced = game is not None and game.specs[game.players[heard[best]]].balanced
+        sender = heard[best]
         degrees, skewed = independent_statistics(
-            family, at[heard[best]], unit, stratified.get(heard[best]), balanced=balanced
+            family, at[sender], unit, stratified.get(sender), balanced=specs[sender].balanced
         )
         scaled = 1 + (ratios[best] - 1) * np.sqrt(degrees / skewed)  # match a χ² with the same skewness
         p_value = fdtrc(skewed, drawn, max(scaled, 0.0))  # It would be NaN for a negative value.

@@ -16,9 +16,10 @@ from ....agents.parts import model_of
 from ....games import FleetGame, Game, PlayerSpec, predict
 from ....games.checks.rounding_warning import inflates_variances
 from ....games.fleet.closed_form import FleetClosedForm
+from ....games.game import specs_of
 from ....games.model_traits import building_on_cpu
 from ....games.theory.covariance import floor_limits
-from ....games.theory.equilibrium import ClosedForm, row_rms
+from ....games.theory.equilibrium import ClosedForm, root_mean_square, row_rms
 from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.noise_bounds import regret_bound, variance_bound
 from ....games.training_weights import learned_weights
@@ -61,17 +62,19 @@ def refusals(run: Evidence) -> tuple[Finding, ...]:
 def distances(run: Evidence) -> tuple[Finding, ...]:
     """Returns objections to convergence if players settled further from the equilibrium than noise explains."""
     game = run.game
+    errors = run.late_errors
     if isinstance(game, FleetGame):
-        return _of_arrays(run) if run.floors is None else ()
+        return () if run.floors is not None or errors is None else _all_beyond_noise(errors[0], _fleet_bound(game))
     if any(spec.rule is not None for spec in game.specs.values()):
         return ()  # a weighting rule changes the equilibrium, whereas a defence should keep the honest weights
-    if run.long_run:
-        return _from_long_run_mean(run)
-    if run.errors is None:
+    if run.long_run:  # The noise floors were predicted before the run.
+        if errors is None or run.floors is None:
+            return (Finding("no test without long-run mean"),)
+        return beyond_noise(player_titles(game), errors, run.floors, what="distance to the long-run mean")
+    if errors is None:
         return mean_distances(run)
     if run.noise_has_died_out:
         return ()
-    errors = np.sqrt(average(errors**2 for errors in run.errors[run.half]))
     if run.closed_form is not None:
         return _of_one_family(run, run.closed_form, errors)
     if not game.tables:
@@ -95,17 +98,6 @@ def noise_level(run: Evidence) -> float:
     return 2 * (predict(run.game, "rounds").noise_floor_rms or 0.0) if run.game.tables else 0.0  # as in `distances`
 
 
-def _from_long_run_mean(run: Evidence) -> tuple[Finding, ...]:
-    """Returns objections to convergence if the players are further from their long-run mean than noise explains.
-
-    This check is for runs on recurring graphs. It uses the noise floors that were predicted before the run.
-    """
-    if run.errors is None or run.floors is None:
-        return (Finding("no test without long-run mean"),)
-    errors = np.sqrt(average(errors**2 for errors in run.errors[run.half]))
-    return beyond_noise(player_titles(run.game), errors, run.floors, what="distance to the long-run mean")
-
-
 def beyond_noise(
     players: Sequence[Hashable],
     errors: Array,
@@ -127,7 +119,7 @@ def beyond_noise(
     far = errors > np.maximum(_ONE * noise, row_rms(noise)) + slack
     if far.any():
         return _far_players(what, players, far, errors, noise)
-    return _all_beyond_noise(float(row_rms(errors)), float(row_rms(noise)), float(row_rms(slack)), what)
+    return _all_beyond_noise(root_mean_square(errors), root_mean_square(noise), root_mean_square(slack), what)
 
 
 def _far_players(
@@ -161,27 +153,27 @@ def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tup
     This check is for games whose equilibrium has a closed form.
     """
     game: Game = run.game
-    specs = [game.specs[player] for player in game.players]
+    specs = specs_of(game)
     family, at = closed_form.family, closed_form.equilibrium
     if any(s.rounded and inflates_variances(family, mu, s.gossip.encoding) for s, mu in zip(specs, at, strict=True)):
         return (Finding("rounding inflates variances"),)
     variances, (bound, partial) = family.variance(at), _family_bound(run, closed_form)
+    noise = np.sqrt(bound.mean(axis=1))
     if closed_form.limit is not None or closed_form.verifiers or any(spec.commons for spec in specs):
-        slack = APPROXIMATE * row_rms(closed_form.anchors - at)
-        return beyond_noise(player_titles(game), errors, np.sqrt(bound.mean(axis=1)), slack)
+        return beyond_noise(player_titles(game), errors, noise, APPROXIMATE * row_rms(closed_form.anchors - at))
     objections = _regrets(run, regret_bound(closed_form.listening, bound, variances))
-    objections += beyond_noise(player_titles(game), errors, np.sqrt(bound.mean(axis=1)))
+    objections += beyond_noise(player_titles(game), errors, noise)
     if objections or run.exact or partial:
         return objections
     # These limits are tighter, but apply only to the error of all players together.
     limits = floor_limits(run.declared or game)
-    return () if limits is None else _all_beyond_noise(float(row_rms(errors)), limits[1])
+    return () if limits is None else _all_beyond_noise(root_mean_square(errors), limits[1])
 
 
 def _family_bound(run: Evidence, closed_form: ClosedForm) -> tuple[Array, bool]:
     """Returns an upper bound on the variance that noise causes, `[N, d]`, and whether parts of messages are dropped."""
     game: Game = run.game
-    specs, family = [game.specs[player] for player in game.players], closed_form.family
+    specs, family = specs_of(game), closed_form.family
     samples = np.array([spec.samples for spec in specs], np.float64)
     budget = min(spec.gossip.keeps.budget or np.inf for spec in specs)
     rows = np.minimum(samples, budget) * _least_passed(run)
@@ -224,13 +216,6 @@ _MOST_RECORDS = 128
 """The maximum number of records over which the median regret is computed."""
 
 
-def _of_arrays(run: Evidence) -> tuple[Finding, ...]:
-    """Returns an objection to convergence if the overall RMS error of a `FleetGame` exceeds its noise bound."""
-    if run.squares is None:
-        return ()
-    return _all_beyond_noise(float(np.sqrt(run.squares[run.half].mean())), _fleet_bound(run.game))
-
-
 def _fleet_bound(game: FleetGame) -> float:
     """Returns an upper bound on the RMS error that noise causes in a `FleetGame`."""
     return float(np.sqrt(variance_bound(game.listening, FleetClosedForm(game).variances()[:, None]).mean()))
@@ -253,8 +238,8 @@ def mean_distances(run: Evidence, what: str = "mean distance to the equilibrium"
     level = average(means)
     own, listening = learned_weights(game)
     alone = [
-        _trained_alone(game.specs[player]) if weight > 0 else np.zeros(level.shape[1])
-        for player, weight in zip(game.players, own, strict=True)
+        _trained_alone(spec) if weight > 0 else np.zeros(level.shape[1])
+        for spec, weight in zip(specs_of(game), own, strict=True)
     ]
     if not own.any() or any(mean is None or mean.shape != level.shape[1:] for mean in alone):
         return (Finding("no test without equilibrium"),)

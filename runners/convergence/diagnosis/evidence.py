@@ -10,14 +10,15 @@ import numpy as np
 from scipy.sparse import csr_array, diags_array
 
 from ....games import BoundaryError, FleetGame, Game, GameError, PlayerSpec, Prediction, predict
-from ....games.game import title_of
+from ....games.game import specs_of, title_of
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, root_mean_square
 from ....games.theory.prediction import prompt_rate
 from ....games.theory.schedule import Schedule
 from ....games.training_weights import unreached_players
 from ....topology import UnanchoredError, listening_matrix, validate
 from ...engines.observation import LazySequence, PlayerArrays
-from ..trace import Record
+from ..monitor import average
+from ..trace import Record, aggregates_of
 from .comparison import Array
 
 _MOST_VALUES = 20_000_000
@@ -80,10 +81,10 @@ class Evidence:
 
     game: Any
     times: Array
-    errors: Sequence[Array] | None
-    floors: Array | None
-    exact: bool
     slowest: float | None
+    errors: Sequence[Array] | None = None
+    floors: Array | None = None
+    exact: bool = False
     moves: Sequence[Array] | None = None
     heard: Sequence[Array] | None = None
     sent: csr_array | None = None
@@ -117,6 +118,11 @@ class Evidence:
         return None if self.errors is None else np.array([(errors**2).mean() for errors in self.errors])
 
     @property
+    def late_errors(self) -> Array | None:
+        """Each player's root mean square error over the last half of the run, `[N]`."""
+        return None if self.errors is None else np.sqrt(average(errors**2 for errors in self.errors[self.half]))
+
+    @property
     def noise_has_died_out(self) -> bool:
         """Whether sampling noise has vanished from the run.
 
@@ -129,21 +135,21 @@ class Evidence:
         return all(s.stratified and all(v.kind in ("binary", "categorical") for v in s.variables) for s in specs)
 
     @cached_property
-    def loss_and_delay(self) -> tuple[float, float] | None:
+    def loss_and_delay(self) -> tuple[float, float]:
         """Estimates of the fraction of messages that were lost, and of the delay of delivered messages in moves.
 
         Both estimates come from a linear fit of the number of received messages against the number of sent messages,
-        over the last half of the run. The value is None if the run has too few records of these numbers for a fit.
+        over the last half of the run. Both are 0 if the run has too few records of these numbers for a fit.
         If random losses could explain the fitted delay, the estimates come from `undelivered` instead.
         The engine's own measurements replace the fit if they show prompt delivery, or if players wait before sending.
         """
         if self.heard is None or self.sent is None or self.moves is None:
-            return None
+            return 0.0, 0.0
         half, per_mover = self.half, self.sent.sum(axis=0)
         came = np.array([heard.sum() for heard in self.heard[half]])
         sent = np.array([per_mover @ moves for moves in self.moves[half]])  # expected without delay and loss
         if len(self.times) < 4 or sent[-1] <= 0 or np.ptp(sent) <= 0:
-            return None
+            return 0.0, 0.0
         if self._measured_delay is not None:
             dropped = self.undelivered[-1] - self.undelivered[half][0]
             return dropped / max(dropped + float(came[-1] - came[0]), 1.0), self._measured_delay
@@ -201,9 +207,6 @@ def gather(
     evidence = Evidence(
         game=game,
         times=np.array([record.time for record in totals]),
-        errors=None,
-        floors=None,
-        exact=False,
         slowest=prediction.asymptotic_rate,
         lost=unreached_by_real_data(game),
         long_run=prediction.long_run is not None,
@@ -219,11 +222,11 @@ def gather(
 
 
 def _of_fleet(game: FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
-    totals = [record.without_players() for record in trace]
+    totals = aggregates_of(trace)
     return Evidence(
         game=game,
         times=np.array([record.time for record in totals]),
-        errors=[np.array([record.error_rms], np.float64) for record in totals],  # NaN for None
+        errors=_series(totals, lambda record: [record.error_rms]),  # NaN for None
         floors=_floors(prediction, 1),
         exact=True,
         slowest=prediction.asymptotic_rate,
@@ -345,7 +348,7 @@ def messages_per_move(game: Game) -> csr_array:
     sender. Pulled messages are counted on the diagonal, because the receiver's own move causes them. Message loss is
     ignored.
     """
-    specs, edges = [game.specs[player] for player in game.players], listening_matrix(game.graph, sparse=True)
+    specs, edges = specs_of(game), listening_matrix(game.graph, sparse=True)
     edges.data[:] = 1.0
     pushes, pulls, every, fan_out, limit = np.array(
         [

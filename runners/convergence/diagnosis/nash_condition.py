@@ -9,6 +9,7 @@ import numpy as np
 from ....agents.metrics.results import Difference, NashCheck
 from ....games import Game
 from ....games.game import title_of
+from ....topology._support.values.mappings import without
 from ...engines.observation import Observation
 from .findings import Finding
 from .outcomes import DiagnosisData
@@ -47,20 +48,20 @@ def with_nash_condition(
     diagnosis: DiagnosisData, game: Game, verdicts: Mapping[Hashable, Verdict], *, is_sample: bool
 ) -> DiagnosisData:
     """Objects to convergence if a player has failed its check, and notes whose check is incomplete or missing."""
-    finding = _failures(game, verdicts)
-    omitted = {player: one["omission"] for player, one in verdicts.items() if one["omission"]}
+    titled = {title_of(game.graph, player): one for player, one in verdicts.items()}
+    failed = {title: one for title, one in titled.items() if one["result"] == "failed"}
+    omitted = {title: one["omission"] for title, one in titled.items() if one["omission"]}
     results = [one["result"] for one in verdicts.values()]
+    finding = _clearest_failure(failed) if failed else None
     if finding and diagnosis.outcome == "converged":  # The reason for convergence is withdrawn.
         diagnosis = replace(diagnosis, outcome="budget reached", reason=finding, objections=(finding,))
     elif finding and diagnosis.reason.kind == "limited by models":  # The headline already has the cause.
-        titles = [title_of(game.graph, player) for player, one in verdicts.items() if one["result"] == "failed"]
-        diagnosis = replace(diagnosis.with_notes(finding), nash_checks=(Finding("Nash checks failed", players=titles),))
+        diagnosis = replace(diagnosis.with_notes(finding), nash_checks=(Finding("Nash checks failed", players=failed),))
     elif finding:
         diagnosis = _with_clause(diagnosis, finding)
     elif omitted and diagnosis.outcome == "converged":
-        titles = [title_of(game.graph, player) for player in omitted]
         causes = list(dict.fromkeys(omitted.values()))[:_MOST_REASONS]
-        diagnosis = _with_clause(diagnosis, Finding("Nash check incomplete", players=titles, causes=causes))
+        diagnosis = _with_clause(diagnosis, Finding("Nash check incomplete", players=omitted, causes=causes))
     elif results.count("passed") == len(game.specs) and not omitted and not diagnosis.tested:
         diagnosis = _with_clause(diagnosis, Finding("Nash check passed"))
     if is_sample and verdicts:
@@ -72,17 +73,13 @@ def _with_clause(diagnosis: DiagnosisData, finding: Finding) -> DiagnosisData:
     return replace(diagnosis.with_notes(finding), nash_checks=(*diagnosis.nash_checks, finding))
 
 
-def _failures(game: Game, verdicts: Mapping[Hashable, Verdict]) -> Finding | None:
-    """Returns a finding on the player that has failed most clearly, or None if none has failed."""
-    failed = {player: one for player, one in verdicts.items() if one["result"] == "failed"}
-    if not failed:
-        return None
+def _clearest_failure(failed: Mapping[str, Verdict]) -> Finding:
+    """Returns a finding on the player that has failed most clearly, given the failures by the players' titles."""
     # Wrong values of a sender also spoil the dependences that its receivers learn, so they are named first.
     ranks = {player: (one["measure"] != "utility", one["value"] - one["limit"]) for player, one in failed.items()}
     worst = max(ranks, key=ranks.__getitem__)
-    others = [title_of(game.graph, player) for player in failed if player != worst]
-    also = Finding("Nash check also failed", players=others) if others else None
-    return Finding("Nash check failed", player=title_of(game.graph, worst), detail=failed[worst]["detail"], others=also)
+    also = Finding("Nash check also failed", players=without(failed, worst)) if len(failed) > 1 else None
+    return Finding("Nash check failed", player=worst, detail=failed[worst]["detail"], others=also)
 
 
 def _verdict(check: NashCheck, lag: float) -> Verdict:

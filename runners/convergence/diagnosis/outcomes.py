@@ -8,14 +8,15 @@ known failure modes.
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress, pairwise
+from typing import Any
 
 import numpy as np
 
 from ....games import FleetGame, Game, Prediction
 from ....games.theory.covariance import floor_limits
-from ....games.theory.equilibrium import root_mean_square
+from ....games.theory.equilibrium import ClosedForm, root_mean_square
 from ..reference.costs import has_hostile
-from ..trace import Record
+from ..trace import Record, aggregates_of
 from .comparison import Array, SenderScores, compare, critical, fit
 from .confirmation import distances, noise_level, refusals
 from .evidence import Evidence, gather
@@ -69,12 +70,14 @@ def diagnose_trace(
     trace: Sequence[Record],
     prediction: Prediction,
     *,
+    significance: float = SIGNIFICANCE,
     before: float = 0.0,
-    measured: bool = False,
+    known: ClosedForm | None = None,
+    **options: Any,
 ) -> DiagnosisData:
-    """Classifies how a run ended from its trace. For the arguments see `evaluation.diagnose`."""
-    comparisons = compare_with_theory(game, trace, prediction, before=before)
-    return classify(gather(game, trace, prediction), comparisons, measured=measured)
+    """Classifies how a run ended from its trace. For the arguments see `evaluation.diagnose`, `gather`, `classify`."""
+    comparisons = _compare_with_theory(game, trace, prediction, significance, before)
+    return classify(gather(game, trace, prediction, known=known), comparisons, significance=significance, **options)
 
 
 def classify(
@@ -135,20 +138,13 @@ def with_objections(diagnosis: DiagnosisData, objections: tuple[Finding, ...]) -
     return diagnosis.with_notes(*objections)
 
 
-def compare_with_theory(
-    game: Game | FleetGame,
-    trace: Sequence[Record],
-    prediction: Prediction,
-    *,
-    significance: float = SIGNIFICANCE,
-    before: float = 0.0,
+def _compare_with_theory(
+    game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction, significance: float, before: float
 ) -> tuple[ComparisonData, ...]:
     """Compares the convergence rate and the noise floor of a run with their predictions; see `evaluation.diagnose`."""
-    together = [record.without_players() for record in trace]
-    times, errors = np.array([r.time for r in together]), [r.error_rms for r in together]
-    squares = None if any(e is None for e in errors) else np.array(errors, np.float64) ** 2
-    amplitudes = [r.amplitude for r in together]
-    comparisons = compare(times, squares, amplitudes, prediction, significance=significance, before=before)
+    totals = [(record.time, record.error_rms, record.amplitude) for record in aggregates_of(trace)]
+    times, errors, amplitudes = np.array(totals, float).T
+    comparisons = compare(times, errors**2, amplitudes, prediction, significance=significance, before=before)
     if isinstance(game, Game) and prediction.replay is None and prediction.long_run is None:
         comparisons = tuple(_within_limits(c, game, prediction) for c in comparisons)
     if not has_hostile(game):
@@ -200,7 +196,7 @@ def _diverging(run: Evidence, significance: float) -> Finding | None:
     if run.squares is not None:
         size, times, what = np.sqrt(run.squares), run.times, "error"
     elif run.means is not None and len(run.means) > 1:
-        size = np.sqrt([((after - before) ** 2).mean() for before, after in pairwise(run.means)])
+        size = np.array([root_mean_square(after - before) for before, after in pairwise(run.means)])
         times, what = run.times[1:], "change between records"
     else:
         return None
@@ -328,8 +324,7 @@ def _oscillating(run: Evidence, significance: float, tolerance: float) -> Findin
         return None
     main: Array = vectors[:, -1] * np.sqrt(values[-1])
     power = np.abs(np.fft.rfft(main)[1:]) ** 2
-    peak, total = float(power.max()), float(power.sum())
-    if len(power) * (1 - peak / total) ** (len(power) - 1) > significance:  # Fisher's test
+    if len(power) * (1 - power.max() / power.sum()) ** (len(power) - 1) > significance:  # Fisher's test
         return None
     fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2  # padding resolves frequencies between the bins
     fine[: int(_LEAST_PERIODS * _FINER) - 1] = 0.0
@@ -352,7 +347,7 @@ def _oscillating(run: Evidence, significance: float, tolerance: float) -> Findin
     spacing = float(times[1] - times[0])
     amplitude = float(sizes[1]) / np.sqrt(flat.shape[1])
     swing = np.sqrt(((waves @ second) ** 2).mean() / flat.shape[1])
-    if run.floors is not None and swing <= (1 + tolerance) * np.sqrt((run.floors**2).mean()):
+    if run.floors is not None and swing <= (1 + tolerance) * root_mean_square(run.floors):
         return None
     explained = float(share * values[-1] / values.sum())
     return Finding("oscillation", period=spacing / frequency, amplitude=amplitude, share=explained)

@@ -6,7 +6,8 @@ from itertools import chain, compress, pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.theory.equilibrium import root_mean_square
+from ....games.game import specs_of
+from ....games.theory.equilibrium import root_mean_square, row_rms
 from ....games.theory.schedule import Schedule, mode_rates
 from ....topology import listening_matrix, self_weights
 from ..monitor import average
@@ -99,16 +100,16 @@ def _poor_data(run: Evidence, significance: float) -> tuple[SignatureData | None
     delta = estimates.mean(axis=1)
     spread = np.sqrt(estimates.var(axis=1, ddof=1).mean(axis=-1) / blocks)  # pooled over statistics
     gain = (delta**2).sum(axis=-1) * scale[usable]
-    black_box = np.array([run.game.specs[names[s]].model is not None for s in senders])
+    black_box = [run.game.specs[names[s]].model is not None for s in senders]
     best = int(np.argmax(gain * np.where(black_box, 1.01, 1.0)))  # a tie goes to a black box
     score = float(np.abs(delta[best]).max() / max(spread[best], 1e-300))
     limit = critical(significance / (2 * len(senders) * d), blocks - 1)
     sender, off = int(senders[best]), root_mean_square(delta[best])
     pushed = np.linalg.solve(np.eye(n) - w, candidates[best][:, None] * delta[best])
-    blame = np.sqrt((pushed**2).mean(axis=1))
+    blame = row_rms(pushed)
     span = float(run.times[-1] - run.times[half][0])
-    velocity = np.sqrt((((means[-1] - means[half][0]) / max(span, 1e-300)) ** 2).mean(axis=1)).max()
-    lost, late = run.loss_and_delay or (0.0, 0.0)
+    velocity = row_rms(means[-1] - means[half][0]).max() / max(span, 1e-300)
+    lost, late = run.loss_and_delay
     transient = off <= _MOVING * float(velocity) * (1 + late + lost / max(1 - lost, 0.05))
     listeners = np.flatnonzero(w[:, sender] > 0)
     ratio = blame / np.maximum(run.floors, 1e-300)
@@ -145,9 +146,9 @@ def _biases(run: Evidence) -> tuple[Array, NDArray[np.bool_]] | None:
         return None
     means, moves = run.means[run.half], run.moves[run.half]
     median_moves = float(np.median(moves[-1] - moves[0]))
-    lost, _ = run.loss_and_delay or (0.0, 0.0)
+    lost, _ = run.loss_and_delay
     blocks = min(_BLOCKS, (len(means) - 1) // 3, int(median_moves * (1 - lost) / _MESSAGES))
-    steps = [run.game.specs[p].step for p in run.game.players]
+    steps = [spec.step for spec in specs_of(run.game)]
     if blocks < _LEAST_BLOCKS or any(s.horizon is not None for s in steps):
         return None
     if not all(np.isfinite(mu).all() for mu in means):
@@ -267,7 +268,7 @@ def _bottleneck(run: Evidence, rate: float | None) -> SignatureData | None:
     players moved at random Poisson times. This rate is 1 − |λ|, where λ is the eigenvalue of the mode. It is a lower
     bound for the rate on any clock.
     """
-    lost, late = run.loss_and_delay or (0.0, 0.0)
+    lost, late = run.loss_and_delay
     if (1 - lost) / (1 + late) > _SLOWER:  # This bounds `explained` from below for every mode, and needs no prediction.
         return None
     ideal = run.ideal()
@@ -280,15 +281,13 @@ def _bottleneck(run: Evidence, rate: float | None) -> SignatureData | None:
     explained = (1 - lost) * (delayed[0] / (rho - 1) if delayed else 1 / late)
     if explained > _SLOWER:
         return None
-    kind = "measured shrinkage"
     if rate is None and run.means is not None and run.closed_form is not None and ideal.mode is not None:
-        amplitudes = [ideal.mode.amplitude(mu - run.closed_form.equilibrium) for mu in run.means]
-        slope = measured_slope(run.times.tolist(), amplitudes, ideal.mode, ideal.schedule)
+        amplitudes = np.array([ideal.mode.amplitude(mu - run.closed_form.equilibrium) for mu in run.means])
+        slope = measured_slope(run.times, amplitudes, ideal.mode, ideal.schedule)
         rate = None if slope is None else slope.value
-        kind = "estimated shrinkage"
     if rate is not None and rate < _SLOWER * clock:
         return None
-    measured = None if rate is None else Finding(kind, rate=min(rate, 0.0))
+    measured = None if rate is None else Finding("measured shrinkage", rate=min(rate, 0.0))
     delay = Finding("delay", moves=late) if late else Finding("no delay")
     loss = Finding("loss", share=run.undelivered_share) if run.undelivered_share else Finding("no loss")
     if lost > run.undelivered_share + _OTHER_LOSS:  # Links failed late, or their queues grow.

@@ -9,6 +9,7 @@ from ....games import Game
 from ....games.families.base import Array, ExponentialFamily
 from ....games.families.discrete import Bernoulli, Categorical
 from ....games.families.real import GaussianDiagonal, GaussianFull
+from ....games.game import specs_of
 from ....games.theory.model_collapse.volume import log_volume
 from .evidence import Evidence
 from .findings import Finding
@@ -50,10 +51,10 @@ def frozen(run: Evidence) -> Finding | None:
     """
     if run.means is None or len(run.means) < 3 or not _stratifies(run):
         return None
-    specs, end = [run.game.specs[player] for player in run.game.players], run.means[-1]
+    specs, end = specs_of(run.game), run.means[-1]
     if not all(spec.stratified and isinstance(spec.family, Bernoulli | Categorical) for spec in specs):
         return None
-    counts = end * np.array([spec.samples for spec in specs])[:, None]
+    counts = end * [[spec.samples] for spec in specs]
     since = len(run.means) - 1
     while since > 0 and np.abs(run.means[since - 1] - end).max() <= _TOLERANCE:
         since -= 1

@@ -59,15 +59,15 @@ def unused_edges(
     silent = []
     for i in tested:
         player = names[i]
-        k, window = place[player], game.specs[player].gossip.keeps.window
+        spec = game.specs[player]
+        k = place[player]
+        window = spec.gossip.keeps.window
         rows = log.of(k)[: ended[k]]
         if len(rows) < ended[k]:  # players that average parameters log nothing
             continue
-        if game.specs[player].neighbour_limit:  # it leaves most edges unused on purpose
+        if spec.neighbour_limit:  # it leaves most edges unused on purpose
             continue
-        senders = senders_by_graph(
-            game.specs[player].gossip, player, place, graphs, absent, np.unique(rows[:, 0]).tolist()
-        )
+        senders = senders_by_graph(spec.gossip, player, place, graphs, absent, np.unique(rows[:, 0]).tolist())
         before, after = _newest(rows[: begun[k]], senders, window), _newest(rows[begun[k] :], senders, window)
         late = [senders[number].current for number in np.unique(rows[begun[k] :, 0]).tolist()]
         for sender in late[-1]:
@@ -77,10 +77,7 @@ def unused_edges(
             pushed, pulled = policy[i, position[sender]] * moves[position[sender]], policy[i, i] * moves[i]
             if arrived * (pushed + pulled / len(late[-1])) > limit:
                 silent.append(f"{sender} → {player}")
-    if not silent:
-        return ()
-    kind = "unused edge" if len(silent) == 1 else "unused edges"
-    return (Finding(kind, since=first.time, count=len(silent), edges=silent),)
+    return (Finding("unused edges", since=first.time, edges=silent),) if silent else ()
 
 
 def _newest(rows: NDArray[np.int32], senders: dict[int, Senders], window: int | None) -> dict[Hashable, int]:

@@ -1,6 +1,5 @@
 """The diagnosis of a whole run: the test that its reference calls for, and the checks that apply to every run."""
 
-import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
@@ -10,19 +9,22 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import FleetGame, Game, Prediction, predict
+from ....games.game import specs_of
 from ....games.phases import Phases
 from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.noise_bounds import variance_bound
-from ....games.theory.replays.result import Replay
 from ....games.theory.schedule import Schedule
 from ....games.training_weights import learned_weights
+from ....topology import GraphSequence
+from ....topology.graph import used_edges
 from ...engines.observation import LazySequence, PlayerArrays
 from ..class_shares import ClassShares
+from ..measurement import Evaluator
 from ..mmd.convergence import Approach
 from ..monitor import Monitor, average
 from ..reference.base import Kind, Reference
 from ..trace import Record
-from .comparison import SenderScores, score_senders
+from .comparison import Array, SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
 from .evidence import Evidence, gather, player_titles, unreached_by_real_data
 from .findings import Finding
@@ -30,11 +32,9 @@ from .outcomes import (
     SIGNIFICANCE,
     DiagnosisData,
     classify,
-    compare_with_theory,
     diagnose_trace,
     with_objections,
 )
-from .settling import exchanges_once
 from .signatures import BOTTLENECK, POOR_DATA
 from .unused_edges import unused_edges
 
@@ -44,7 +44,7 @@ def diagnose_run(
 ) -> DiagnosisData:
     """Classifies how a run ended. If the graph changed, the diagnosis applies to the last phase.
 
-    The kind of the run's reference selects a test from `_TESTS`, and each of `_CHECKS` may then amend its result.
+    The kind of the run's reference selects a test from `_TESTS`, and further checks may then amend its result.
 
     Arguments:
         monitor: the monitor of the finished run.
@@ -61,9 +61,13 @@ def diagnose_run(
         )
     run = _Run(reference.game, reference, monitor, prediction, rows, approach)
     diagnosis = _TESTS[reference.kind](run) if approach is None else _of_embeddings(run, approach)
-    for check in _CHECKS:
+    for check in (_slow_players, _variety, _silent_edges):
         diagnosis = check(run, diagnosis)
-    return diagnosis
+    if prediction.long_run == "unknown":
+        diagnosis = diagnosis.with_notes(Finding("long-run mean unknown"))
+    elif prediction.long_run is not None:
+        diagnosis = diagnosis.with_notes(Finding("long-run mean", source=prediction.long_run))
+    return diagnosis if monitor.origin is None else diagnosis.with_notes(Finding("fork", time=monitor.began))
 
 
 @dataclass(frozen=True, eq=False)
@@ -124,12 +128,10 @@ class _Run:
 
 def _of_equilibrium(run: _Run) -> DiagnosisData:
     """Diagnoses a run against one point, which is the equilibrium or the long-run mean."""
-    trace, closed_form = run.monitor.trace, run.reference.closed_forms[0]
-    evidence = gather(
-        run.game, trace, run.prediction, known=closed_form if isinstance(closed_form, ClosedForm) else None
-    )
-    comparisons = compare_with_theory(run.game, trace, run.prediction)
-    diagnosis = classify(evidence, comparisons, senders=sender_scores(run.monitor, run.prediction.replay))
+    closed_form = run.reference.closed_forms[0]
+    known = closed_form if isinstance(closed_form, ClosedForm) else None
+    senders = None if known is None else _sender_scores(run, known)
+    diagnosis = diagnose_trace(run.game, run.monitor.trace, run.prediction, known=known, senders=senders)
     if not run.reference.final_weights:
         return diagnosis
     # A sender's bias is inferred from the weights that its receivers gave it, and learned weights vary between moves.
@@ -141,18 +143,14 @@ def _without(diagnosis: DiagnosisData, failure_mode: str) -> DiagnosisData:
     return replace(diagnosis, signatures=tuple(one for one in diagnosis.signatures if one.name != failure_mode))
 
 
-def sender_scores(monitor: Monitor, replay: Replay | None) -> SenderScores | None:
-    """Scores the bias of each sender's messages, given the replay of the run.
-
-    The result is None if the game has no closed form, or if its graph changes.
-    """
-    reference, mean = monitor.reference, monitor.late_means.mean
-    if replay is None or mean is None or reference.changing or not isinstance(game := reference.game, Game):
+def _sender_scores(run: _Run, closed_form: ClosedForm) -> SenderScores | None:
+    """Scores the bias of each sender's messages, or returns None if the run has no replay or its graph changes."""
+    mean = run.monitor.late_means.mean
+    if run.prediction.replay is None or mean is None or run.reference.changing:
         return None
-    if any(spec.gossip.every is None for spec in game.specs.values()):
+    if any(spec.gossip.every is None for spec in run.game.specs.values()):
         return None  # A player that publishes only once has no lasting effect on the others.
-    closed_form = reference.closed_forms[0]
-    return score_senders(replay, mean, closed_form, game) if isinstance(closed_form, ClosedForm) else None
+    return score_senders(run.prediction.replay, mean, closed_form, run.game)
 
 
 def _without_reference(run: _Run) -> DiagnosisData:
@@ -186,57 +184,33 @@ def _of_embeddings(run: _Run, approach: Approach) -> DiagnosisData:
 
 def _of_class_shares(run: _Run) -> DiagnosisData:
     """Diagnoses black-box models that have no embedding by the class shares of their rows, if these were measured."""
-    diagnosis, records, examiner = _of_equilibrium(run), class_share_records(run.monitor), run.monitor.examiner
-    if not records or examiner is None or diagnosis.outcome == "stalled":  # measurements are too few to show a stall
+    diagnosis = _of_equilibrium(run)
+    shares = cast("Evaluator", run.monitor.examiner).class_shares
+    records = _class_share_records(run.monitor, cast("Array", shares.predicted))
+    if not records or diagnosis.outcome == "stalled":  # measurements are too few to show a stall
         return diagnosis
     diagnosis = replace(
         diagnose_trace(run.game, records, run.reference.prediction, measured=True), by_class_shares=True
     )
-    is_undecided = diagnosis.outcome == "budget reached" and not diagnosis.tested and not diagnosis.objections
-    if is_undecided and not exchanges_once(run.game) and not unreached_by_real_data(run.game):
-        return replace(diagnosis, reason=_why_untested(run, len(records)))
     if diagnosis.outcome != "converged":
         return diagnosis
-    return with_objections(diagnosis, _class_shares(run.game, records, examiner.class_shares, run.rows))
+    return with_objections(diagnosis, _class_shares(run.game, records, shares, run.rows))
 
 
-_FEW_MOVES = 20
-"""A shorter run has too few moves for a useful test of its class shares, however often they are measured."""
-
-_ADVISED_INTERVALS = 40
-"""With this many intervals between measurements, the last half of a run seldom has too few independent ones."""
-
-
-def _why_untested(run: _Run, count: int) -> Finding:
-    """Returns why the class shares were not tested, with settings that allow a test."""
-    times = run.monitor.times
-    if times[-1] < _FEW_MOVES:
-        return Finding("too few moves")
-    # Squared errors stay correlated for about this many moves, so denser measurements would add little.
-    memory = 0.5 / max(1 - run.prediction.spectral_radius, 0.01)
-    # A run that already had the advised measurements needs them further apart.
-    length = 2 * times[-1] if count > _ADVISED_INTERVALS else times[-1]
-    between_records = times[-1] / max(len(times) - 1, 1)
-    interval = max(round(memory), round(between_records), math.ceil(length / _ADVISED_INTERVALS))
-    return Finding("too few measurements", moves=_ADVISED_INTERVALS * interval, measurements=_ADVISED_INTERVALS + 1)
-
-
-def class_share_records(monitor: Monitor) -> Sequence[Record]:
+def _class_share_records(monitor: Monitor, predicted: Array) -> Sequence[Record]:
     """Returns one record for each measurement, whose errors are the errors of the class shares.
 
     For any model that can represent a mixture, the class shares of player i at equilibrium are Σ_j B_ij h_j, because a
     class share is a mean over the model's rows. Here B is the influence matrix, and h_j holds the class shares of
     player j's private rows.
     """
-    if monitor.examiner is None or (predicted := monitor.examiner.class_shares.predicted) is None:
-        return ()
     place = {record.time: k for k, record in enumerate(monitor.trace.together)}
     numbers, errors = [], []
     for measurement in monitor.measurements:
         shares = [s for s in measurement.shares if s is not None]
         if measurement.time - monitor.began in place and len(shares) == len(predicted):
             numbers.append(place[measurement.time - monitor.began])
-            errors.append(np.sqrt(((np.stack(shares) - predicted) ** 2).mean(axis=1)))
+            errors.append(row_rms(np.stack(shares) - predicted))
     return LazySequence(len(numbers), lambda k: replace(monitor.trace[numbers[k]], errors=errors[k]))
 
 
@@ -260,7 +234,7 @@ def _class_shares(game: Game, evidence: Sequence[Record], shares: ClassShares, r
     errors = np.sqrt(average(record.errors**2 for record in late if record.errors is not None))
     variances = predicted * (1 - predicted)
     own, listening = learned_weights(game)
-    noise = variances / np.array([game.specs[player].samples for player in game.players])[:, None]
+    noise = variances / [[spec.samples] for spec in specs_of(game)]
     bound = (variance_bound(listening, noise) if own.any() else noise) + variances / max(rows, 1)
     slack = (APPROXIMATE if shares.references is None else _CLASSIFIED) * row_rms(private - predicted)
     return beyond_noise(
@@ -291,7 +265,9 @@ def _of_last_graph(run: _Run) -> DiagnosisData:
     """
     final, monitor, prediction, since = run.final, run.monitor, run.prediction, run.since
     whole = diagnose_trace(final, monitor.trace, prediction)
-    if _edges_vary(run):  # Loss and delay are estimated from the number of messages that the last graph would carry.
+    played = cast("GraphSequence", run.reference.graphs).graphs[: monitor.period + 1]
+    # Loss and delay are estimated from the number of messages that the last graph would carry.
+    if len({len(used_edges(graph)) for graph in set(played)}) > 1:
         whole = _without(whole, BOTTLENECK)
     if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:
         return whole
@@ -318,13 +294,6 @@ def _of_last_graph(run: _Run) -> DiagnosisData:
         objections=(short,),
         tested=False,
     )
-
-
-def _edges_vary(run: _Run) -> bool:
-    """Returns whether the graphs that were played differ in their number of edges that carry messages."""
-    sequence = run.reference.graphs
-    played = () if sequence is None else {id(G): G for G in sequence.graphs[: run.monitor.period + 1]}.values()
-    return len({sum(j != i and edge["alpha"] > 0 for j, i, edge in G.edges(data=True)) for G in played}) > 1
 
 
 _TESTS: Mapping[Kind, Callable[[_Run], DiagnosisData]] = {
@@ -401,28 +370,6 @@ def _silent_edges(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
     first = run.record_at((run.since + last.time) / 2)
     unused = unused_edges(run.game, run.monitor.log, first, last, graphs, absent, run.final, significance=SIGNIFICANCE)
     return with_objections(diagnosis, unused)
-
-
-def _long_run_note(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
-    """Notes what errors refer to if the graph keeps changing."""
-    source = run.prediction.long_run
-    if source == "unknown":
-        return diagnosis.with_notes(Finding("long-run mean unknown"))
-    return diagnosis if source is None else diagnosis.with_notes(Finding("long-run mean", source=source))
-
-
-def _fork_note(run: _Run, diagnosis: DiagnosisData) -> DiagnosisData:
-    """Notes that a branch is diagnosed from its fork on."""
-    return diagnosis if run.monitor.origin is None else diagnosis.with_notes(Finding("fork", time=run.monitor.began))
-
-
-_CHECKS: Sequence[Callable[[_Run, DiagnosisData], DiagnosisData]] = (
-    _slow_players,
-    _variety,
-    _silent_edges,
-    _long_run_note,
-    _fork_note,
-)
 
 
 # --- parts of a trace -------------------------------------------------------------------------------------------------

@@ -19,6 +19,7 @@ from ....games.theory.prediction import game_radius
 from ....games.theory.replays.move_inputs import ReplayError
 from ....games.theory.replays.move_log import MoveLog
 from ....games.training_weights import clip_bounds, filters_rows, weights_change
+from ....topology.graph import used_edges
 from ...engines.base import BaseEngine
 from ...engines.clocks import Clock
 from ...engines.local.pilot import sized_pilot
@@ -181,7 +182,7 @@ def _replayed(
 
 
 def _mean_message_bytes(game: Game) -> float:
-    edges = [(j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"] > 0]
+    edges = used_edges(game.graph)
     sizes = []
     for sender, receiver in edges[:: max(math.ceil(len(edges) / _SIZED_EDGES), 1)]:
         spec = game.specs[sender]

@@ -74,8 +74,7 @@ class Approach:
     @property
     def closed_share(self) -> float:
         """The share of the first distance that is gone in the final records. It is negative if the distance grew."""
-        first = _root(self.curve.squares[0])
-        return 1 - _root(self.curve.squares[self.curve.is_final].mean()) / first if first else 0.0
+        return 1 - _root(self._final_square) / self._first if self._first else 0.0
 
     @cached_property
     def verdict(self) -> Settling:
@@ -83,7 +82,7 @@ class Approach:
         verdict = self._by_distance()
         if verdict.converged or not verdict.tested or verdict.reason.kind == "started too close":
             return verdict
-        level = float(self.curve.squares[self.curve.is_final].mean())
+        level = self._final_square
         is_alike = isinstance(self.sources, Finding) and self.sources.kind == "sources alike"
         mixing = self._mixing()
         is_falling = verdict.reason.values.get("trend") == "falling"
@@ -93,7 +92,7 @@ class Approach:
             reason = Finding(
                 "limited by models",
                 mixing=mixing,
-                first=_root(self.curve.squares[0]),
+                first=self._first,
                 distance=_root(level),
                 falling=Finding("still falling") if is_falling else None,
                 error=self.curve.first_error,
@@ -113,7 +112,7 @@ class Approach:
         late = self._arrived & (curve.times >= self._midway)
         if not late.any():
             return self._under_way()
-        last = late & self.curve.is_final
+        last = late & curve.is_final
         level = float(curve.squares[last].mean())
         expected = float(self._expected[last].mean())
         noise = float(curve.deviation(expected)[last].mean() / np.sqrt(last.sum()))
@@ -205,7 +204,7 @@ class Approach:
     @property
     def _unmixed(self) -> float:
         """The squared distance that further mixing could remove, by the measured shares or else by the theory."""
-        progress = self.sources.progress(self.sources.measured) if isinstance(self.sources, SourceShares) else None
+        progress = self.sources.mixed if isinstance(self.sources, SourceShares) else None
         return float(self._bias[-1]) if progress is None else (1 - progress) ** 2 * self._first_expected
 
     def _still_falls(self) -> Finding | None:
@@ -221,10 +220,10 @@ class Approach:
         if isinstance(self.sources, Finding):
             is_result = self.sources.kind in ("no mixture", "sources alike")
             return self.sources if is_result else Finding("no sources", cause=self.sources)
-        measured = self.sources.progress(self.sources.measured)
+        measured = self.sources.mixed
         if measured is None:
             return Finding("no sources", cause=Finding("one source"))
-        predicted = self.sources.progress(self.sources.predicted)
+        predicted = self.sources.predicted_mixed
         has_worked = measured >= _MOSTLY_CLOSED * (predicted or _MOSTLY_CLOSED)
         return Finding(
             "gossip worked" if has_worked else "sources mixed",
@@ -243,8 +242,7 @@ class Approach:
         if agrees and not curve.unpredicted:
             reason = Finding("approaching as predicted", goal=self._goal, more=more)
         else:
-            kind = "under way" if more is None else "under way to a verdict"
-            reason = Finding(kind, progress=self._progress(measured**2), expected=expected, more=more)
+            reason = Finding("under way", progress=self._progress(measured**2), expected=expected, more=more)
         return Settling(reason, moves_needed=needed)
 
     def _too_short(self, level: float, missing: int) -> Settling:
@@ -269,8 +267,7 @@ class Approach:
     def _progress(self, level: float, verb: str = "are") -> Finding:
         """Returns a finding on the share of the distance that was closed, and on the squared distance `level`."""
         if self.closed_share < _CLOSE:
-            first = _root(self.curve.squares[0])
-            return Finding("little progress", verb=verb, distance=_root(level), goal=self._goal, first=first)
+            return Finding("little progress", verb=verb, distance=_root(level), goal=self._goal, first=self._first)
         return Finding(
             "progress", verb=verb, distance=_root(level), goal=self._goal, share=min(self.closed_share, 0.99)
         )
@@ -278,7 +275,7 @@ class Approach:
     def _far_players(self, usual: float) -> NDArray[np.bool_]:
         """Returns a mask of the players whose squared distance is far above both the `usual` one and their own."""
         curve = self.curve
-        own = usual if curve.replay is None else curve.replay.squares[self.curve.is_final].mean(axis=0)
+        own = usual if curve.replay is None else curve.replay.squares[curve.is_final].mean(axis=0)
         noise = np.maximum(own, usual) + curve.final.variance + curve.uncertainty
         return np.asarray(curve.final.squares > _ONE_AT_FLOOR**2 * noise)
 
@@ -359,12 +356,20 @@ class Approach:
         """A mask of the records from which on the start adds little to the noise, or to the measured distance."""
         curve = self.curve
         is_small = self._bias <= np.maximum(self._negligible, _CLOSE**2 * curve.squares)
-        return np.asarray(np.logical_or.accumulate(is_small & (curve.times >= self.curve.since)))
+        return np.asarray(np.logical_or.accumulate(is_small & (curve.times >= curve.since)))
 
     @cached_property
     def _first_expected(self) -> float:
         """The squared distance between the private data and the last equilibrium."""
         return float((self._closed_form.errors(self._closed_form.start) ** 2).mean())
+
+    @property
+    def _first(self) -> float:
+        return _root(self.curve.squares[0])
+
+    @property
+    def _final_square(self) -> float:
+        return float(self.curve.squares[self.curve.is_final].mean())
 
     @property
     def _closed_form(self) -> ClosedForm:

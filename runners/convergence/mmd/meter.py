@@ -150,7 +150,8 @@ class DistanceMeter:
         """Fixes the reference, or returns why there is none."""
         assert self.features is not None  # There would be a reason otherwise.
         first = Embedding.unpacked(self._newest)
-        for k, spec in enumerate(specs_of(self.game)):
+        specs = specs_of(self.game)
+        for k, spec in enumerate(specs):
             self._anchors[k] = self.features.mean(spec.parts) if has_readable_rows(spec) else first.mean[k]
         # As in the replay, a model that cannot generate yet stands at its private rows, or at 0 if it has none.
         unknown = ~table.embedding.known
@@ -162,13 +163,13 @@ class DistanceMeter:
             self._start = self._start_at_fork(reference.equilibrium_at(0.0))
             reference = self._reference_of(self.linear_game(first.variance))
         self.reference = reference
-        rows = np.array([spec.rows for spec in specs_of(self.game)])
+        rows = np.array([spec.rows for spec in specs])
         is_compared = table.embedding.known & ~self.from_messages & (rows > 0)
         deviations = (first.mean - self._anchors)[is_compared]
-        is_models_own = all(spec.gossip.send is None for spec in self.game.specs.values())
+        is_models_own = all(spec.gossip.send is None for spec in specs)
         if is_compared.any() and is_models_own:
             self.first_error = math.sqrt(max((deviations**2).mean() - first.variance[is_compared].mean(), 0.0))
-        is_protected = is_compared & [spec._faithful is False for spec in specs_of(self.game)]
+        is_protected = is_compared & [spec._faithful is False for spec in specs]
         if is_protected.any() and is_models_own:
             errors = (first.mean - self._anchors) * is_protected[:, None]
             noise = _noise_of(first.variance * is_protected)

@@ -10,9 +10,9 @@ from scipy import sparse
 from ....games import Game
 from ....games.exchange.dpsgd import DPSGD
 from ....games.exchange.pairwise import PairwiseAveraging
-from ....games.theory.costs import honest_players
 from ....games.theory.schedule import Schedule
 from ....topology import spectral_gap
+from .costs import has_hostile
 
 
 class Factor(NamedTuple):
@@ -31,7 +31,7 @@ def predicted_factor(game: Game, schedule: Schedule) -> Factor | None:
     exchange = game.exchange
     if exchange is None or exchange.bits is not None or exchange.fine_tune:
         return None
-    if not schedule.prompt or not honest_players(game.specs, game.players).all():
+    if not schedule.prompt or has_hostile(game):
         return None
     method = exchange.loaded
     if isinstance(method, DPSGD) and method.aggregation == "mean" and schedule.clock == "rounds":

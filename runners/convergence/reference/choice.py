@@ -8,14 +8,11 @@ from typing import cast
 import numpy as np
 
 from ....agents.exchange.plan import SharedNetwork
-from ....games import Exchange, FleetGame, Game, Prediction, predict
+from ....games import Exchange, Game, Prediction, predict
 from ....games.adversaries import Near
 from ....games.embedding.choice import needs_embedding
-from ....games.fleet.closed_form import FleetClosedForm
-from ....games.fleet.prediction import FleetSchedule, predict_fleet
 from ....games.game import game_on
 from ....games.phases import Phases
-from ....games.theory.costs import honest_players
 from ....games.theory.coverage import FUNCTIONS, not_covered
 from ....games.theory.joint_tables import closed_form_or_none
 from ....games.theory.long_run import LongRun
@@ -23,19 +20,19 @@ from ....games.theory.prediction import game_radius, schedule_of
 from ....games.theory.schedule import Schedule
 from ....games.training_weights import clip_bounds, filters_rows, lacks_fixed_equilibrium, plain_game, weights_change
 from ....topology import GraphSequence
-from ....topology._support.machine_limits import usable_cpus
 from ...engines.observation import LazySequence
 from ..measurement import Evaluator
 from ..trace import MOST_RECORDS
 from .base import Reference
+from .costs import has_hostile
 
 _CHANGING_WEIGHTS = "the weights change during play"
 _FILTERED_ROWS = "a verifier or a function on messages moves the equilibrium by an unknown amount"
 
 
 def choose_reference(
-    game: Game | FleetGame,
-    schedule: Schedule | FleetSchedule | str,
+    game: Game,
+    schedule: Schedule | str,
     *,
     graphs: GraphSequence | None = None,
     unit: float = 1.0,
@@ -54,17 +51,7 @@ def choose_reference(
         phases: the phases of the run, if players join or leave. By default they follow from `graphs` and `schedule`.
         known: the prediction for the game and the schedule, if the caller already has it.
         long_run: a function that predicts the long-run mean. It is called only if that mean is the reference.
-
-    Raises:
-        ValueError: the schedule is not of the type that the game needs.
     """
-    if isinstance(game, FleetGame):
-        if not isinstance(schedule, FleetSchedule):
-            raise ValueError(f"schedule is {schedule!r}, expected a FleetSchedule for a game of arrays")
-        arrays = FleetClosedForm(game, usable_cpus())
-        return Reference("equilibrium", game, predict_fleet(game, schedule, closed_form=arrays)[0], [arrays])
-    if isinstance(schedule, FleetSchedule):
-        raise ValueError(f"schedule is {schedule!r}, expected a Schedule; see games.theory.Schedule")
     reason = why_no_reference(game, graphs)
     compared = compared_game(game)
     if phases is not None or (graphs is not None and graphs.elastic):
@@ -111,7 +98,7 @@ def why_no_reference(game: Game, graphs: GraphSequence | None) -> str | None:
 def judged_without_equilibrium(game: Game) -> bool:
     """Returns whether a run has no reference because a weighting rule, or a defence in an honest game, sets weights."""
     has_rule = any(spec.rule is not None for spec in game.specs.values())
-    return weights_change(game) and (has_rule or bool(honest_players(game.specs, game.players).all()))
+    return weights_change(game) and (has_rule or not has_hostile(game))
 
 
 def _has_unknown_filter(game: Game) -> bool:
@@ -129,7 +116,7 @@ def _may_clip(game: Game, graphs: GraphSequence) -> bool:
     After a change a player may hold the message of only one sender, whose weight is then the largest possible.
     """
     bounds = clip_bounds(game)
-    for graph in {id(graph): graph for graph in graphs.graphs}.values() if bounds else ():
+    for graph in set(graphs.graphs) if bounds else ():
         for player in bounds.keys() & graph.nodes:
             weights = {sender: edge["alpha"] for sender, edge in graph.pred[player].items()}
             own, largest = weights.pop(player, 0.0), max(weights.values(), default=0.0)
@@ -209,5 +196,5 @@ def _games_on(game: Game, graphs: GraphSequence) -> list[Game]:
 
     If the same graph object occurs several times, its game is built only once.
     """
-    games = {key: game_on(game, graph) for key, graph in {id(graph): graph for graph in graphs.graphs}.items()}
-    return [games[id(graph)] for graph in graphs.graphs]
+    games = {graph: game_on(game, graph) for graph in dict.fromkeys(graphs.graphs)}
+    return [games[graph] for graph in graphs.graphs]

@@ -11,8 +11,9 @@ import numpy as np
 from ....agents.metrics.views import PlayerView
 from ....games import FleetGame, Game, PlayerSpec, Prediction, predict
 from ....games.adversaries import ATTACKS, Attack, Flooder, Poisoner
+from ....games.game import specs_of
 from ....games.model_traits import tags_of
-from ....games.theory.costs import honest_players, predict_poisoned, predict_privacy
+from ....games.theory.costs import predict_poisoned, predict_privacy
 from ....games.theory.equilibrium import NoClosedFormError, root_mean_square
 from ....topology import mixing_matrix
 from ..monitor import Monitor
@@ -26,7 +27,7 @@ The limit exists because these predictions need the dense influence matrix.
 
 def has_hostile(game: Game | FleetGame) -> bool:
     """Returns whether the game has a Byzantine (hostile) player."""
-    return isinstance(game, Game) and not honest_players(game.specs, game.players).all()
+    return isinstance(game, Game) and any(spec.conduct is not None for spec in game.specs.values())
 
 
 def attack_name(attack: Attack | None) -> str | None:
@@ -40,12 +41,13 @@ def attack_name(attack: Attack | None) -> str | None:
     return next((name for name, kind in ATTACKS.items() if type(attack) is kind), own)
 
 
-def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[str, Any] | None:
+def honest_error(played: Game | FleetGame, monitor: Monitor, prediction: Prediction) -> dict[str, Any] | None:
     """Returns the error of the honest players over the last quarter of a run, or None if all players are honest.
 
     The error is measured from the equilibrium of the game in which all players are honest.
 
     Arguments:
+        played: the game with its weighting rules, which the game of the reference may lack.
         monitor: the monitor of the run.
         prediction: the result of `replayed(monitor)`.
 
@@ -56,12 +58,14 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
         defences chose in the last quarter. `predicted_rms` combines this shift with the noise floor of the honest game.
         For that floor, a message counts as a single row if it consists of copies of one row.
     """
-    if monitor.honest is None:
+    game = monitor.reference.game
+    if monitor.honest is None or isinstance(game, FleetGame) or isinstance(played, FleetGame):
         return None
     phases = monitor.reference.phases
     counted = monitor.honest if phases is None else monitor.honest & phases.present[-1]
     figures: dict[str, Any] = dict.fromkeys(("players", "max", "rms", "predicted_shift_rms", "predicted_rms"))
     figures["players"] = int(counted.sum())
+    figures["hostile_weight"] = _hostile_weight(played, monitor)
     if (errors := monitor.errors()) is not None and counted.any():
         figures["max"], figures["rms"] = float(errors[counted].max()), root_mean_square(errors[counted])
     if len(game.players) > _MOST or monitor.reference.changing:
@@ -75,7 +79,7 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
     return figures
 
 
-def hostile_weight(game: Game, monitor: Monitor) -> float | None:
+def _hostile_weight(game: Game, monitor: Monitor) -> float | None:
     """Returns how much aggregation weight honest players gave to Byzantine (hostile) players in their last move.
 
     Each honest player with a weighting rule contributes the sum of its weights on hostile players. The result is the
@@ -146,11 +150,10 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
     """
     if not isinstance(game, Game):
         return dict.fromkeys(_PRIVACY_FIGURES)
-    count = sum(bool(spec._faithful) for spec in game.specs.values())
-    faithful = {"faithful": count or None}
+    specs = specs_of(game)
+    faithful = {"faithful": sum(bool(spec._faithful) for spec in specs) or None}
     if not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES) | faithful
-    specs = [game.specs[player] for player in game.players]
     private = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]
     spent = [one for one, _ in private]
     cost = None

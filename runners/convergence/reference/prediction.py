@@ -7,7 +7,10 @@ import numpy as np
 
 from ....games import FleetGame, Game, Prediction, predict
 from ....games.embedding.choice import needs_embedding
+from ....games.fleet.closed_form import FleetClosedForm
+from ....games.fleet.prediction import predict_fleet
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ....topology._support.machine_limits import usable_cpus
 from ...engines.base import BaseEngine
 from ..measurement import Evaluator
 from ..mmd.meter import DistanceMeter
@@ -27,7 +30,9 @@ def reference_of(engine: BaseEngine, game: Game | FleetGame, examiner: Evaluator
         ValueError: the game is a `FleetGame`, and the engine cannot play it.
     """
     if isinstance(game, FleetGame):
-        return choose_reference(game, engine.array_schedule())
+        schedule = engine.array_schedule()
+        arrays = FleetClosedForm(game, usable_cpus())
+        return Reference("equilibrium", game, predict_fleet(game, schedule, closed_form=arrays)[0], [arrays])
     compared = compared_game(game)
     return choose_reference(
         game,

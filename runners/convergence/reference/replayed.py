@@ -2,7 +2,7 @@
 
 import contextlib
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import replace
 
 import numpy as np
@@ -54,7 +54,7 @@ def replayed(monitor: Monitor) -> Prediction:
     late = monitor.times >= monitor.window_start
     if mode is not None and expected.amplitudes is not None and expected.noise is not None:
         mode = replace(mode, noise=float(expected.noise[late].mean()))
-        slope = fitted_rate(monitor, expected.amplitudes.tolist(), mode)
+        slope = fitted_rate(monitor, expected.amplitudes, mode)
         prediction = replace(prediction, mode=mode, rate=prediction.rate if slope is None else slope)
     # If the equilibrium moves with the graph, the players always lag behind it, so the floor includes this lag.
     squares = (expected.squares if reference.kind == "graphs" else expected.variances)[late].mean(axis=0)
@@ -63,7 +63,7 @@ def replayed(monitor: Monitor) -> Prediction:
     return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=floor, floor_error=floor_error)
 
 
-def fitted_rate(monitor: Monitor, amplitudes: Sequence[float | None], mode: Mode) -> float | None:
+def fitted_rate(monitor: Monitor, amplitudes: Array, mode: Mode) -> float | None:
     """Fits the slope of the logarithm of `amplitudes` against time; see `measured_slope`.
 
     `amplitudes` holds the error's component along `mode` at each record. The fit uses only the records since a player
@@ -71,7 +71,7 @@ def fitted_rate(monitor: Monitor, amplitudes: Sequence[float | None], mode: Mode
     """
     times = monitor.times - monitor.reference.last_join_or_leave
     first = int(np.searchsorted(times, 0.0))
-    slope = measured_slope(times[first:].tolist(), amplitudes[first:], mode, monitor.reference.prediction.schedule)
+    slope = measured_slope(times[first:], amplitudes[first:], mode, monitor.reference.prediction.schedule)
     return None if slope is None else slope.value
 
 

@@ -63,7 +63,7 @@ def test_the_error_of_a_sampled_floor_enters_the_comparison() -> None:
     squares = (1.1 * floor) ** 2 * (1 + 0.01 * (-1) ** times)
     for error, verdict in ((0.0, "disagrees"), (0.1 * floor, "agrees")):
         sampled = replace(prediction, floor_error=error)
-        assert compare(times, squares, [None] * 100, sampled, significance=0.001)[0].verdict == verdict
+        assert compare(times, squares, np.full(100, np.nan), sampled, significance=0.001)[0].verdict == verdict
 
 
 @pytest.mark.slow

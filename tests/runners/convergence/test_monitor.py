@@ -55,7 +55,9 @@ def test_a_record_holds_what_the_oracle_says() -> None:
 
 def rate(monitor: Monitor) -> float | None:
     mode = monitor.reference.prediction.mode
-    return None if mode is None else fitted_rate(monitor, [record.amplitude for record in monitor.trace.together], mode)
+    return (
+        None if mode is None else fitted_rate(monitor, np.array([one.amplitude for one in monitor.trace], float), mode)
+    )
 
 
 def test_without_closed_form_there_is_nothing_to_compare_with() -> None:

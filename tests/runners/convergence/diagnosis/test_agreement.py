@@ -88,7 +88,7 @@ def test_the_standard_error_of_a_slope_is_that_of_many_runs() -> None:
         for observed in rounds(game, seed=seed, moves=25):
             monitor.read(observed)
         trace = monitor.trace
-        slope = measured_slope([r.time for r in trace], [r.amplitude for r in trace], mode, prediction.schedule)
+        slope = measured_slope(*np.array([(r.time, r.amplitude) for r in trace], float).T, mode, prediction.schedule)
         assert slope is not None
         assert slope.error is not None
         scores.append((slope.value - mode.rate) / slope.error)

@@ -209,7 +209,7 @@ def test_a_run_that_is_not_at_the_equilibrium_is_not_called_converged(attempt):
     ("attempt", "words"),
     [
         ("a change of the graph just before the end", "last changed with the graph at time 99 of 100"),
-        ("a partition of black boxes", "no move has used a new message from 4 edges: 7 → 0, 4 → 3, 3 → 4, 0 → 7"),
+        ("a partition of black boxes", "no move has used a new message from the edges 7 → 0, 4 → 3, 3 → 4, 0 → 7"),
         ("models ignore a variable of small scale", "the regret of players 0, 1, 2, 3, 4 and 3 more is far above"),
         ("open boxes with classes mostly ignore their neighbours", "the error of the class shares of players"),
     ],

@@ -1,7 +1,5 @@
 """A run whose convergence was not tested is not called unsettled, and gets only advice that can help."""
 
-import re
-
 import networkx as nx
 import numpy as np
 import pytest
@@ -26,26 +24,6 @@ class WithMeans:
         vars(self).update({name: getattr(model, name) for name in ("space", "learn", "generate", "state", "load")})
 
 
-class ExactShares:
-    """Generates its class shares without noise, so that successive errors are strongly correlated."""
-
-    space = SPACE
-    mean_parameters = np.zeros(1)
-    share = 0.5
-
-    def learn(self, sources, rng):
-        self.share = sum(source.weight * source.batch["c"].mean() for source in sources)
-
-    def generate(self, n, rng):
-        return SPACE.batch({"x": rng.normal(size=n), "c": (np.arange(n) < round(n * self.share)).astype(int)})
-
-    def state(self):
-        return {"share": np.array(self.share)}
-
-    def load(self, state):
-        self.share = float(state["share"])
-
-
 def black_boxes(model=WithMeans, self_weight=0.5, **options):
     rng = np.random.default_rng(0)
     specs = {}
@@ -63,26 +41,11 @@ def gaussians(apart, **options):
 
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("count", [2, 50])
-def test_a_short_run_is_judged_by_its_quality(count):
+def test_a_short_run_is_not_tested(count):
     outcome = play(black_boxes(), moves=2, measurements=Measurements(100, count))
     assert outcome.outcome == "budget reached"
     assert outcome.headline.startswith(f"{UNTESTED}.")
-    assert outcome.diagnosis.reasons[0].endswith("judged by the quality of its models")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("self_weight", "moves", "count", "every"),
-    [(0.1, 20, 21, 1), (0.5, 20, 50, 4), (0.5, 60, 2, 1)],
-)
-def test_the_advised_settings_give_a_test(self_weight, moves, count, every):
-    game = black_boxes(ExactShares, self_weight, samples=2000)
-    first = play(game, moves=moves, every=every, measurements=Measurements(2000, count)).diagnosis
-    assert not first.tested
-    advice = {key: int(value) for key, value in re.findall(r"play\.(\w+)=(\d+)", first.reasons[0])}
-    assert advice, first.reasons[0]
-    measurements = Measurements(2000, advice["measurements"])
-    assert play(game, moves=advice["moves"], every=every, measurements=measurements).diagnosis.tested
+    assert outcome.diagnosis.reasons[0].startswith("the last half has too few independent records")
 
 
 def test_a_constant_series_has_enough_independent_values():

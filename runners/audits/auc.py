@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import ndtr, ndtri
+from scipy.special import expit, logit, ndtr, ndtri
 
 from ...agents.metrics.scoring.comparison import share_below
 from .row_encoder import Matrix
@@ -208,9 +208,8 @@ def exposure(scores: RowScores) -> float:
     >>> round(exposure(RowScores(np.array([9.0]), np.arange(8.0))), 2)
     2.05
     """
-    decoys = np.sort(scores.others)
-    n = len(decoys)
-    above = n - (np.searchsorted(decoys, scores.members, "left") + np.searchsorted(decoys, scores.members, "right")) / 2
+    n = len(scores.others)
+    above = n * (1 - share_below(scores.members, scores.others))
     guess = float(np.mean(np.log2((n + 1) / np.arange(1, n + 2))))
     return float(np.mean(np.log2((n + 1) / (1 + above)))) - guess
 
@@ -293,9 +292,8 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]], ove
     high = 1.0 if auc >= 1 - _EDGE else float(brentq(excess, inside, 1.0))
     if variance == 0 or inside != auc:
         return low, high
-    logit, reach = np.log(auc / (1 - auc)), z * np.sqrt(variance) / (auc * (1 - auc))
-    ends = 1 / (1 + np.exp(-logit + np.array([reach, -reach])))
-    return min(low, float(ends[0])), max(high, float(ends[1]))
+    reach = z * np.sqrt(variance) / (auc * (1 - auc))
+    return min(low, float(expit(logit(auc) - reach))), max(high, float(expit(logit(auc) + reach)))
 
 
 def _rate_interval(members: Matrix, others: Matrix, rate: float, doubt: float) -> Interval | None:

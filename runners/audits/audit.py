@@ -31,6 +31,7 @@ from ..runs.leaks import measures_leak
 from ..runs.provenance import requests_in
 from ..runs.run import Run
 from ..runs.trained.preprocessors import game_with_rows
+from ..scoring.variety import common_space
 from ..storage.stored import Stored
 from .auc import FEWEST_ROWS, RowScores, auc_test, strongest_attack
 from .copied_rows import copies, reconstruction
@@ -46,7 +47,6 @@ from .table_attacks import attack_table, is_table
 from .victims import (
     Victim,
     batches_by_sender,
-    common_space,
     earliest_messages,
     label_in,
     message_graph,
@@ -171,12 +171,7 @@ def audit_batches(
         shadows, seed, on_step: as for `audit_run`.
         max_distance: the largest distance, in edges, between an attacker and its target. With 1, only direct receivers
             are considered as attackers, which is much faster.
-
-    Raises:
-        ValueError: `max_distance` is below 1.
     """
-    if max_distance < 1:
-        raise ValueError(f"max_distance is {max_distance}, expected at least 1, which audits direct receivers")
     notes = list(privacy_caveats(game))
     if game.exchange is not None and game.exchange.forwards:
         notes.append(
@@ -191,9 +186,8 @@ def audit_batches(
     units = _units(game, kept, victims_of(experiment, game, notes), notes, max_distance)
     if not any(unit.victim.whole for unit in units):
         shadows = 0
-    after = f", then {shadows} shadow games" if shadows else ""
     for number, unit in enumerate(units):
-        on_step(number, len(units), f"attack on {unit}{after}")
+        on_step(number, len(units), f"attack on {unit}")
         with limited_threads(1):
             _attack(unit, keyed_stream(seed, number))
     played = 0
@@ -201,10 +195,9 @@ def audit_batches(
         played = _shadow_attack(experiment, game, units, shadows, seed, notes, on_step)
     elif units:
         notes.append("The likelihood-ratio attack was left out: no shadow games were played (--shadows).")
-    what = "canaries, tables and copies" if experiment.audit.canaries else "tables and copies"
     findings = []
     for number, unit in enumerate(units):
-        on_step(number, len(units), f"{what} of {unit}")
+        on_step(number, len(units), f"further attacks on {unit}")
         with limited_threads(1):
             findings.append(_finding(game, unit, keyed_stream(seed, number, 1)))
     if any(one.sequence > 0 and game.specs[one.sender].start == "data" for one in earliest_messages(kept)):
@@ -427,7 +420,7 @@ def _finding(game: Game, unit: _Unit, rng: np.random.Generator) -> Finding:
     The function summarises the membership inference scores that are stored in `unit`, and searches for copied rows. It
     also runs the attacks on canaries (artificial training rows) and the attacks on tabular data.
     """
-    encoder, rows = unit.encoder, thinned_rows(unit.received())
+    encoder = unit.encoder
     on_canaries = _canary_scores(unit)
     sides = [unit.members, unit.others]
     members, others = (few_of_each_group(side, 1, rng) for side in sides)
@@ -439,7 +432,7 @@ def _finding(game: Game, unit: _Unit, rng: np.random.Generator) -> Finding:
         publishers=tuple(site_of(game.graph, player) for player in unit.publishers),
         rows=sum(map(len, unit.published)),
         attacks=pooled_attacks([unit.scores]),
-        reconstruction=reconstruction(encoder, sides[0], sides[1], unit.published, rows),
+        reconstruction=reconstruction(encoder, sides[0], sides[1], unit.published, thinned_rows(unit.received())),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
         tables=attack_table(members, others, unit.received(), rng) if is_table(encoder.space) else {},
         bound=auc_bound(unit.victim.spec),

@@ -326,13 +326,13 @@ def strengths(finding: Finding) -> dict[str, Strength]:
 
 def budgets_of(game: Game) -> tuple[Budget, ...]:
     """Returns the privacy budgets of a game in increasing order, each with the players that have it."""
-    players: dict[tuple[float, float, float | None], list[Hashable]] = {}
+    players = []
     for player in game.players:
         spec = game.specs[player]
         if (budget := spec.private) is not None:
             budget = budget.whole or budget
-            players.setdefault((budget.epsilon, budget.delta, auc_bound(spec)), []).append(site_of(game.graph, player))
-    budgets = [Budget(epsilon, delta, tuple(who), auc) for (epsilon, delta, auc), who in players.items()]
+            players.append(((budget.epsilon, budget.delta, auc_bound(spec)), site_of(game.graph, player)))
+    budgets = [Budget(epsilon, delta, tuple(who), auc) for (epsilon, delta, auc), who in by_key(players).items()]
     return tuple(sorted(budgets, key=lambda b: (b.epsilon, b.delta)))
 
 

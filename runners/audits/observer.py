@@ -19,12 +19,13 @@ from ...agents.streams import keyed_stream
 from ...games import Batch, Game, Space
 from ..engines.published import PublishedBatch
 from ..experiments.experiment import Experiment
+from ..scoring.variety import common_space
 from .auc import FEWEST_ROWS, RowScores, strongest_attack
 from .gaps import Groups, MaskedRows
 from .groups import few_of_each_group
 from .membership.attacks import MOST_SENT, closest_message, membership_scores
 from .row_encoder import Matrix, RowEncoder, thinned_rows
-from .victims import Victim, common_space, earliest_messages, label_in, message_graph, row_count, victims_of
+from .victims import Victim, earliest_messages, label_in, message_graph, row_count, victims_of
 
 HOPS = (1, 2, 3, 4)
 """The distances from an owner to the observer. The last one includes all larger ones."""
@@ -50,11 +51,8 @@ def auc_by_hops(
     """
     messages = [one for one in kept if observer in one.listeners and len(one.batch)]
     owners = _owners(experiment, game, observer)
-    if not messages or not owners:
-        return [None] * len(HOPS)
-    private_spaces = (owner.space for owner in owners)
-    space = common_space([*private_spaces, *(one.batch.space for one in messages)])
-    if space is None:
+    spaces = [owner.space for owner in owners] + [one.batch.space for one in messages]
+    if not messages or not owners or (space := common_space(spaces)) is None:
         return [None] * len(HOPS)
 
     rng = keyed_stream(experiment.seed, _ATTACKS)

@@ -7,7 +7,7 @@ import numpy as np
 
 from ...topology._support.values.mappings import by_key
 from ...topology.graph import names_of
-from ..answers.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts
+from ..answers.pictures import BESIDE, COLOURS, Picture, new_picture, plain_texts, series_style
 from ..plain_values import finite
 from ..reports.frame import PageTable, render_page, svg_markup
 from ..reports.numbers import number_text, with_interval
@@ -78,8 +78,7 @@ def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: 
 
     The first column names the attacked player, and `who` is the heading of that column.
     """
-    if any(s.rates[rate] is None for f in audit.players for s in f.attacks.values() if s for rate in RATES):
-        caption += "; – means too few held-out rows"
+    caption += "; – means too few held-out rows, of which a false-positive rate (FPR) of 1 % needs 100"
     heads = [who, "distance", "attack", "AUC", "95 % CI", *(["AUC bound from ε"] if audit.budgets else [])]
     heads += [*(f"TPR at {rate:.1%} FPR" for rate in RATES), "members", "non-members", "p"]
     rows = []
@@ -150,24 +149,15 @@ def draw_audit(audit: Audit) -> Picture | None:
         return None
     figure, (panel,) = new_picture(7.2, max(3.6, 0.25 * len(shown)))
     panel.axhline(0.5, color="black", linestyle="--", linewidth=1, label="random guessing")
-    offsets = (np.arange(len(shown)) - (len(shown) - 1) / 2) * 0.6 / len(shown)  # attacks stand side by side
     for k, (name, points) in enumerate(shown.items()):
-        areas, ends = np.array([s.auc for _, s in points]), np.array([s.auc_interval for _, s in points])
-        x = [distance + offsets[k] for distance, _ in points]
-        bars = np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas])
-        colour = COLOURS[k % len(COLOURS)]
-        mark = MARKS[k % len(MARKS)]
-        panel.errorbar(x, areas, yerr=bars, color=colour, marker=mark, linestyle="none", capsize=3, label=name)
+        distances, areas, low, high = np.transpose([(distance, s.auc, *s.auc_interval) for distance, s in points])
+        x = distances + 0.6 * ((k + 0.5) / len(shown) - 0.5)  # The attacks stand side by side.
+        bars = np.maximum(0.0, [areas - low, high - areas])
+        panel.errorbar(x, areas, yerr=bars, linestyle="none", capsize=3, label=name, **series_style(k))
     if bounds := [(f.bound, f.distance - 0.45, f.distance + 0.45) for f in audit.together if f.bound is not None]:
         panel.hlines(*zip(*bounds, strict=True), color=COLOURS[6], linewidth=3, label="AUC bound from ε")
-    low, high = panel.get_ylim()
-    panel.set(
-        xlabel="distance of the attacker (edges)",
-        ylabel="membership inference AUC",
-        ylim=(max(-0.02, low), min(1.02, high)),
-    )
-    distances = [f.distance for f in audit.together]
-    panel.set(xlim=(min(distances) - 0.5, max(distances) + 0.5), xticks=distances)
+    panel.set(xlabel="distance of the attacker (edges)", ylabel="membership inference AUC")
+    panel.set_xticks([f.distance for f in audit.together])
     panel.legend(**BESIDE)
     return figure
 
@@ -181,20 +171,16 @@ def audit_lines(audit: Audit) -> list[str]:
     for finding in audit.together:
         attacks = {name: s for name, s in finding.attacks.items() if s is not None}
         where = f"distance {finding.distance}"
-        if not attacks and audit.leaks[finding.distance]:  # canaries need no held-out rows
-            lines.append(f"{where}: LEAK, found by {'; '.join(audit.reasons[finding.distance][:_MOST_REASONS])}")
-            continue
-        if not attacks:
-            lines.append(f"{where}: not tested, too few rows")
-            continue
-        name, best = max(attacks.items(), key=lambda item: item[1].auc_interval[0])
-        measured = f"strongest membership inference attack: {name}, {_strength_text(best, finding.bound)}"
         p = f"p = {audit.p[finding.distance]:.2g}, corrected for multiple tests"
-        if audit.leaks[finding.distance]:
-            lines.append(f"{where}: LEAK ({p}); {measured}")
-        else:
+        is_leak = audit.leaks[finding.distance]
+        if attacks:
+            name, best = max(attacks.items(), key=lambda item: item[1].auc_interval[0])
+            measured = f"strongest membership inference attack: {name}, {_strength_text(best, finding.bound)}"
             power = f"an AUC below {best.visible:.3f} would likely have been missed"
-            lines.append(f"{where}: no leak found ({p}); {measured}; {power}")
+            verdict = f"LEAK ({p}); {measured}" if is_leak else f"no leak found ({p}); {measured}; {power}"
+        else:  # Canaries need no held-out rows.
+            verdict = f"LEAK ({p})" if is_leak else "not tested, too few rows"
+        lines.append(f"{where}: {verdict}")
         if reasons := audit.reasons.get(finding.distance, ()):
             more = f" and {len(reasons) - _MOST_REASONS} more tests" if len(reasons) > _MOST_REASONS else ""
             lines.append(f"{where}: found by {'; '.join(reasons[:_MOST_REASONS])}{more}")
@@ -208,13 +194,6 @@ def audit_lines(audit: Audit) -> list[str]:
             f"greatest risk among the attacks on tables: {name}, for player {finding.player} at distance "
             f"{finding.distance}: {with_interval(risk.risk, risk.interval)} relative to held-out rows, p = "
             f"{risk.p:.2g} before correction"
-        )
-    pooled = [s for f in audit.together for s in f.attacks.values() if s is not None]
-    if missing := [rate for rate in RATES if any(s.rates[rate] is None for s in pooled)]:
-        needs = " and ".join(f"{round(1 / rate):,} for {rate:.1%}" for rate in missing)
-        lines.append(
-            f"the true-positive rate (TPR) is reported only with enough held-out rows: {needs} false-positive rate "
-            "(FPR)"
         )
     return [*lines, *audit.notes]
 

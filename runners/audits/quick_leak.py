@@ -9,7 +9,7 @@ from ...agents.models.describing.description import describe_player
 from ...agents.models.protocol import limited_threads
 from ...games import Batch, FleetGame, Game, Space
 from ...games.metadata.texts import decode_texts
-from ..engines.published import PublishedBatch, read_published
+from ..engines.published import read_published
 from ..experiments.conditions import first_message_obstacle
 from ..experiments.experiment import Experiment
 from ..scoring.variety import PrivateTexts, text_arrays
@@ -79,9 +79,18 @@ def quick_leak(experiment: Experiment, game: Game | FleetGame, folder: RunPath) 
     auc, found = estimates
     tests = _tests(list(scores.values()))
     attack = max(tests, key=lambda name: tests[name].auc)
-    is_leak = tests[attack].p * len(tests) < LEVEL  # Bonferroni's correction
-    target = _target([messages[player] for player in scores], len(exposed))
-    return _result(copying + _sentence(auc, found, target, is_leak=is_leak), len(scores), attack, auc, found)
+    # With `audit.batches`, newer messages may have replaced the first ones.
+    which = "earliest stored" if any(messages[player].sequence for player in scores) else "first"
+    whose = f" of {len(scores):,} of {len(exposed):,} players" if len(scores) < len(exposed) else ""
+    figures = f"AUC {auc:.2f}, where 0.5 is chance{found_text(found)}"
+    verdict = f"no significant leak ({figures}), but only a privacy budget (epsilon) gives a guarantee"
+    if tests[attack].p * len(tests) < LEVEL:  # Bonferroni's correction
+        verdict = (
+            f"a {seriousness(auc)} leak of private rows ({figures}). Other attacks may find more; set epsilon to "
+            "bound it"
+        )
+    sentence = f"{copying}A quick membership inference attack on the {which} messages{whose} found {verdict}."
+    return _result(sentence, len(scores), attack, auc, found)
 
 
 def unmeasured(reason: str) -> dict[str, Any]:
@@ -136,23 +145,6 @@ def _samples(victim: Victim, space: Space, most: int) -> tuple[MaskedRows, Maske
         members, others = (few_of_each_group(side, each, rng) for side in (members, others))
     others = others.select(rng.permutation(len(others))[: max(most // 5, most - len(members))])
     return members.select(rng.permutation(len(members))[: most - len(others)]), others
-
-
-def _target(attacked: Sequence[PublishedBatch], players: int) -> str:
-    """Describes the attacked messages. With `audit.batches`, newer messages may have replaced the first ones."""
-    which = "earliest stored" if any(one.sequence for one in attacked) else "first"
-    whose = f" of {len(attacked):,} of {players:,} players" if len(attacked) < players else ""
-    return f"the {which} messages{whose}"
-
-
-def _sentence(auc: float, found: float | None, target: str, *, is_leak: bool) -> str:
-    attack = f"quick membership inference attack on {target}"
-    figures = f"AUC {auc:.2f}, where 0.5 is chance{found_text(found)}"
-    if not is_leak:
-        limit = "only a privacy budget (epsilon) gives a guarantee"
-        return f"A {attack} found no significant leak ({figures}), but {limit}."
-    leak = f"a {seriousness(auc)} leak of private rows ({figures})"
-    return f"A {attack} found {leak}. Other attacks may find more; set epsilon to bound it."
 
 
 def copying_sentence(victims: Sequence[Victim], messages: Mapping[Hashable, Sequence[Batch]]) -> str:

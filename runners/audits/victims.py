@@ -52,7 +52,8 @@ class Victim:
 def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Victim]:
     """Returns the players that have rows to attack. Limits of the attacks on them are added to `notes`."""
     victims = []
-    for index, (player, spec) in enumerate((p, game.specs[p]) for p in game.players):
+    for index, player in enumerate(game.players):
+        spec = game.specs[player]
         members, others = exchangeable_rows(spec)
         if not members or row_count(others) < 2:
             continue
@@ -76,8 +77,7 @@ def victims_of(experiment: Experiment, game: Game, notes: list[str]) -> list[Vic
 
 def message_graph(game: Game) -> DiGraph:
     """Returns the graph with an edge from each player to every other player that learns from its messages."""
-    graph: DiGraph = nx.DiGraph()
-    graph.add_nodes_from(game.graph)
+    graph: DiGraph = nx.empty_graph(game.players, nx.DiGraph)
     graph.add_edges_from(used_edges(game.graph))
     return graph
 
@@ -91,14 +91,6 @@ def earliest_messages(published: Sequence[PublishedBatch]) -> list[PublishedBatc
     """Returns the messages with each sender's lowest sequence number. `published` is sorted by that number."""
     earliest = {one.sender: one.sequence for one in reversed(published)}
     return [one for one in published if one.sequence == earliest[one.sender]]
-
-
-def common_space(spaces: Sequence[Space]) -> Space | None:
-    """Returns the variables that all spaces share, in the order of the first space, or None if they share none."""
-    common: Space | None = spaces[0]
-    for space in spaces[1:]:
-        common = None if common is None else common.intersection(space)
-    return common
 
 
 def label_in(space: Space, spec: PlayerSpec) -> str | None:

@@ -281,10 +281,9 @@ def _forecast(ready: Prepared, means: Array, candidate: Candidate, target: float
 
 def _graph_of(shares: csr_array, self_weight: float, players: Sequence[Hashable]) -> DiGraph:
     alpha = csr_array((1 - self_weight) * shares + self_weight * csr_array(np.eye(len(players)))).tocoo()
-    graph: DiGraph = nx.DiGraph()
-    graph.add_nodes_from(players)
+    graph: DiGraph = nx.empty_graph(players, nx.DiGraph)
     edges = zip(alpha.col.tolist(), alpha.row.tolist(), alpha.data.tolist(), strict=True)
-    graph.add_edges_from((players[j], players[i], {"alpha": weight}) for j, i, weight in edges)
+    graph.add_weighted_edges_from(((players[j], players[i], weight) for j, i, weight in edges), "alpha")
     keep_company(graph, isolated_players(graph))
     return graph
 

@@ -162,7 +162,6 @@ def setting_forecast(ready: Prepared, run: ExpectedRun, target: Target, values: 
         seeds=[ready.experiment.seed],
         is_random=not (has_real_sites and has_fixed_timing),
         rows=ready.experiment.play.samples,
-        titles=[title_of(game.graph, player) for player in run.players],
         assumptions=assumptions(ready.experiment, game),
         caveats=caveats,
     )

@@ -54,7 +54,6 @@ class SettingForecast:
         seeds: the seed of each run.
         is_random: whether the seed determines more than the choice of the test rows.
         rows: the rows of a message.
-        titles: the title of each player of the runs.
         assumptions: sentences on what the forecast takes for granted.
         caveats: clauses on what the figures leave out.
         reason: a clause with the cause of a missing forecast, or None.
@@ -66,7 +65,6 @@ class SettingForecast:
     seeds: Sequence[int] = ()
     is_random: bool = False
     rows: int = 0
-    titles: Sequence[str] = ()
     assumptions: Sequence[str] = ()
     caveats: Sequence[str] = ()
     reason: str | None = None
@@ -118,12 +116,6 @@ class SettingForecast:
             "pooled_mean": mean("pooled_curve"),
         }
 
-    @property
-    def farthest_player(self) -> str:
-        """The title of the player whose equilibrium is the farthest from the pooled data, on average over the seeds."""
-        alike = [run.pooled for run in self.runs if len(run.pooled) == len(self.titles)]
-        return self.titles[int(np.mean(alike, axis=0).argmax())]
-
     def text(self, column: str, spec: str = ".3g") -> str:
         """Formats a figure with its standard error, or else with the format `spec`."""
         value = self.figures[column]
@@ -149,7 +141,7 @@ class SettingForecast:
         if not any(run.bytes.any() for run in self.runs):
             return "no message arrives"
         if self.target.is_pooled:
-            return f"the players miss {goal}, and end at {self.curve['pooled_mean'][-1]:.2g}"
+            return f"the players miss {goal}"
         if self.figures["noise_floor"] is not None and any(
             (self.target.distance or 0) <= run.floor for run in self.runs
         ):
@@ -209,8 +201,7 @@ class Forecast:
         lines = [*self._warning_lines(), *self._speed_lines(), *self._pooled_lines()]
         if len(sizes := {one.rows for one in self.known}) > 1 and "play.samples" not in self.varied:
             lines.append(f"Messages have {min(sizes):,} to {max(sizes):,} rows; give play.samples for equal sizes.")
-        for reason in dict.fromkeys(one.reason for one in self.settings if one.reason):
-            lacking = [one for one in self.settings if one.reason == reason]
+        for reason, lacking in by_key((one.reason, one) for one in self.settings if one.reason).items():
             lines.append(f"There is no forecast for {self._names(lacking)}, because {reason}.")
         lines.append(" ".join(dict.fromkeys(text for one in self.known for text in one.assumptions)))
         return "\n".join(filter(None, lines))
@@ -269,8 +260,7 @@ class Forecast:
 
     def _warning_lines(self) -> list[str]:
         notes = list(self.row_notes)
-        for caveat in dict.fromkeys(text for one in self.known for text in one.caveats):
-            affected = [one for one in self.known if caveat in one.caveats]
+        for caveat, affected in by_key((text, one) for one in self.known for text in one.caveats).items():
             notes.append(caveat if len(affected) == len(self.known) else f"with {self._names(affected)}, {caveat}")
         if any(one.is_random and len(set(one.seeds)) == 1 for one in self.known):
             notes.append("the figures depend on chance, and one seed cannot show by how much")
@@ -299,9 +289,6 @@ class Forecast:
             lines.append(f"Fewest bytes: {self._ranking('bytes_to_target', SettingForecast.bytes_text)}")
 
         missing = [one for one in self.known if one not in fastest]
-        if target.is_pooled and len(missing) > _RANKED:
-            ends = [one.curve["pooled_mean"][-1] for one in missing]
-            return [*lines, f"{len(missing)} settings never get there, and end at {min(ends):.2g} to {max(ends):.2g}."]
         unreached = by_key((one.why_unreached(goal), one) for one in missing)
         return lines + [f"With {self._names(settings)}, {why}." for why, settings in unreached.items()]
 
@@ -309,13 +296,8 @@ class Forecast:
         def distances(one: SettingForecast) -> str:
             return f"{one.text('pooled_mean', '.2g')} on average, {one.text('pooled_worst', '.2g')} at most"
 
-        nearest = self._ranked("pooled_mean")
-        if len(nearest) == 1:
-            one = nearest[0]
-            text = f"The distance of the equilibrium from the pooled data is {distances(one)}"
-            return [f"{text} (player {one.farthest_player})."]
-        if len(set(map(distances, nearest))) == 1:
-            return [f"In all settings, the equilibrium's distance from the pooled data is {distances(nearest[0])}."]
+        if len(texts := set(map(distances, self.known))) == 1:
+            return [f"The distance of the equilibrium from the pooled data is {texts.pop()}."]
         return [f"Equilibrium nearest to the pooled data: {self._ranking('pooled_mean', distances)}"]
 
     def _ranking(self, column: str, value: Callable[[SettingForecast], str]) -> str:

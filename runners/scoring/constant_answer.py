@@ -38,12 +38,9 @@ def constant_metrics(parts: Sequence[Batch], label: str | None, training: Sequen
     The class is chosen on the `training` rows if any of them has a label, and otherwise on the scored rows.
     """
     labelled = predictable_parts(parts, label)
-    if label is None or not labelled:
+    if label is None or not labelled or (variable := labelled[0].space[label]).shape:
         return {}
-    variable = labelled[0].space[label]
     values = np.concatenate([part[label] for part in labelled])
-    if variable.shape:
-        return {}
     if is_numeric_scalar(variable):
         scale = 1.0 if variable.units is None else variable.units.deviation
         # Subtracting one value makes the deviation of equal values exactly 0.
@@ -84,7 +81,7 @@ def with_constant_answers(
 def constant_means(players: Sequence[PlayerOutcome]) -> dict[Rows, dict[str, float]] | None:
     """Returns the section `constant_answer` of a summary: means over the honest players present at the end."""
     values: dict[Rows, dict[str, list[float]]] = {}
-    for player in _counted(players):
+    for player in (one for one in honest(players) if one.present):
         for rows, metrics in (player.constant_answer or {}).items():
             for metric, value in metrics.items():
                 values.setdefault(rows, {}).setdefault(metric, []).append(value)
@@ -99,7 +96,3 @@ def has_rare_class(constant: Mapping[str, float]) -> bool:
 def is_close(metric: str, played: float, constant: float) -> bool:
     """Returns whether a constant answer has nearly the accuracy or the R² of a model, or a better one."""
     return metric in ("accuracy", "r2") and played - constant <= _CLOSE
-
-
-def _counted(players: Sequence[PlayerOutcome]) -> list[PlayerOutcome]:
-    return [player for player in honest(players) if player.present]

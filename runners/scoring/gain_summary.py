@@ -4,7 +4,8 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ...agents.metrics.gains import CaresAbout, Gain, Gains, Metric, Rows
+from ...agents.metrics.gains import CaresAbout, Gains, Metric, Rows
+from ...topology._support.values.mappings import by_key
 from ...topology.graph import names_of
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ One metric decides `gain.gained` and `gain.lost`. It is the metric that is avail
 the metric that is listed first.
 """
 
-_NOT_MEASURED = "the run has no baseline; only the runners rounds, virtual and ray train one"
+_NOT_MEASURED = Gains(note="the run has no baseline; only the runners rounds, virtual and ray train one")
 
 
 def summarise_gains(players: Sequence["PlayerOutcome"], cares_about: CaresAbout | None = None) -> dict[str, Any]:
@@ -92,9 +93,7 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
 
     Players without this gain are left out. The result is None if no player has it.
     """
-    each: dict[str, Gain] = {
-        name: gain for name, gains in players.items() if gains is not None and (gain := gains.get(metric, rows))
-    }
+    each = {name: gain for name, gains in players.items() if gains is not None and (gain := gains.get(metric, rows))}
     if not each:
         return None
     worst = min(each, key=lambda name: each[name].value)
@@ -119,10 +118,8 @@ def _note(players: Mapping[str, Gains | None]) -> str | None:
 
     The note names the affected players, unless the same reason applies to all players.
     """
-    groups: dict[tuple[bool, str], list[str]] = {}
-    for name, gains in (players or {"": None}).items():
-        if (reason := _NOT_MEASURED if gains is None else gains.note) is not None:
-            groups.setdefault((gains is not None and bool(gains.measured), reason), []).append(name)
+    known = {name: _NOT_MEASURED if gains is None else gains for name, gains in (players or {"": None}).items()}
+    groups = by_key(((bool(one.measured), one.note), name) for name, one in known.items() if one.note is not None)
     notes = []
     for (partly, reason), names in groups.items():
         whose = "" if len(names) >= len(players) else f" for {names_of(names)}"

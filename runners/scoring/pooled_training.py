@@ -68,11 +68,9 @@ def pooled_scores(game: Game, train: Trainer, measurements: Measurements) -> Ite
     The model has no privacy noise. It sends nothing, and is not stored.
     """
     specs = _scored_specs(game)
-    by_kind: dict[Hashable, dict[Hashable, PlayerSpec]] = {}
-    for player, spec in specs.items():  # The built-in predictor has only the variables of its player's rows.
-        by_kind.setdefault(_kind(spec), {})[player] = spec
-    for alike in by_kind.values():
-        yield from _scores_of_one_model(game, alike, train, measurements)
+    # The built-in predictor has only the variables of its player's rows.
+    for alike in by_key((_kind(spec), (player, spec)) for player, spec in specs.items()).values():
+        yield from _scores_of_one_model(game, dict(alike), train, measurements)
     if generators := _scored_generators(specs):
         scores = _scores_of_one_model(game, generators, train, measurements)
         yield from (score for score in scores if score.metric in DENSITIES)
@@ -102,8 +100,7 @@ def _scores_of_one_model(
     on_pool = model_metrics(model, scored_rows(model, pooled_held_out(game)), label)
     pooled_counts = class_counts(_training_rows(game), label)
     for player, spec in specs.items():
-        by_rows: dict[Rows, dict[str, float]] = {}
-        by_rows["held_out"] = _own_metrics(model, spec, label, pooled_counts)
+        by_rows: dict[Rows, dict[str, float]] = {"held_out": _own_metrics(model, spec, label, pooled_counts)}
         test = measurements.test_of(player)
         if test is None:
             by_rows["pooled"] = on_pool

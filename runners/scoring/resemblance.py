@@ -88,7 +88,7 @@ def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Re
         return None
     training, held_out, synthetic = (
         np.select([states == PRESENT, states == UNKNOWN], [values, np.nan], np.inf)
-        for (values, states), *_ in (rows.training, rows.held_out, rows.generated)
+        for (values, states), *_ in rows.samples
     )
     return resemblance(rows.columns, np.concatenate([training, held_out]), synthetic)
 

@@ -1,19 +1,15 @@
 """The quality report of a run on a table. The page docs/reference/models.md explains the report."""
 
 from collections.abc import Hashable, Iterator, Mapping
-from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from ...games import Batch, Game
 from ...games.folds import independent_rows
-from ...games.game import title_of
 from ...games.metadata.grid import PRESENT, UNKNOWN
 from ...games.specs.task import numeric_target
-from ...games.training_weights import weights_change
-from ...topology import UnanchoredError, influence
 from ...topology._support.phrases import abridged, counted
 from ..evaluation.copied_rows import table_columns
 from .table_metrics import FOLDS, Metric, detector_auc, nearest_is_training, pooled_tstr_auc, pooled_tstr_r2
@@ -37,13 +33,8 @@ only if it has `_FEWEST_OF_CLASS` held-out rows.
 _FEW = 500
 """With fewer rows than this, the report warns that the detector of generated rows finds only large differences."""
 
-_MOST_CLASSIFIED, _MOST_SEARCHED, _MOST_CLASSES, _MOST_PLAYERS = 2_000, 500, 10, 1_000
+_MOST_CLASSIFIED, _MOST_SEARCHED, _MOST_CLASSES = 2_000, 500, 10
 
-_SHIFT = 0.05
-"""The threshold above which the report notes that the players' influence differs from their shares of real rows.
-
-The difference is measured as a total variation distance.
-"""
 
 _SENTENCES = {
     "rises": "{1} rises as {0} rises",
@@ -83,11 +74,8 @@ class TableQuality:
 
     def lines(self) -> list[tuple[str, str]]:
         """Returns one pair of strings for each metric: its title, and a description of its result."""
-        lines = []
-        for name, detail in self.details.items():
-            result = _result(name, self.metrics[name]) if name in self.metrics else "not measured"
-            lines.append((_TITLES[name], f"{result}: {detail}"))
-        return lines
+        results = {name: _result(name, metric) for name, metric in self.metrics.items()}
+        return [(_TITLES[name], f"{results.get(name, 'not measured')}: {text}") for name, text in self.details.items()]
 
     def as_json(self) -> dict[str, Any]:
         """Returns plain values for a JSON file."""
@@ -136,7 +124,7 @@ def table_quality(game: Game, generated: Mapping[Hashable, Batch | None]) -> Tab
         {name: metric for name, (metric, _) in results.items() if metric is not None},
         {name: detail for name, (_, detail) in results.items()},
         rules,
-        (*_population_notes(game, rows), *limits, *_scope_notes(game, rows)),
+        (*limits, *_scope_notes(game, rows)),
     )
 
 
@@ -181,7 +169,7 @@ def _tstr(rows: TableRows, label: str | None) -> _Result:
     k = next((k for k, column in enumerate(rows.columns) if column.variable == label), None)
     if k is None or len(rows.columns) < 2:
         return None, "it needs the label and another column in the rows of all players"
-    training, test, generated = (s.select(s.cells.states[:, k] == PRESENT) for s in _samples(rows))
+    training, test, generated = (s.select(s.cells.states[:, k] == PRESENT) for s in rows.samples)
     n = min(training.size, generated.size, _MOST_CLASSIFIED)
     if n < _FEWEST:
         return None, f"it needs {_FEWEST} training and {_FEWEST} generated rows with a label, and has {n}"
@@ -248,10 +236,6 @@ def _shortage(rows: TableRows, fewest: int) -> str | None:
 # --- what is compared -------------------------------------------------------------------------------------------------
 
 
-def _samples(rows: TableRows) -> tuple[Sample, Sample, Sample]:
-    return rows.training, rows.held_out, rows.generated
-
-
 def _comparable(game: Game, rows: TableRows) -> tuple[TableRows, list[str]]:
     """Makes the training, held-out and generated samples comparable, by dropping players, columns or rows.
 
@@ -262,7 +246,7 @@ def _comparable(game: Game, rows: TableRows) -> tuple[TableRows, list[str]]:
         return rows, []
     notes, specs = [], [game.specs[player] for player in rows.players]
     holders = [k for k, spec in enumerate(specs) if spec.holdout_parts]
-    samples = [sample.select(np.isin(sample.owners, holders)) for sample in _samples(rows)]
+    samples = [sample.select(np.isin(sample.owners, holders)) for sample in rows.samples]
     if without := len(specs) - len(holders):
         notes.append(f"Detector, TSTR and closeness leave out the players without held-out rows ({without}).")
     known = ~np.any([(sample.cells.states == UNKNOWN).any(axis=0) for sample in samples], axis=0)
@@ -276,38 +260,16 @@ def _comparable(game: Game, rows: TableRows) -> tuple[TableRows, list[str]]:
         notes.append("Only complete rows were held out, so detector, TSTR and closeness leave out the others.")
     places = np.flatnonzero(known)
     columns, fields = tuple(rows.columns[k] for k in places), tuple(rows.fields[k] for k in places)
-    training, held_out, generated = samples
-    return replace(
-        rows, columns=columns, fields=fields, training=training, held_out=held_out, generated=generated
-    ), notes
-
-
-def _population_notes(game: Game, rows: TableRows) -> Iterator[str]:
-    """Yields notes on how the players' rows are pooled.
-
-    A further note is added if the players' influence at equilibrium differs from their shares of the real rows.
-    """
-    if len(game.players) == 1:
-        return
-    whose = "all players" if len(rows.players) == len(game.players) else f"{len(rows.players):,} of the players"
-    yield f"The rows of {whose} are pooled in proportion to their real rows. A single player can differ from the pool."
-    if len(game.players) > _MOST_PLAYERS or weights_change(game):
-        return
-    players, pooled = list(game.graph), set(rows.players)
-    held = np.array([game.specs[player].rows * (player in pooled) for player in players], np.float64)
-    held /= held.sum()
-    with suppress(UnanchoredError):  # the game has no equilibrium, which the diagnosis reports
-        shares = held @ influence(game.graph)
-        if np.abs(shares - held).sum() / 2 > _SHIFT:
-            k = int((held - shares).argmax())
-            yield (
-                f"Player {title_of(game.graph, players[k])} holds {held[k]:.0%} of the real rows, but the graph gives "
-                f"its data {shares[k]:.0%} of the pool at equilibrium. If players hold different populations, even "
-                "perfect models then differ from the real table."
-            )
+    return TableRows(columns, fields, rows.players, rows.omitted, *samples), notes
 
 
 def _scope_notes(game: Game, rows: TableRows) -> Iterator[str]:
+    if len(game.players) > 1:
+        yield (
+            f"The rows of {counted(len(rows.players), 'player')} are pooled in proportion to their real rows. If "
+            "players hold different populations, a single player can differ from the pool. So can perfect models, "
+            "because the graph gives each player's data another share."
+        )
     if rows.omitted:
         yield f"Only {len(rows.columns)} of {len(rows.columns) + rows.omitted:,} columns are compared."
     total = sum(game.specs[player].rows for player in rows.players)

@@ -62,10 +62,15 @@ class TableRows:
     columns: tuple[Column, ...]
     fields: tuple[Field, ...]
     players: tuple[Hashable, ...]
+    omitted: int
     training: Sample
     held_out: Sample
     generated: Sample
-    omitted: int
+
+    @property
+    def samples(self) -> tuple[Sample, Sample, Sample]:
+        """The training, the held-out and the generated rows."""
+        return self.training, self.held_out, self.generated
 
 
 def table_rows(game: Game, generated: Mapping[Hashable, Batch | None], label: str | None = None) -> TableRows | None:
@@ -83,8 +88,9 @@ def table_rows(game: Game, generated: Mapping[Hashable, Batch | None], label: st
     columns = [column for column in table_columns(game) if column.variable in modelled]
     if not columns:
         return None
-    kept = sorted(sorted(range(len(columns)), key=lambda k: columns[k].variable != label)[:MOST_COLUMNS])
-    omitted, columns = len(columns) - len(kept), [columns[k] for k in kept]
+    kept = sorted(columns, key=lambda column: column.variable != label)[:MOST_COLUMNS]
+    omitted = len(columns) - len(kept)
+    columns = [column for column in columns if column in kept]
 
     rng, specs = np.random.default_rng(0), [game.specs[player] for player in made]
     per_real_row = min(len(rows) / spec.rows for rows, spec in zip(made.values(), specs, strict=True))
@@ -119,8 +125,7 @@ def table_rows(game: Game, generated: Mapping[Hashable, Batch | None], label: st
         if column.name in gapped:
             gap = fields[k].gap
             _mark_gaps(samples[:2], k, [i for i, s in enumerate(specs) if gap is None or gap.name not in s.variables])
-    training, held_out, pooled = samples
-    return TableRows(tuple(columns), tuple(fields), tuple(made), training, held_out, pooled, omitted)
+    return TableRows(tuple(columns), tuple(fields), tuple(made), omitted, *samples)
 
 
 def _drawn(parts: Sequence[Sequence[Batch]], most: int, rng: np.random.Generator) -> list[tuple[int, Batch]]:

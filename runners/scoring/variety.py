@@ -61,9 +61,7 @@ class RealRows:
         The result is None if there is no such variable, or if the variables have too many features.
         """
         parts = [part for spec in specs_of(game) for part in spec.parts]
-        space = parts[0].space if parts else None
-        for part in parts[1:]:
-            space = None if space is None else space.intersection(part.space)
+        space = common_space([part.space for part in parts]) if parts else None
         variables = tuple(v for v in space or () if v.gap_of is None)
         if not variables or sum(map(one_hot_width, variables)) > _MOST_FEATURES:
             return None
@@ -97,6 +95,14 @@ class RealRows:
         if shares is not None and self._classes is not None and len(shares) == len(self._classes):
             lost = int(((self._classes > 0) & (shares < _LOST * self._classes)).sum())
         return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, generated).coefficient, lost)
+
+
+def common_space(spaces: Sequence[Space]) -> Space | None:
+    """Returns the variables that all spaces share, in the order of the first space, or None if they share none."""
+    common: Space | None = spaces[0]
+    for space in spaces[1:]:
+        common = None if common is None else common.intersection(space)
+    return common
 
 
 def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:

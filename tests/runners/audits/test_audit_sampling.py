@@ -56,8 +56,6 @@ def test_an_audit_of_later_messages_points_to_the_first():
     game, messages = played("independent")
     audit = audit_batches(PLAN, game, [one for one in messages if one.sequence], shadows=0, max_distance=1)
     assert any("first message comes from its private rows alone" in note for note in audit.notes)
-    with pytest.raises(ValueError, match="max_distance is 0, expected at least 1"):
-        audit_batches(PLAN, game, messages, max_distance=0)
 
 
 def test_shadow_games_stratify_as_the_run_did():

@@ -128,10 +128,6 @@ def test_copies_are_told_of_where_the_intervals_are_apart_alone() -> None:
 def test_what_is_unknown_is_said_once(tmp_path: Path) -> None:
     found = audited("budget=none")
     lines = audit_lines(found)
-    assert [line for line in lines if "(TPR) is reported" in line] == [
-        "the true-positive rate (TPR) is reported only with enough held-out rows: 1,000 for 0.1% false-positive rate "
-        "(FPR)"
-    ]
     assert not any("at 0.1% FPR" in line for line in lines)
     page = write_audit(tmp_path, found)[1].read_text("utf-8")
     assert "– means too few held-out rows" in page

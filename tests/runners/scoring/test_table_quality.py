@@ -77,7 +77,7 @@ def test_real_rows_pass_although_populations_and_sizes_differ():
     assert report.metrics["rules"][:2] == (0, 0)
     assert {rule.rule for rule in report.rules} == {"ward determines floor", "admitted ≤ left"}
     assert "only large differences" in report.details["detector"]
-    assert "Player 0 holds 80% of the real rows, but the graph gives its data 60%" in " ".join(report.notes)
+    assert "The rows of 2 players are pooled in proportion to their real rows." in " ".join(report.notes)
 
 
 @pytest.mark.slow

@@ -177,19 +177,22 @@ def _gain(
     ]
 
 
+_Text = str | None
+_Section = dict[str, Any] | None
+
 _ROW_NATS = "nats per row"
 
 _RANGE = ("max", "mean", "min")
 
 PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("player", "player", lambda p: str(p.player), kind=str),
-    Column("owner", "data owner", kind=str | None),
-    Column("conduct", "attack", kind=str | None, terminal=("conduct", "the attack of a Byzantine player")),
+    Column("owner", "data owner", kind=_Text),
+    Column("conduct", "attack", kind=_Text, terminal=("conduct", "the attack of a Byzantine player")),
     Column(
         "personal_model",
         "personal model",
         "personal",
-        kind=str | None,
+        kind=_Text,
         terminal=("personal", "the player's own predictor; the status says which scores describe it"),
     ),
     Column(
@@ -237,8 +240,8 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     *_gain("gain_rmse", "reduction in RMSE", "rmse"),
     *_gain("gain_test", "gain on test rows", "log_likelihood", "test", unit=_ROW_NATS),
     *_gain("gain_pooled", "gain on the held-out rows of all players", "log_likelihood", "pooled", unit=_ROW_NATS),
-    Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=dict[str, Any] | None),
-    Column("constant_answer", "scores of a constant answer", kind=dict[str, Any] | None),
+    Column("gains", "gains by kind of rows and metric", lambda p: gains_as_json(p.gains), kind=_Section),
+    Column("constant_answer", "scores of a constant answer", kind=_Section),
     Column("own_variables", "variables in private data", kind=list[str] | None),
     Column("own_labels", "labels in private data", kind=bool | None),
     Column("own_classes", "classes in private data", kind=list[int]),
@@ -325,7 +328,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "quality",
         "how close generated rows are to real ones",
         lambda p: p.quality and vars(p.quality),
-        kind=dict[str, Any] | None,
+        kind=_Section,
     ),
     _frechet("own"),
     _frechet("other"),
@@ -349,7 +352,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("copied", "share of passages copied from private texts", "variety.copied", limits=FRACTION),
     Column("unknown", "share of texts of no known class", "variety.unknown", limits=FRACTION),
     Column("training_loss", "pairs of a gradient step and the training loss", kind=list[list[float]] | None),
-    Column("nash_check", "check of the Nash condition", kind=dict[str, Any] | None),
+    Column("nash_check", "check of the Nash condition", kind=_Section),
     Column("verified", "fraction of received rows accepted", limits=FRACTION, written=False),
     *(_shown(counter, "counts") for counter in COUNTERS if counter.in_results),
     Column("rejected", "rejected messages, by reason", lambda p: dict(p.rejected), kind=dict[str, int]),
@@ -407,8 +410,8 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     Column.of(RECORD_METRICS["seconds"], lambda o: round(o.last.seconds, 3)),
     Column.of(RECORD_METRICS["simulated_time"], "last.simulated_time"),
     Column("time_per_round", "simulated time per round", limits=NON_NEGATIVE, clock="duration"),
-    Column("time_unit", "unit of time", "clock.time_unit", kind=str | None),
-    Column("simulated_time_unit", "unit of simulated time", "clock.simulated_time_unit", kind=str | None),
+    Column("time_unit", "unit of time", "clock.time_unit", kind=_Text),
+    Column("simulated_time_unit", "unit of simulated time", "clock.simulated_time_unit", kind=_Text),
     Column("seed", "seed", kind=int),
     Column("outcome", "outcome", kind=str),
     Column("nash_gap.max", "largest regret", unit="nats", limits=NON_NEGATIVE),
@@ -444,7 +447,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         short="predicted noise floor",
         predicts="equilibrium_error_rms",
     ),
-    Column("predicted.long_run", "source of the long-run mean", "prediction.long_run", kind=str | None),
+    Column("predicted.long_run", "source of the long-run mean", "prediction.long_run", kind=_Text),
     Column("measured.rate", "slope of the log-distance", "rate", short="measured slope", clock="rate"),
     *(_over_players(column, key) for column in PLAYER_COLUMNS for key in column.aggregates),
     Column(
@@ -473,17 +476,17 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     Column("gain.players", "players compared with training alone", kind=Count, limits=NON_NEGATIVE),
     Column("gain.gained", "players that gained", kind=Count, limits=NON_NEGATIVE),
     Column("gain.lost", "players that lost", kind=Count, limits=NON_NEGATIVE),
-    Column("gain.worst_player", "player with the worst gain", kind=str | None),
-    Column("gain.rows", "rows on which the gain is measured", kind=str | None),
-    Column("gain.metric", "metric by which players gained or lost", kind=str | None),
-    Column("gain.cares_about", "whose distribution the players care about", kind=str | None),
-    Column("gain.note", "what was not measured", kind=str | None),
-    *(Column(f"gain.{rows}", f"gains on {text}", kind=dict[str, Any] | None) for rows, text in ROWS.items()),
+    Column("gain.worst_player", "player with the worst gain", kind=_Text),
+    Column("gain.rows", "rows on which the gain is measured", kind=_Text),
+    Column("gain.metric", "metric by which players gained or lost", kind=_Text),
+    Column("gain.cares_about", "whose distribution the players care about", kind=_Text),
+    Column("gain.note", "what was not measured", kind=_Text),
+    *(Column(f"gain.{rows}", f"gains on {text}", kind=_Section) for rows, text in ROWS.items()),
     Column(
         "constant_answer",
         "mean scores of a constant answer",
         lambda o: constant_means(examined_players(o)),
-        kind=dict[str, Any] | None,
+        kind=_Section,
     ),
     Column("nash_gap_estimate.max", "largest estimated regret", partial(_gap_estimate, "max"), unit="nats"),
     Column(
@@ -525,7 +528,7 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
         "copied_rows",
         "players whose private rows were copied, and those that were not checked",
         lambda o: o.copying and o.copying.as_json(),
-        kind=dict[str, Any] | None,
+        kind=_Section,
     ),
     Column("metrics", "mean of each of the user's player metrics", _metric_means, kind=dict[str, Number] | None),
     Column("class_names", "names of the classes, by number", lambda o: [*o.class_names] or None, kind=list[str] | None),
@@ -569,10 +572,10 @@ RUN_COLUMNS: tuple[Column[RunResults], ...] = (
     Column("mmd.first_error", "distance of first messages from their own rows", unit="MMD", limits=NON_NEGATIVE),
     Column("mmd.mixed", "progress of the source shares", limits=AT_MOST_ONE),
     Column("mmd.predicted_mixed", "progress of the source shares", is_theory=True, limits=AT_MOST_ONE),
-    Column("mmd.sources_note", "why no source shares are given", lambda o: sources_note(o._sources), kind=str | None),
+    Column("mmd.sources_note", "why no source shares are given", lambda o: sources_note(o._sources), kind=_Text),
     Column("mmd.moves_needed", "further moves needed", kind=Count, limits=NON_NEGATIVE),
     Column("mmd.rate_until", "fraction of the distance down to which the slope is measured", limits=NON_NEGATIVE),
-    Column("mmd.note", "what the distance does not cover", kind=str | None),
+    Column("mmd.note", "what the distance does not cover", kind=_Text),
     Column("pooled.first", "first distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
     Column("pooled.mean", "mean distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),
     Column("pooled.worst", "largest distance to the pooled data", unit="RMS", limits=NON_NEGATIVE),

@@ -8,8 +8,8 @@ import numpy as np
 from matplotlib import colormaps
 from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
-from numpy.typing import NDArray
 
+from ...games.families.base import Array
 from ..convergence.trace import aggregates_of
 from ..engines.clocks import Timeline, merged_marks
 from ..scoring.run_results import RunResults
@@ -57,13 +57,13 @@ class Curves:
     """
 
     timeline: Timeline
-    times: NDArray[np.float64]
-    errors: NDArray[np.float64]
-    largest: NDArray[np.float64]
-    band: tuple[NDArray[np.float64], NDArray[np.float64], NDArray[np.float64]] | None = None
+    times: Array
+    errors: Array
+    largest: Array
+    band: tuple[Array, Array, Array] | None = None
     floor: float | None = None
     reference: str = "equilibrium"
-    pooled: tuple[NDArray[np.float64], NDArray[np.float64]] | None = None
+    pooled: tuple[Array, Array] | None = None
     pooled_model: float | None = None
 
     @staticmethod
@@ -71,7 +71,7 @@ class Curves:
         """Returns the curves of a run from its records in memory."""
         records = [r for r in aggregates_of(run.trace) if r.error_rms is not None]
 
-        def column(name: str) -> NDArray[np.float64]:
+        def column(name: str) -> Array:
             return np.array([getattr(r, name) for r in records], np.float64)
 
         prediction = run.prediction
@@ -184,7 +184,7 @@ def _styles(runs: Sequence[Curves]) -> list[dict[str, Any]]:
     return styles
 
 
-def _plot_positive(panel: Axes, curves: Curves, values: NDArray[np.float64], **style: Any) -> Line2D:
+def _plot_positive(panel: Axes, curves: Curves, values: Array, **style: Any) -> Line2D:
     """Plots one value for each record on a logarithmic axis, and returns the line."""
     (line,) = panel.plot(curves.timeline.at(curves.times), np.where(values > 0, values, np.nan), **style)
     if (values > 0).any():

@@ -42,8 +42,6 @@ _COMPRESSION = 3
 
 _MARKERS_PER_CURVE = 8
 
-_DIGIT = 0.64
-"""The width of a digit, as a fraction of the font size."""
 
 _SUPERSCRIPTS = str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹")
 
@@ -209,12 +207,9 @@ def _escaped_label(formatter: Formatter, value: float, position: int | None) -> 
     return escaped(formatter(value, position), _NO_GLYPH)
 
 
-def round_ticks(axis: Axis, *, sparse: bool = False) -> None:
-    """Puts the ticks of a logarithmic axis at round numbers such as 0.002, 0.005 and 0.01.
-
-    If `sparse` is true, only powers of ten get a tick.
-    """
-    axis.set_major_locator(LogLocator() if sparse else _RoundNumbers())
+def round_ticks(axis: Axis) -> None:
+    """Puts the ticks of a logarithmic axis at round numbers such as 0.002, 0.005 and 0.01."""
+    axis.set_major_locator(_RoundNumbers())
     axis.set_major_formatter(FuncFormatter(functools.partial(_tick_label, axis)))
     axis.set_minor_formatter(NullFormatter())
 
@@ -226,20 +221,13 @@ class _RoundNumbers(LogLocator):
         """Returns the tick positions between two limits; see `matplotlib.ticker.Locator`."""
         vmin, vmax = sorted((vmin, vmax))  # The axis may be inverted.
         ratio = vmax / vmin if vmin > 0 else 1.0
-        steps = {(1.0, 2.0, 5.0): 2.0, (1.0, 3.0): 3.0} if ratio <= 1000 else {}
-        subs = next((subs for subs, step in steps.items() if self._has_room(step, ratio, vmax)), (1.0,))
+        subs = [1.0]
+        if ratio <= (25 if isinstance(self.axis, XAxis) else 1000):  # Labels need more room side by side.
+            subs = [1.0, 2.0, 5.0]
+        elif ratio <= 100:
+            subs = [1.0, 3.0]
         self.set_params(subs=subs, numticks=9)
         return super().tick_values(vmin, vmax)
-
-    def _has_room(self, step: float, ratio: float, largest: float) -> bool:
-        """Returns whether the labels of two ticks that differ by the factor `step` fit side by side."""
-        axis = self.axis
-        if not isinstance(axis, XAxis) or ratio <= step:
-            return True
-        points = 72 * axis.axes.bbox.width / axis.axes.figure.dpi * math.log(step) / math.log(ratio)
-        ends = (10.0 ** math.floor(math.log10(end)) * step for end in (largest, largest / ratio))
-        characters = max(len(_tick_label(axis, end, None)) for end in ends) + 1
-        return points >= _DIGIT * characters * float(axis.majorTicks[0].label1.get_fontsize())
 
 
 def _tick_label(axis: Axis, value: float, _: int | None) -> str:

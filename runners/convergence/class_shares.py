@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Game, GameError
+from ...games.families.base import Array
 from ...games.game import specs_of
 from ...games.specs.classes import class_histogram, label_of
 from ...games.specs.task import numeric_target
@@ -30,7 +31,7 @@ class Labeller(Protocol):
         """
         ...
 
-    def shares(self, batch: Batch) -> NDArray[np.float64] | None:
+    def shares(self, batch: Batch) -> Array | None:
         """Returns the share of each class, `[k]`, or None if the rows cannot be classified."""
         ...
 
@@ -66,7 +67,7 @@ class ClassShares:
             object.__setattr__(self, "label", None)
 
     @cached_property
-    def predicted(self) -> NDArray[np.float64] | None:
+    def predicted(self) -> Array | None:
         """The predicted class shares of each player at equilibrium, `[N, k]`.
 
         The value is None if the game has no classes, no real data or no fixed equilibrium. The row of a player without
@@ -85,7 +86,7 @@ class ClassShares:
             return None
 
     @cached_property
-    def private(self) -> NDArray[np.float64] | None:
+    def private(self) -> Array | None:
         """The class shares of each player's private rows, `[N, k]`, or None if any player has no predicted shares."""
         if self.predicted is None or np.isnan(self.predicted).any():
             return None
@@ -111,7 +112,7 @@ class ClassShares:
     def _positions(self) -> dict[Hashable, int]:
         return by_position(self.game.players)
 
-    def predicted_of(self, player: Hashable) -> NDArray[np.float64] | None:
+    def predicted_of(self, player: Hashable) -> Array | None:
         """Returns the predicted class shares of one player, `[k]`, or None if there is no prediction."""
         shares = None if self.predicted is None else self.predicted[self._positions[player]]
         return None if shares is None or np.isnan(shares).any() else shares
@@ -126,7 +127,7 @@ class ClassShares:
         labels = [rows[self.label] for rows in spec.parts if self.label is not None and self.label in rows.space]
         return [int(c) for c in np.unique(np.concatenate(labels))] if labels else []
 
-    def of(self, batch: Batch | None) -> NDArray[np.float64] | None:
+    def of(self, batch: Batch | None) -> Array | None:
         """Returns the class shares of generated rows, `[k]`, or None if the rows cannot be classified.
 
         The evaluation classifier assigns the classes. If there is no classifier, the generated labels are used.

@@ -6,10 +6,10 @@ from itertools import takewhile
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
+from ...games.families.base import Array
 from ..engines.observation import PlayerArrays
 from .consensus_distance import trains_networks
 from .monitor import Monitor
@@ -58,7 +58,7 @@ def consensus_figures(monitor: Monitor) -> dict[str, Any] | None:
     return figures
 
 
-def measured_factor(times: NDArray[np.float64], distances: NDArray[np.float64]) -> float:
+def measured_factor(times: Array, distances: Array) -> float:
     """Returns the factor f for which the mean of D(t + Δ) / (f^(2Δ) D(t)) over successive distances D is 1.
 
     With records at every unit of time, f² is the mean ratio of successive distances. Theory predicts this expected

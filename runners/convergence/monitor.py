@@ -13,6 +13,7 @@ from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
 from ...games import Game
 from ...games.exchange.settings import merges_parameters
+from ...games.families.base import Array
 from ...games.phases import Change, Phases
 from ...games.theory.costs import honest_players
 from ...games.theory.equilibrium import row_rms
@@ -28,7 +29,7 @@ from .trace import Record, Trace
 from .weight_trace import SharesTrace
 
 
-def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
+def average(arrays: Iterable[NDArray[Any]]) -> Array | Any:
     """Returns the elementwise mean of arrays of equal shape, or None if there are no arrays.
 
     Only one of the arrays is held in memory at a time.
@@ -154,7 +155,7 @@ class Monitor:
         return replace(change, time=self.began + change.time)
 
     @property
-    def times(self) -> NDArray[np.float64]:
+    def times(self) -> Array:
         """The time of each record in the trace, `[T]`."""
         return np.array([record.time for record in self.trace.together])
 
@@ -174,11 +175,11 @@ class Monitor:
         late = np.flatnonzero(self.times >= self.window_start)
         return LazySequence(len(late), lambda k: self.trace[int(late[k])])
 
-    def regrets(self) -> NDArray[np.float64] | None:
+    def regrets(self) -> Array | None:
         """Returns each player's regret in nats, `[N]`, averaged over the end of the run; see `window`."""
         return average(r.regrets for r in self.window if r.regrets is not None)
 
-    def errors(self) -> NDArray[np.float64] | None:
+    def errors(self) -> Array | None:
         """Returns each player's root mean square error, `[N]`, over the end of the run; see `window`."""
         squares = average(r.errors**2 for r in self.window if r.errors is not None)
         return None if squares is None else np.sqrt(squares)
@@ -205,7 +206,7 @@ class Monitor:
         phases = self.reference.phases
         return None if phases is None else phases.present[self.reference.period_at(time)]
 
-    def _keep(self, record: Record, time: float, means: NDArray[np.float64] | None = None) -> Record:
+    def _keep(self, record: Record, time: float, means: Array | None = None) -> Record:
         """Completes a record, given any `means` of the present players, and adds it to the trace and the move log.
 
         The time of the record counts from any fork. The result has the given `time` instead.

@@ -6,10 +6,10 @@ from functools import cached_property
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...agents.metrics.view_table import ViewTable
 from ...agents.metrics.views import PlayerView
+from ...games.families.base import Array
 from ...games.game import with_titles
 from ...topology._support.values.mappings import by_position
 from ..engines.observation import PlayerArrays
@@ -64,7 +64,7 @@ class SharesTrace:
         """Returns the weights of the newest record."""
         return self._kept[-1][1] if self._kept else {}
 
-    def mean(self, since: float, listening: NDArray[np.float64]) -> NDArray[np.float64] | None:
+    def mean(self, since: float, listening: Array) -> Array | None:
         """Returns the aggregation weights α averaged over the records from a given time on, `[N, N]`.
 
         Each row belongs to one receiver. The result is None if no weighting rule set any weights in these records.

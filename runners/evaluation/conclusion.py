@@ -11,6 +11,7 @@ from ...agents.metrics.gains import CaresAbout, Gains
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.checks.personal_scope import keeps_generator_scores
 from ...games.checks.privacy_caveats import privacy_caveats
+from ...games.families.base import Array
 from ...games.game import site_titles, title_of
 from ...games.phases import Change, Phases
 from ...games.specs.rows import own_variables
@@ -20,7 +21,7 @@ from ...topology._support.ignored import warn_caller
 from ...topology._support.notes import as_note
 from ...topology.graph import DiGraph, names_of
 from ..convergence.consensus_summary import consensus_figures
-from ..convergence.diagnosis.comparison import Array, is_certain
+from ..convergence.diagnosis.comparison import is_certain
 from ..convergence.diagnosis.findings import Finding, SignatureData
 from ..convergence.diagnosis.nash_condition import player_verdicts, with_nash_condition
 from ..convergence.diagnosis.outcomes import DiagnosisData

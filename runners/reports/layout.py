@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from scipy.linalg import eigh
 from scipy.sparse import csgraph, csr_array, diags_array, load_npz
 
+from ...games.families.base import Array
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...topology import solve_listening
 from ...topology._support.values.mappings import by_position
@@ -46,10 +47,10 @@ class Drawing:
 
     names: tuple[str, ...]
     columns: NDArray[np.int64]
-    x: NDArray[np.float64]
-    y: NDArray[np.float64]
+    x: Array
+    y: Array
     edges: tuple[tuple[int, int, float], ...]
-    influence: NDArray[np.float64] | None
+    influence: Array | None
     note: str
 
     def data(self) -> dict[str, Any]:
@@ -123,7 +124,7 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
     return listening, list(view.names or map(str, range(listening.shape[0])))
 
 
-def _influence(weights: csr_array) -> NDArray[np.float64] | None:
+def _influence(weights: csr_array) -> Array | None:
     """Returns the share of each player's data in an equilibrium model, averaged over all models, `[N]`.
 
     These are the column means of the influence matrix B = (I − W)⁻¹D. The result is None if real data does not reach
@@ -137,7 +138,7 @@ def _influence(weights: csr_array) -> NDArray[np.float64] | None:
     return np.asarray(heard[:, 0] * own)
 
 
-def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
+def lay_out(count: int, edges: list[tuple[int, int]]) -> Array:
     """Returns a deterministic layout of a graph in [0, 1]², `[count, 2]`.
 
     A connected graph of up to 60 players gets the Kamada-Kawai layout. Other graphs get a spring layout that starts
@@ -170,7 +171,7 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
     return np.divide(xy - xy.min(axis=0), extent, out=np.zeros_like(xy), where=extent > 1e-6)
 
 
-def _relaxed(xy: NDArray[np.float64], adjacency: NDArray[Any]) -> NDArray[np.float64]:
+def _relaxed(xy: Array, adjacency: NDArray[Any]) -> Array:
     """Takes the steps of the spring layout as matrix products. networkx needs seconds for a thousand players."""
     from scipy.spatial.distance import cdist
 

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.metrics.declaration import filled_in
+from ...games.families.base import Array
 from ...games.game import titles_of
 from ...topology._support.characters import escaped
 from ...topology._support.values.mappings import without
@@ -387,7 +388,7 @@ def _ring_legend(view: Run) -> list[dict[str, str]]:
     return [{"name": escaped(str(name)), "colour": COLOURS[k % len(COLOURS)]} for k, name in enumerate(names)]
 
 
-def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) -> dict[str, Any] | None:
+def _bands(view: Run, times: Array, columns: NDArray[np.int64]) -> dict[str, Any] | None:
     """Returns the lower and upper limits that theory predicts for the error at the given times.
 
     The entries `low` and `high` are the limits for all players together, and `players` holds the limits for each drawn
@@ -411,7 +412,7 @@ def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
     return {"time": sheet.time, "players": players, "url": png_url(sheet.png)}
 
 
-def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[np.float64]:
+def _drawn(values: Array, columns: NDArray[np.int64]) -> Array:
     """Selects the columns of `values` that belong to the n players shown in the graph.
 
     The result is `[T, n]` for T records. A player without records has the index -1 in `columns`, and gets NaN.
@@ -419,7 +420,7 @@ def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[n
     return np.where(columns >= 0, values[:, columns], np.nan)
 
 
-def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
+def _packed(values: Array) -> dict[str, Any]:
     """Encodes `[T, N]` values as 16-bit codes on a logarithmic scale.
 
     A code k ≥ 1 stands for low·(high/low)^((k−1)/65534), where low and high are the smallest and the largest positive
@@ -434,5 +435,5 @@ def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
     return {"low": low, "high": high, "times": len(values), "codes": base64.b64encode(codes.tobytes()).decode()}
 
 
-def _json_numbers(values: NDArray[np.float64]) -> list[float | None]:
+def _json_numbers(values: Array) -> list[float | None]:
     return [float(f"{v:.6g}") if np.isfinite(v) else None for v in values]

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from ...agents.models.texts.text_judge import distinct_ngrams, self_similarity
 from ...games import Batch, Game
+from ...games.families.base import Array
 from ...games.game import specs_of
 from ...games.metadata.texts import decode_texts
 from ...games.phases import Phases
@@ -52,7 +53,7 @@ class References:
         """The variable that the evaluation classifier takes as input."""
         return self.variable
 
-    def shares(self, batch: Batch) -> NDArray[np.float64] | None:
+    def shares(self, batch: Batch) -> Array | None:
         """Returns the share of each of the k classes among the rows of a batch, `[k]`.
 
         The result is None if the batch lacks the classifier's input variable, or if no row is of a known class.
@@ -178,7 +179,7 @@ class Examiner:
         """
         return PrivateTexts.of(self.game)
 
-    def _variety(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
+    def _variety(self, batch: Batch | None, shares: Array | None) -> Variety | None:
         """Returns the `Variety` of a batch of generated rows.
 
         For texts it includes the share of copied passages, the share of distinct bigrams, and the share of texts that
@@ -202,7 +203,7 @@ class Examiner:
         player: Hashable,
         batch: Batch | None,
         rng: np.random.Generator,
-        shares: NDArray[np.float64] | None = None,
+        shares: Array | None = None,
     ) -> Quality | None:
         """Measures how close a player's generated rows are to real rows.
 

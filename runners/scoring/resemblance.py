@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, Game
+from ...games.families.base import Array
 from ...games.metadata.columns import Column
 from ...games.metadata.grid import PRESENT, UNKNOWN
 from ...games.theory.mixtures import total_variation
@@ -36,7 +37,7 @@ class Resemblance:
     """
 
     names: tuple[str, ...]
-    scores: NDArray[np.float64]
+    scores: Array
 
     __repr__ = short_repr
 
@@ -99,7 +100,7 @@ def _only_labels_arrays(columns: Sequence[Column], generated: Mapping[Hashable, 
     return has_arrays and len(columns) == 1 and columns[0].kind in ("binary", "categorical")
 
 
-def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:
+def resemblance(columns: Sequence[Column], real: Array, synthetic: Array) -> Resemblance:
     """Scores how closely synthetic rows, `[m, k]`, resemble real rows, `[n, k]`; see `Resemblance`.
 
     In both arrays, infinity marks a missing value, and NaN marks a cell that is to be ignored.
@@ -129,7 +130,7 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
     return Resemblance(tuple(column.name for column in columns), scores)
 
 
-def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
+def _coded(real: Array, synthetic: Array, *, cut: bool) -> list[NDArray[np.int64]]:
     """Encodes one column of the real and the synthetic table as integer codes from 0, and returns the two arrays.
 
     Each distinct value gets its own code. If `cut` is true, each bin of values gets one code instead. The bins divide
@@ -142,14 +143,14 @@ def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bo
     return np.split(place, [len(real)])
 
 
-def _kolmogorov_smirnov(real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> float:
+def _kolmogorov_smirnov(real: Array, synthetic: Array) -> float:
     """Returns the largest difference between the two empirical distribution functions."""
     at = np.concatenate([real, synthetic])
     shares = [np.searchsorted(np.sort(rows), at, "right") / len(rows) for rows in (real, synthetic)]
     return float(np.abs(shares[0] - shares[1]).max())
 
 
-def _correlation(rows: NDArray[np.float64], i: int, j: int) -> float:
+def _correlation(rows: Array, i: int, j: int) -> float:
     """Returns Pearson's correlation of two columns, or NaN if one of them is constant."""
     x, y = rows[:, i] - rows[:, i].mean(), rows[:, j] - rows[:, j].mean()
     scale = np.sqrt((x @ x) * (y @ y))

@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from ...agents.metrics.scoring.comparison import share_below
 from ...agents.models.protocol import limited_threads
+from ...games.families.base import Array
 from ...games.folds import deal, independent_rows
 from ...games.metadata.grid import PRESENT, Cells, Field
 from ...games.space import Groups
@@ -80,7 +81,7 @@ def pooled_tstr_auc(
     for k in range(2):
         probabilities = _predict(X[k], y[k], X[2], categorical, len(classes) + 1)
         aucs.append(float(np.mean([_auc(y[2] == c, probabilities[:, c]) for c in range(len(classes))])))
-    return Metric(aucs[0], aucs[1])
+    return Metric(*aucs)
 
 
 def pooled_tstr_r2(fields: Sequence[Field], target: int, training: Cells, generated: Cells, test: Cells) -> Metric:
@@ -130,7 +131,7 @@ def _features_without(column: int, fields: Sequence[Field], samples: Sequence[Ce
     return _features([fields[k] for k in others], [cells.select(np.s_[:, others]) for cells in samples])
 
 
-def _features(fields: Sequence[Field], samples: Sequence[Cells]) -> tuple[list[NDArray[np.float64]], NDArray[np.bool_]]:
+def _features(fields: Sequence[Field], samples: Sequence[Cells]) -> tuple[list[Array], NDArray[np.bool_]]:
     """Converts samples of table rows to feature matrices for gradient boosting.
 
     Returns a list with one matrix for each sample, and a mask of the matrix columns that are categorical. The state of
@@ -152,9 +153,7 @@ def _features(fields: Sequence[Field], samples: Sequence[Cells]) -> tuple[list[N
     return np.split(np.stack(columns, axis=1), ends[:-1]), np.array(categorical)
 
 
-def _predict(
-    X: NDArray[np.float64], y: NDArray[Any], test: NDArray[np.float64], categorical: NDArray[np.bool_], k: int | None
-) -> NDArray[np.float64]:
+def _predict(X: Array, y: NDArray[Any], test: Array, categorical: NDArray[np.bool_], k: int | None) -> Array:
     """Trains gradient boosting, and returns its predictions for the test rows.
 
     These are the probabilities of k classes, `[n, k]`, or numbers, `[n]`, if k is None.
@@ -184,7 +183,7 @@ def _predict(
     return predictions
 
 
-def _auc(positive: NDArray[np.bool_], scores: NDArray[np.float64]) -> float:
+def _auc(positive: NDArray[np.bool_], scores: Array) -> float:
     return float(share_below(scores[positive], scores[~positive]).mean())
 
 

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from ...agents.models.encoding import one_hot_width
 from ...agents.weighting.guard import energy_test, features
 from ...games import Batch, Game, Space
+from ...games.families.base import Array
 from ...games.game import specs_of
 from ...games.metadata.texts import decode_texts
 from ...games.variables.variable import is_text
@@ -45,7 +46,7 @@ class RealRows:
         self,
         rows: NDArray[Any],
         view: Callable[[Batch], NDArray[Any] | None],
-        classes: NDArray[np.float64] | None,
+        classes: Array | None,
         images: Sequence[slice] = (),
     ) -> None:
         self._scale = rows.std(axis=0)
@@ -55,7 +56,7 @@ class RealRows:
         self._rows, self._view, self._classes = rows / self._scale, view, classes
 
     @staticmethod
-    def of(game: Game, classes: NDArray[np.float64] | None) -> RealRows | None:
+    def of(game: Game, classes: Array | None) -> RealRows | None:
         """Draws a sample of all players' private rows, restricted to the variables that all of these rows have.
 
         The result is None if there is no such variable, or if the variables have too many features.
@@ -77,7 +78,7 @@ class RealRows:
         images = [place for v, place in zip(variables, places, strict=True) if v.kind == "real" and len(v.shape) > 1]
         return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes, images)
 
-    def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
+    def compare(self, batch: Batch | None, shares: Array | None) -> Variety | None:
         """Measures the diversity of a batch of generated rows, relative to the real rows.
 
         The result is None if the batch has fewer than two rows, or lacks a variable that is compared.

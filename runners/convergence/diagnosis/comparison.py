@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Game, Prediction
-from ....games.families.base import ExponentialFamily
+from ....games.families.base import Array, ExponentialFamily
 from ....games.families.composite import ClassConditional
 from ....games.game import specs_of
 from ....games.theory.equilibrium import ClosedForm
@@ -19,8 +19,6 @@ from ....games.theory.replays.result import Replay
 from ....games.theory.replays.states import HISTORIES
 from ....games.theory.schedule import Schedule
 from .findings import ComparisonData, Finding
-
-Array = NDArray[np.float64]
 
 
 def compare(

@@ -15,6 +15,7 @@ from ....agents.models.seeding import seeded_call
 from ....agents.parts import model_of
 from ....games import FleetGame, Game, PlayerSpec, predict
 from ....games.checks.rounding_warning import inflates_variances
+from ....games.families.base import Array
 from ....games.fleet.closed_form import FleetClosedForm
 from ....games.game import specs_of
 from ....games.model_traits import building_on_cpu
@@ -24,7 +25,6 @@ from ....games.theory.message_noise import has_plain_noise, message_variances
 from ....games.theory.noise_bounds import regret_bound, variance_bound
 from ....games.training_weights import learned_weights
 from ..monitor import average
-from .comparison import Array
 from .evidence import Evidence, player_titles
 from .findings import Finding
 

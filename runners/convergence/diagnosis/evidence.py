@@ -10,6 +10,7 @@ import numpy as np
 from scipy.sparse import csr_array, diags_array
 
 from ....games import BoundaryError, FleetGame, Game, GameError, PlayerSpec, Prediction, predict
+from ....games.families.base import Array
 from ....games.game import specs_of, title_of
 from ....games.theory.equilibrium import ClosedForm, NoClosedFormError, root_mean_square
 from ....games.theory.prediction import prompt_rate
@@ -19,7 +20,6 @@ from ....topology import UnanchoredError, listening_matrix, validate
 from ...engines.observation import LazySequence, PlayerArrays
 from ..monitor import average
 from ..trace import Record, aggregates_of
-from .comparison import Array
 
 _MOST_VALUES = 20_000_000
 """The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""

@@ -13,11 +13,12 @@ from typing import Any
 import numpy as np
 
 from ....games import FleetGame, Game, Prediction
+from ....games.families.base import Array
 from ....games.theory.covariance import floor_limits
 from ....games.theory.equilibrium import ClosedForm, root_mean_square
 from ..reference.costs import has_hostile
 from ..trace import Record, aggregates_of
-from .comparison import Array, SenderScores, compare, critical, fit
+from .comparison import SenderScores, compare, critical, fit
 from .confirmation import distances, noise_level, refusals
 from .evidence import Evidence, gather
 from .findings import ComparisonData, Finding, SignatureData

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from ....games import FleetGame, Game
+from ....games.families.base import Array
 from ..monitor import average
-from .comparison import Array, Fit, critical, fit
+from .comparison import Fit, critical, fit
 from .evidence import Evidence
 from .findings import Finding
 from .stratified_collapse import frozen

@@ -6,12 +6,13 @@ from itertools import chain, compress, pairwise
 import numpy as np
 from numpy.typing import NDArray
 
+from ....games.families.base import Array
 from ....games.game import specs_of
 from ....games.theory.equilibrium import root_mean_square, row_rms
 from ....games.theory.schedule import Schedule, mode_rates
 from ....topology import listening_matrix, self_weights
 from ..monitor import average
-from .comparison import FALSE_ALARMS, Array, SenderScores, critical, measured_slope
+from .comparison import FALSE_ALARMS, SenderScores, critical, measured_slope
 from .evidence import Evidence, player_titles
 from .findings import Finding, SignatureData
 

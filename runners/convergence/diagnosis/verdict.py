@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import FleetGame, Game, Prediction, predict
+from ....games.families.base import Array
 from ....games.game import specs_of
 from ....games.phases import Phases
 from ....games.theory.equilibrium import ClosedForm, row_rms
@@ -24,7 +25,7 @@ from ..mmd.convergence import Approach
 from ..monitor import Monitor, average
 from ..reference.base import Kind, Reference
 from ..trace import Record
-from .comparison import Array, SenderScores, score_senders
+from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
 from .evidence import Evidence, gather, player_titles, unreached_by_real_data
 from .findings import Finding

@@ -6,9 +6,9 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
-from numpy.typing import NDArray
 
 from ....agents.metrics.measures import MEASURES, own_metrics
+from ....games.families.base import Array
 from ....games.game import titles_of
 from ...answers.convergence_plot import draw_marks
 from ...answers.pictures import Picture, curve_style, new_picture, plain_texts, round_ticks
@@ -159,7 +159,7 @@ def draw_consensus(run: Outcome | Run, axis: Axis | None = None) -> Picture | No
     return figure
 
 
-def _recorded(run: Outcome | Run) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def _recorded(run: Outcome | Run) -> tuple[Array, Array]:
     """Returns the time and the distance of each record. An unknown distance is NaN."""
     if isinstance(run, Run):
         return run.times, run.column("consensus_distance")

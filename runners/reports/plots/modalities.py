@@ -48,7 +48,7 @@ class _Block:
     name: str
     description: str
     players: tuple[Hashable, ...]
-    values: list[NDArray[np.float64]]
+    values: list[Array]
     inches: float
     style: Mapping[str, Any]
 
@@ -177,7 +177,7 @@ def _means(names: list[str], encoder: str | None, sides: list[_Samples], examine
     total = max((b.space[label].categories or 1 for b in final if label is not None and label in b.space), default=1)
     count, width = min(total, _MOST_CLASSES), final[0].matrix(names).shape[1]
 
-    def strip(batch: Batch | None) -> NDArray[np.float64]:
+    def strip(batch: Batch | None) -> Array:
         means = np.full((count + 1, width), np.nan)  # the last line separates the players
         if batch:
             values = batch.matrix(names)

@@ -183,8 +183,12 @@ TEMPLATES = {
     "weights changed": (
         "the weights changed during play, so the run is not compared with the equilibrium of the graph's weights"
     ),
-    "long-run mean": (
-        "the graph keeps changing, so distances and regrets refer to the long-run mean, which is computed by {source}"
+    "long-run mean by formula": (
+        "the graph keeps changing, so distances and regrets refer to the long-run mean, which is computed by formula"
+    ),
+    "long-run mean by simulation": (
+        "the graph keeps changing, so distances and regrets refer to the long-run mean, which is estimated from a "
+        "simulated pilot run"
     ),
     "long-run mean unknown": "the graph keeps changing, and the long-run mean of this game is not known",
     "fork": "the settings changed at time {time:g}, so the prediction and the times of this diagnosis begin there",

@@ -24,6 +24,7 @@ from ..measurement import Evaluator
 from ..mmd.convergence import Approach
 from ..monitor import Monitor, average
 from ..reference.base import Kind, Reference
+from ..reference.long_run import LONG_RUN_NOTES
 from ..trace import Record
 from .comparison import SenderScores, score_senders
 from .confirmation import APPROXIMATE, beyond_noise, mean_distances
@@ -64,10 +65,8 @@ def diagnose_run(
     diagnosis = _TESTS[reference.kind](run) if approach is None else _of_embeddings(run, approach)
     for check in (_slow_players, _variety, _silent_edges):
         diagnosis = check(run, diagnosis)
-    if prediction.long_run == "unknown":
-        diagnosis = diagnosis.with_notes(Finding("long-run mean unknown"))
-    elif prediction.long_run is not None:
-        diagnosis = diagnosis.with_notes(Finding("long-run mean", source=prediction.long_run))
+    if prediction.long_run is not None:
+        diagnosis = diagnosis.with_notes(LONG_RUN_NOTES[prediction.long_run])
     return diagnosis if monitor.origin is None else diagnosis.with_notes(Finding("fork", time=monitor.began))
 
 

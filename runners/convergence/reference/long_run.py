@@ -17,8 +17,16 @@ from ....topology.changing import Recurrence
 from ....topology.recurring import Cycle
 from ...engines.base import BaseEngine
 from ...engines.local.pilot import pilot_of
+from ..diagnosis.findings import Finding
 from ..monitor import log_moves
 from .stubs import stub_game
+
+LONG_RUN_NOTES = {
+    "formula": Finding("long-run mean by formula"),
+    "simulation": Finding("long-run mean by simulation"),
+    "unknown": Finding("long-run mean unknown"),
+}
+"""Maps each value of `Prediction.long_run` to a finding that names the reference point of the run's errors."""
 
 _SEED = 2**31 - 49
 """The seed of pilot runs, chosen to differ from the seeds that users are likely to pick."""

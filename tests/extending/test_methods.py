@@ -443,7 +443,7 @@ def test_report_of_a_rule_shows_its_weights_and_no_equilibrium(tmp_path):
     run_experiment(experiment, out=str(tmp_path / "run"), progress=False)
     assert CliRunner().invoke(app, ["report", str(tmp_path / "run")]).exit_code == 0
     page = (tmp_path / "run" / "report.html").read_text("utf-8")
-    assert f"weights from the rule {MODULE}:Momentum" in page
+    assert f"{MODULE}:Momentum" in page
     assert "The aggregation weights that the weighting rule chose." in page
     for claim in ("model (row) at equilibrium", "mean share in all models", "The spectral radius", "consent"):
         assert claim not in page

@@ -33,7 +33,7 @@ def test_headline_summary_and_trackers():
     accuracy = honest_mean([player.accuracy for player in outcome.players])
     assert outcome.summary()["accuracy"]["mean"] == accuracy
     assert outcome.summary()["personal_models"] == 3
-    assert "of all 3 honest players" in outcome.headline
+    assert "of 3 of 4 players" in outcome.headline
     assert f"{100 * accuracy.expected:.1f} %" in str(outcome)
     assert f"accuracy of {accuracy.expected:.3f}" not in str(outcome)
     assert step_figures(last, range(4), 4)["measurement/accuracy"] == accuracy

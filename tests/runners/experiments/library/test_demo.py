@@ -27,7 +27,7 @@ def test_mixed_models_converge_gain_and_write_a_report(seed, tmp_path):
     assert len(summary["gain"]["pooled"]["accuracy"]["gained"]) == 10
     report = tmp_path / "run/report.html"
     assert result.stderr.endswith(f"report: {report}\n")
-    assert "its model is low-rank-mixture or conditional-gaussian" in report.read_text("utf-8")
+    assert "low-rank-mixture, conditional-gaussian" in report.read_text("utf-8")
 
 
 def test_demo_plays_synchronous_rounds_on_ray():

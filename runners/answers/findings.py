@@ -13,30 +13,31 @@ from collections.abc import Callable, Mapping
 from string import Formatter
 from typing import Any, final
 
+from ...topology._support.values.mappings import without
 from ...topology.graph import first_names, names_of
 from ..convergence.diagnosis.findings import Finding
 from ..convergence.diagnosis.outcomes import DiagnosisData
 from ..convergence.diagnosis.small_players import MORE_ROWS
 from ..convergence.mmd.source_shares import SourceShares
-from ..evaluation.worded_diagnosis import Comparison, Signature
+from ..evaluation.worded_diagnosis import Comparison, Diagnosis, Signature
 from .wording import shrinkage
 
 
-def diagnosis_texts(data: DiagnosisData) -> dict[str, Any]:
-    """Returns the fields of `Diagnosis` that have sentences, by name."""
-    return {
+def worded(data: DiagnosisData) -> Diagnosis:
+    """Returns the diagnosis with a sentence in place of each finding."""
+    texts = {
         "reasons": tuple(map(sentence_of, (data.reason, *data.notes))),
         "signatures": tuple(
             Signature(one.name, sentence_of(one.finding), sentence_of(one.finding, REMEDIES), one.players)
             for one in data.signatures
         ),
         "comparisons": tuple(
-            Comparison(one.figure, one.verdict, one.predicted, one.measured, one.error, sentence_of(one.finding))
-            for one in data.comparisons
+            Comparison(**without(vars(one), "finding"), sentence=sentence_of(one.finding)) for one in data.comparisons
         ),
         "objections": tuple(map(sentence_of, data.objections)),
         "nash_checks": "; ".join(map(sentence_of, data.nash_checks)) or None,
     }
+    return Diagnosis(**without(vars(data), "reason", "notes") | texts)
 
 
 def sources_note(sources: SourceShares | Finding) -> str | None:
@@ -97,11 +98,6 @@ TEMPLATES = {
     "baseline": "{description}",
     "one exchange": "the players exchange rows only once, so they are not expected to reach an equilibrium",
     "only samples": "only samples of the models are known, so they are judged by their quality",
-    "too few moves": "a run of so few moves is judged by the quality of its models",
-    "too few measurements": (
-        "the last half of the run has too few independent measurements to test convergence; for a test, set "
-        "play.moves={moves} and play.measurements={measurements}"
-    ),
     "too few records": (
         "the last half has too few independent records ({count} in all) to test whether the {metric}, {level:.3g} in "
         "that half, still changes: {advice}"
@@ -113,11 +109,8 @@ TEMPLATES = {
     "converged up to protection": "the players converged to the {goal}, up to the error of their protected rows",
     "started too close": "the players settled within the noise, but started too close to it to confirm convergence",
     "approaching as predicted": "the players are still approaching the {goal}, as predicted{more}",
-    "under way": "{progress}, where fully expressive models would be at {expected:.2g}",
-    "under way to a verdict": (
-        "{progress}, where fully expressive models would be at {expected:.2g}{more} for a verdict"
-    ),
-    "moves needed": "; about {moves} more moves are needed per player",
+    "under way": "{progress}, where fully expressive models would be at {expected:.2g}{more}",
+    "moves needed": "; about {moves} more moves are needed per player for a verdict",
     "too short to settle": "{progress}; about {moves} more moves are needed to test whether they have settled",
     "distance still changes": "{progress}, and that distance is still {trend}",
     "network may still learn": "{progress}; that has changed little of late, but a network may still be learning",
@@ -175,8 +168,7 @@ TEMPLATES = {
         "the equilibrium last changed with the graph at time {since:.4g} of {end:.4g}, and the last phase is too short"
         " to show that the players have settled"
     ),
-    "unused edge": "since time {since:.3g} no move has used a new message from the edge {edges[0]}",
-    "unused edges": "since time {since:.3g} no move has used a new message from {count:,} edges: {edges:edges}",
+    "unused edges": "since time {since:.3g} no move has used a new message from the {edges:edge|edges} {edges:edges}",
     # The players' own checks of the Nash condition
     "Nash check passed": "each player generates its training mixture, as far as its own check can tell",
     "Nash check incomplete": "the check at each player is incomplete for {players:names}, because {causes:join or }",
@@ -248,7 +240,6 @@ TEMPLATES = {
     "delay": "delivered messages arrive {moves:.3g} moves late",
     "no delay": "no delay is measurable",
     "measured shrinkage": ", but it shrinks by {rate:shrinkage}",
-    "estimated shrinkage": ", but it seems to shrink by about {rate:shrinkage}",
     "false data": (
         "{suspects:join and } {groups:seems|seem} to send false data (score {score:.3g}; honest players score about 1 "
         "or less, and a false alarm occurs in up to {false_alarms:.0f} of 100 runs)"

@@ -11,6 +11,7 @@ from ...agents.metrics.gains import CaresAbout, Gains
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.checks.personal_scope import keeps_generator_scores
 from ...games.checks.privacy_caveats import privacy_caveats
+from ...games.families.base import Array
 from ...games.game import site_titles, title_of
 from ...games.phases import Change, Phases
 from ...games.specs.rows import own_variables
@@ -20,7 +21,7 @@ from ...topology._support.ignored import warn_caller
 from ...topology._support.notes import as_note
 from ...topology.graph import DiGraph, names_of
 from ..convergence.consensus_summary import consensus_figures
-from ..convergence.diagnosis.comparison import Array, is_certain
+from ..convergence.diagnosis.comparison import is_certain
 from ..convergence.diagnosis.findings import Finding, SignatureData
 from ..convergence.diagnosis.nash_condition import player_verdicts, with_nash_condition
 from ..convergence.diagnosis.outcomes import DiagnosisData
@@ -32,7 +33,7 @@ from ..convergence.mmd.curve import distance_curve
 from ..convergence.mmd.source_shares import source_shares
 from ..convergence.mmd.summary import mmd_figures
 from ..convergence.monitor import WINDOW, Monitor
-from ..convergence.reference.costs import attack_name, honest_error, hostile_weight, privacy_figures
+from ..convergence.reference.costs import attack_name, honest_error, privacy_figures
 from ..convergence.reference.final_weights import final_graph, with_final_weights
 from ..convergence.reference.replayed import compared_measurements, replayed
 from ..convergence.trace import Record, with_list
@@ -44,7 +45,6 @@ from . import parts
 from .copied_rows import Copying, Searches
 from .outcome import Outcome
 from .player_outcome import PlayerOutcome
-from .worded_diagnosis import worded_on_demand
 
 _SET_ASIDE = Gains(note="it failed and was set aside")
 
@@ -71,11 +71,9 @@ def conclude(
     first move, and `first_searches` the searches for copies among them.
     """
     phases = monitor.reference.phases
-    if monitor.last is None:
-        raise ValueError("the monitor has received no observation, expected at least one")
     graph, monitor = _at_final_weights(game, monitor)
-    assert monitor.last is not None  # The new monitor has the same records.
-    assert monitor.newest is not None
+    if monitor.last is None or monitor.newest is None:
+        raise ValueError("the monitor has received no observation, expected at least one")
     curve = distance_curve(monitor)
     sources = source_shares(monitor, curve)
     approach = None
@@ -85,13 +83,13 @@ def conclude(
     errors = monitor.errors() if curve is None else curve.errors
     regrets = monitor.regrets()
     prediction = replayed(monitor) if curve is None else curve.prediction()
-    diagnosis = diagnose_run(monitor, prediction, _measured_rows(last), approach)
+    measured_rows = max((len(rows) for rows in last.samples.values() if rows), default=0)
+    diagnosis = diagnose_run(monitor, prediction, measured_rows, approach)
     verdicts = {}
     if isinstance(game, Game):
         verdicts = player_verdicts(game, last, diagnosis, prediction.spectral_radius)
         is_sample = measurements is not None and bool(measurements._finishing.unchecked)
         diagnosis = with_nash_condition(diagnosis, game, verdicts, is_sample=is_sample)
-    honest = _honest_figures(game, monitor, prediction)
     copying = parts.copying_of(game, last, first_searches or {})
     leaks = list(_private_row_signatures(game, last))
     signatures = (
@@ -99,12 +97,12 @@ def conclude(
         *_copying_signatures(copying),
         *diagnosis.signatures,
         *small_player_signatures(game, last._views),
-        *_kept_image_signatures(last),
     )
+    if kept := tuple(player for player, found in last._findings.items() if found.kept_private_images):
+        signatures += (SignatureData("private images kept", Finding("private images kept", players=kept), kept),)
     diagnosis = replace(diagnosis, signatures=signatures)
-    worded = worded_on_demand(diagnosis, parts.diagnosis_texts)
     for k in range(len(leaks)):
-        warn_caller(worded.signatures[k].sentence, MessageFunctionWarning)
+        warn_caller(parts.worded(diagnosis).signatures[k].sentence, MessageFunctionWarning)
     prediction, rate = _fitted_rates(prediction, diagnosis, approach)
     if isinstance(game, Game):
         examiner = examiner or parts.DefaultEvaluator(game)
@@ -117,12 +115,16 @@ def conclude(
             players = parts.with_constant_answers(players, game, measurements)
     else:
         players = _players(monitor, last, regrets, errors, None)
+    present = slice(None) if phases is None else phases.present[-1]
     return Outcome(
         runner=runner,
         seed=seed,
         outcome=diagnosis.outcome,
-        nash_gap={"max": monitor.nash_gap(), "mean": _mean_regret(regrets, phases)},
-        equilibrium_error=_equilibrium_error(errors, phases),
+        nash_gap={"max": monitor.nash_gap(), "mean": None if regrets is None else float(regrets[present].mean())},
+        equilibrium_error={
+            "max": None if errors is None else float(errors[present].max()),
+            "rms": None if errors is None else root_mean_square(errors[present]),
+        },
         prediction=prediction,
         rate=rate,
         players=players,
@@ -131,12 +133,12 @@ def conclude(
         before=before or {},
         after=last.samples,
         states=last.states,
-        diagnosis=worded,
+        diagnosis=diagnosis,
         measurements=compared_measurements(monitor),
         examiner=examiner,
         aside=last.aside,
         privacy=privacy_figures(game, last.players, changing=monitor.reference.changing),
-        honest_error=honest,
+        honest_error=honest_error(game, monitor, prediction),
         changes=() if phases is None else tuple(_changes(monitor, monitor.last.time, phases)),
         graph=graph,
         privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
@@ -150,6 +152,7 @@ def conclude(
         pooled=monitor.pooled_distances(),
         _sources=sources,
         _outages=outages,
+        _reason_has_sources="mixing" in diagnosis.reason.values,
     )
 
 
@@ -187,14 +190,6 @@ def _copying_signatures(copying: Copying | None) -> Iterator[SignatureData]:
     yield SignatureData("copied rows", Finding("copied rows", evidence=evidence, advice=advice), players)
 
 
-def _kept_image_signatures(last: Observation) -> list[SignatureData]:
-    """Returns a warning that names the players whose personal models fell back on their private images, if any did."""
-    players = tuple(player for player, found in last._findings.items() if found.kept_private_images)
-    if not players:
-        return []
-    return [SignatureData("private images kept", Finding("private images kept", players=players), players)]
-
-
 def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[DiGraph | None, Monitor]:
     """Returns the graph at the end of the run, and the monitor that compares the run with its equilibrium."""
     if isinstance(game, FleetGame):
@@ -207,23 +202,6 @@ def _at_final_weights(game: Game | FleetGame, monitor: Monitor) -> tuple[DiGraph
     return last_game.graph, monitor
 
 
-def _measured_rows(last: Observation) -> int:
-    return max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
-
-
-def _honest_figures(
-    game: Game | FleetGame, monitor: Monitor, prediction: Prediction
-) -> Mapping[str, float | int | None] | None:
-    """Returns the section `honest_error` of the summary, or None if all players are honest."""
-    compared = monitor.reference.game
-    if isinstance(compared, FleetGame):
-        return None
-    figures = honest_error(compared, monitor, prediction)
-    if figures is not None and isinstance(game, Game):
-        figures["hostile_weight"] = hostile_weight(game, monitor)
-    return figures
-
-
 def _fitted_rates(
     prediction: Prediction, diagnosis: DiagnosisData, approach: Approach | None
 ) -> tuple[Prediction, float | None]:
@@ -234,22 +212,6 @@ def _fitted_rates(
     if approach is not None or not is_certain(prediction.schedule):  # In rounds without delay the formula is exact.
         prediction = replace(prediction, rate=speed.predicted)
     return prediction, speed.measured
-
-
-def _mean_regret(regrets: Array | None, phases: Phases | None) -> float | None:
-    return None if regrets is None else float(_of_present(regrets, phases).mean())
-
-
-def _equilibrium_error(errors: Array | None, phases: Phases | None) -> dict[str, float | None]:
-    if errors is None:
-        return {"max": None, "rms": None}
-    errors = _of_present(errors, phases)
-    return {"max": float(errors.max()), "rms": root_mean_square(errors)}
-
-
-def _of_present(values: Array, phases: Phases | None) -> Array:
-    """Returns the values of the players that are present at the end."""
-    return values if phases is None else values[phases.present[-1]]
 
 
 def _players(

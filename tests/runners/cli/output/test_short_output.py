@@ -19,7 +19,7 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs.progress import ProgressDisplay
 from nashgossip.topology._support.phrases import Detail, briefly
 
-DETAILS = ("found: a table", "size: real values", "node numbers", "moves of all", "figure: ")
+DETAILS = ("found: a table", "size: real values", "moves of all", "figure: ")
 
 
 @pytest.fixture

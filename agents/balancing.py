@@ -3,15 +3,17 @@
 from dataclasses import replace
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from ..games import Batch, Space
 from ..games.messages.balanced import ClassWeights, balanced_counts, checked_shares
 from ..games.model_traits import class_variable_of
 from .deferred_calls import flush
 from .models.protocol import GenerativeModel, ModelError, Request
+from .sender import Generated
 
 
-def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
+def generate_balanced(request: Request) -> Generated:
     """Answers a request for `generate` with equally many rows of each class that the model knows, and their weights.
 
     The call is not deferred, because the classes to generate depend on the trained model.
@@ -23,20 +25,26 @@ def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
     if (label := class_variable_of(model)) is None:
         raise ModelError(str(player), move, "gossip.balanced needs `class_shares`, `complete` and one class variable")
     flush(model)
-    variable = model.space[label]
     try:
-        shares = checked_shares(np.array(model.class_shares(), np.float64), variable.categories)
+        shares = checked_shares(np.array(model.class_shares(), np.float64), model.space[label].categories)
     except Exception as error:
         raise ModelError.of(player, move, "class_shares", error) from error
     labels = np.repeat(np.arange(len(shares)), balanced_counts(shares, request.what))
-    given = Space((variable,)).batch({label: labels})
+    return generate_classes(request, label, labels), ClassWeights(label, shares)
+
+
+def generate_classes(request: Request, label: str, labels: ArrayLike) -> Batch:
+    """Answers a request for `generate` with one row for each of the `labels`, which are values of `label`."""
+    model = request.model
+    given = Space((model.space[label],)).batch({label: labels})
     asked = replace(
         request, method="generate_classes" if hasattr(model, "generate_classes") else "complete", what=given
     )
     rows: Batch = asked.answer()
     if not np.array_equal(rows[label], labels):
-        raise ModelError(str(player), move, f"{asked.method} changed {label!r}, expected rows of the given classes")
-    return rows, ClassWeights(label, shares)
+        cause = f"{asked.method} changed {label!r}, expected rows of the given classes"
+        raise ModelError(str(request.player), request.move, cause)
+    return rows
 
 
 def weight_bytes(model: GenerativeModel) -> int:

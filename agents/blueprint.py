@@ -23,6 +23,9 @@ from .releases import release_of, releases_of
 
 Reader = Callable[[], PlayerSpec]
 
+_cores = cache(usable_cpus)
+"""Returns the number of usable cores. It is cached because the look-up is slower than building a small player."""
+
 
 @dataclass(frozen=True, eq=False)
 class Blueprint:
@@ -111,8 +114,7 @@ class Blueprint:
         `graph` is the index of the blueprint's graph, if the graph changes during the run.
         """
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
-        if self._sites:
-            player.sites = self._sites
+        player.sites = self._sites
 
 
 def blueprints(
@@ -161,7 +163,10 @@ def blueprints(
         return _around_server(result, plan.server, plan.rows)
     if plan is not None and plan.settings.needs_tree:
         tree = spanning_tree(graph)
-        return [_connected_to(tree[one.name], one) for one in result]
+        return [
+            replace(one, neighbours=only(one.neighbours, tree[one.name]), listeners=only(one.listeners, tree[one.name]))
+            for one in result
+        ]
     return result
 
 
@@ -209,13 +214,6 @@ class _SharedEdges:
         return self._between[ends]
 
 
-def _connected_to(peers: list[Hashable], blueprint: Blueprint) -> Blueprint:
-    """Keeps only the edges from and to the given players."""
-    neighbours = only(blueprint.neighbours, peers)
-    listeners = only(blueprint.listeners, peers)
-    return replace(blueprint, neighbours=neighbours, listeners=listeners)
-
-
 def _around_server(clients: list[Blueprint], name: str, rows: Mapping[Hashable, int]) -> list[Blueprint]:
     """Connects every player to a server instead of its neighbours. The server weights each by its entry in `rows`."""
     first = clients[0]
@@ -227,9 +225,3 @@ def _around_server(clients: list[Blueprint], name: str, rows: Mapping[Hashable, 
     )
     edges: dict[Hashable, Neighbour] = {name: Neighbour(1.0, space)}
     return [*(replace(one, self_weight=0.0, neighbours=edges, listeners={name: space}) for one in clients), server]
-
-
-@cache
-def _cores() -> int:
-    """Returns the number of usable cores. It is cached because the look-up is slower than building a small player."""
-    return usable_cpus()

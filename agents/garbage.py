@@ -20,8 +20,8 @@ Raising the threshold by 1 delays a full collection by about 7,000 new objects. 
 players consists of roughly that many objects.
 """
 
-_OF_A_COMMAND = 100
-"""The threshold for full collections in a command. It exceeds what the objects of all imported modules amount to."""
+_OF_A_COMMAND = 5000
+"""The number of players that have more objects than all the modules that a command imports."""
 
 _MALLOC_OPTIONS = {-1: 128 * 2**20, -3: 32 * 2**20}
 """The values of glibc's `M_TRIM_THRESHOLD` and `M_MMAP_THRESHOLD`, in bytes."""
@@ -43,8 +43,7 @@ def spare_imported_objects() -> None:
     Short-lived cycles are collected as before. The setting is global, so call this only in a process that belongs to
     nashgossip.
     """
-    young, middle, old = gc.get_threshold()
-    gc.set_threshold(young, middle, max(old, _OF_A_COMMAND))
+    space_out_collections(_OF_A_COMMAND)
     atexit.register(gc.freeze)
 
 

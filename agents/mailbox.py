@@ -65,15 +65,20 @@ class Received:
 
     def state(self) -> dict[str, Any]:
         """Returns the message as plain values and arrays, for a checkpoint."""
-        return {
-            "sequence": self.sequence,
-            "arrived": self.arrived,
-            **({"arrays": saved_rows(self.batch)} if self.packed is None else {"packed": self.packed.saved()}),
-            **({} if self.weights is None else {"weights": [self.weights.label, self.weights.shares.copy()]}),
-            **({} if self.keys is None else {"keys": self.keys.copy()}),
-            **({"verified": True} if self.verified else {}),
-            **({"in_transit": self.in_transit} if self.in_transit else {}),
-        }
+        state: dict[str, Any] = {"sequence": self.sequence, "arrived": self.arrived}
+        if self.packed is None:
+            state["arrays"] = saved_rows(self.batch)
+        else:
+            state["packed"] = self.packed.saved()
+        if self.weights is not None:
+            state["weights"] = [self.weights.label, self.weights.shares.copy()]
+        if self.keys is not None:
+            state["keys"] = self.keys.copy()
+        if self.verified:
+            state["verified"] = True
+        if self.in_transit:
+            state["in_transit"] = self.in_transit
+        return state
 
     @staticmethod
     def from_state(state: Mapping[str, Any], space: Space) -> Received:
@@ -251,9 +256,8 @@ class Mailbox:
 
         It holds what this mailbox would hold if the former neighbours had remained neighbours, and had stopped sending.
         """
-        whole = Mailbox((), self.memory, self._key)
         with self._lock:
-            whole.resize(self._received)
+            whole = Mailbox(self._received, self.memory, self._key)
             for sender, held in self._received.items():
                 whole._received[sender] = _merged(self._retained.get(sender, ()), held, self.memory)
         return whole
@@ -261,12 +265,6 @@ class Mailbox:
     def _retain(self, sender: Hashable, messages: Sequence[Received]) -> None:
         if self._retains and messages:
             self._retained[sender] = _merged(self._retained.get(sender, ()), messages, self.memory)
-
-    @property
-    def has_unread(self) -> bool:
-        """Whether any sender's newest message has not been used by a move."""
-        with self._lock:
-            return any(held and held[0].sequence > self._read_up_to[j] for j, held in self._received.items())
 
     def unread(self) -> dict[Hashable, Received]:
         """Returns what `take_unread` would return, and changes nothing."""
@@ -311,16 +309,14 @@ class Mailbox:
         """
         with self._lock:
             self._former = frozenset(former) or _NOBODY
-            senders, held, used = (*neighbours, *former), self._received, self._read_up_to
-            self._received = dict.fromkeys(senders, ())
-            self._read_up_to = {sender: used.get(sender, -1) for sender in senders}
+            held, used = self._received, self._read_up_to
+            self._received = {sender: held.get(sender, ()) for sender in (*neighbours, *former)}
+            self._read_up_to = {sender: used.get(sender, -1) for sender in self._received}
             self._retained = only(self._retained, self._received)
-            for sender, messages in held.items():
-                if messages and sender in self._former:
+            for sender in former:
+                if messages := held.get(sender):
                     self._retain(sender, [one for one in messages if one.sequence <= used[sender]])
                     self._received[sender] = tuple(one for one in messages if one.sequence > used[sender])
-                elif messages and sender in self._received:
-                    self._received[sender] = messages
 
     def state(self) -> dict[str, Any]:
         """Returns the state for a checkpoint. Senders are identified by their position, not by name."""
@@ -343,15 +339,14 @@ class Mailbox:
         with self._lock:
             self.counts = {name: index(count) for name, count in ({**self.counts, **state["counts"]}).items()}
             self._read_up_to = dict(zip(self._received, map(index, state["read_up_to"]), strict=True))
-            came = state.get("came") or [[]] * len(self._received)
-            self._unread = {s: list(map(index, new)) for s, new in zip(self._received, came, strict=True) if len(new)}
-            self._retained = {}
-            retained = state.get("retained", [[]] * len(self._received))
-            for sender, held, kept, space in zip(
-                list(self._received), state["received"], retained, spaces, strict=True
-            ):
-                self._retain(sender, [Received.from_state(one, space) for one in kept])
+            self._unread, self._retained = {}, {}
+            nothing: list[Any] = [[]] * len(self._received)
+            columns = state["received"], state.get("retained", nothing), state.get("came") or nothing, spaces
+            for sender, held, kept, came, space in zip(list(self._received), *columns, strict=True):
                 self._received[sender] = tuple(Received.from_state(one, space) for one in held)
+                self._retain(sender, [Received.from_state(one, space) for one in kept])
+                if len(came):
+                    self._unread[sender] = list(map(index, came))
 
 
 def _merged(retained: Sequence[Received], held: Sequence[Received], memory: Memory) -> tuple[Received, ...]:

@@ -1,7 +1,7 @@
 """The choice of the peers to which a player sends messages and pull requests."""
 
 import copy
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Container, Hashable, Iterable, Mapping
 from operator import index
 from typing import Any, Literal, final
 
@@ -80,10 +80,9 @@ class PeerChoice:
 
     def state(self) -> dict[str, Any]:
         """Returns the state for a checkpoint, without the random stream."""
+        state = {"turns": dict(self._turns)}
         sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
-        if isinstance(sampler, dict) and not sampler:
-            return {"turns": dict(self._turns)}
-        return {"sampler": sampler, "turns": dict(self._turns)}
+        return state if isinstance(sampler, dict) and not sampler else {"sampler": sampler, **state}
 
     def load(self, state: Mapping[str, Any]) -> None:
         """Restores a result of `state()`. The number of moves is read from a further entry `moves`, if there is one."""
@@ -110,30 +109,26 @@ class PeerChoice:
         result = sampler.call(name, move, context)
         if count < len(peers):
             self._turns[side] = (turn + count) % len(peers)
-        chosen = self._named_peers(result, peers, sampler)
-        if len(chosen) > count:
-            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
-        return chosen
 
-    def _named_peers(self, result: Any, peers: tuple[Hashable, ...], sampler: Plugin) -> tuple[Hashable, ...]:
-        """Returns the distinct peers that the result of a sampler names. The result is one name or several."""
         # Names are looked up, because a NumPy integer is equal to the node that it stands for but is another type.
         known = {peer: peer for peer in peers}
-
-        def is_peer(value: Any) -> bool:
-            try:
-                return value in known
-            except TypeError:
-                return False
-
-        single = is_peer(result) or isinstance(result, str) or not np.iterable(result)
-        names = [result] if single else list(result)
-        for one in names:
-            if not is_peer(one):
+        is_single = _is_in(result, known) or isinstance(result, str) or not np.iterable(result)
+        chosen = {}
+        for one in [result] if is_single else result:
+            if not _is_in(one, known):
                 listed = ", ".join(map(repr, peers[:10]))
-                cause = f"it returned {one!r:.60}, which is not among the peers ({listed})"
-                raise sampler.error(self._name, self._move, cause)
-        return tuple(dict.fromkeys(known[one] for one in names))
+                raise sampler.error(name, move, f"it returned {one!r:.60}, which is not among the peers ({listed})")
+            chosen[one] = known[one]
+        if len(chosen) > count:
+            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
+        return tuple(chosen.values())
+
+
+def _is_in(value: Any, peers: Container[Hashable]) -> bool:
+    try:
+        return value in peers
+    except TypeError:  # It cannot be hashed.
+        return False
 
 
 def _no_ages(move: int) -> dict[Hashable, int]:

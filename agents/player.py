@@ -35,7 +35,7 @@ from .models.checkpoints import checkpoint_of, restore
 from .models.protocol import GenerativeModel, ModelError, Source, State, WaitingFor, own_sources
 from .player_loops import PlayerLoop, begin_move
 from .sender import Move
-from .streams import PURPOSES, PlayerStreams, keyed_stream
+from .streams import PlayerStreams, stream
 from .weighting.rules import Weighting
 
 
@@ -290,7 +290,9 @@ class Player:
         Raises:
             SpaceError: a listener would be sent a variable that the model lacks, or that may not be published.
         """
-        edges = self.exchanger.edges(Edges(neighbours, listeners, former_neighbours or {}, former_listeners or {}))
+        edges = Edges(neighbours, listeners, former_neighbours or {}, former_listeners or {})
+        if self.exchanger.space is not None:
+            edges = edges.carrying(self.exchanger.space)
         self.speaker.connect(edges.listeners, edges.former_listeners)
         before = self._incoming_weights()
         self.self_weight = self_weight
@@ -316,7 +318,7 @@ class Player:
             optional["awaited"] = list(self.awaited)
         if self.previous_weights is not None:
             self_weight, alpha = self.previous_weights
-            optional["previous_weights"] = [self_weight, *(alpha.get(sender) for sender in self.senders)]
+            optional["previous_weights"] = [self_weight, *map(alpha.get, self.senders)]
         return {
             **optional,
             **self.exchanger.state(self),
@@ -375,7 +377,7 @@ class Player:
 
     def stream_at_move(self, purpose: str) -> np.random.Generator:
         """Returns a new random generator that depends only on the seed, the player, the purpose and the move."""
-        return keyed_stream(*self.key, PURPOSES.index(purpose), self.moves)
+        return stream(*self.key, purpose, self.moves)
 
     def _with_trainers(self, work: Work) -> Work:
         for trainer in self._trainers.values():

@@ -10,7 +10,8 @@ import pickle
 import traceback
 import warnings
 from collections import defaultdict
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Hashable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from numbers import Real
 from pathlib import Path
@@ -105,11 +106,17 @@ class Plugin:
         Raises:
             PluginError: the method raised an exception.
         """
-        try:
+        with self.reporting(player, move, f"its method {method} raised"):
             if hasattr(self.owner, method):
                 getattr(self.owner, method)(*arguments)
+
+    @contextmanager
+    def reporting(self, player: Hashable, move: int, cause: str) -> Iterator[None]:
+        """Turns an exception in the block into a `PluginError`, whose description of the exception follows `cause`."""
+        try:
+            yield
         except Exception as error:
-            raise self.error(player, move, f"its method {method} raised {describe_exception(error)}") from error
+            raise self.error(player, move, f"{cause} {describe_exception(error)}") from error
 
     def error(self, player: Hashable, move: int, cause: str) -> PluginError:
         """Creates a `PluginError` whose message names the plug-in, the player, the move and the cause."""
@@ -124,10 +131,8 @@ class Plugin:
             PluginError: the method `state()` raised an exception, or returned what a checkpoint cannot hold.
         """
         if self._explicit:
-            try:
+            with self.reporting(player, move, "its state cannot be saved:"):
                 return encode(self.owner.state())
-            except Exception as error:
-                raise self.error(player, move, f"its state cannot be saved: {describe_exception(error)}") from error
         variables, saved, seen = self._variables(), dict[str, Any](), set[int]()
         for name, value in variables.items():
             if self._initial.get(name) == _digest(value):
@@ -152,12 +157,9 @@ class Plugin:
         Raises:
             PluginError: the method `load(state)` raised an exception.
         """
-        owner = self.owner
         if self._explicit:
-            try:
-                owner.load(decode(tree))
-            except Exception as error:
-                raise self.error(player, move, f"its state cannot be loaded: {describe_exception(error)}") from error
+            with self.reporting(player, move, "its state cannot be loaded:"):
+                self.owner.load(decode(tree))
             return
         if self._original is not None:  # the state omits what had not changed yet, which may have changed by now
             self.function = copy.deepcopy(self._original)
@@ -198,12 +200,13 @@ def is_number(value: Any) -> bool:
 
 def describe_exception(error: BaseException) -> str:
     """Returns the type and the text of an exception, and the line of the plug-in at which it was raised."""
-    frames = [(frame.f_globals.get("__name__", ""), frame, n) for frame, n in traceback.walk_tb(error.__traceback__)]
-    package = __name__.partition(".")[0]
-    outside = [(name, frame, line) for name, frame, line in frames if name.partition(".")[0] != package]
-    own = [(frame, line) for name, frame, line in outside if name == outside[0][0]]
-    where = f" ({Path(own[-1][0].f_code.co_filename).name}, line {own[-1][1]})" if own else ""
-    return f"{error_text(error)}{where}"
+    ours = __name__.partition(".")[0], "contextlib"
+    where, culprit = "", None
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        module = frame.f_globals.get("__name__", "")
+        if module.partition(".")[0] not in ours and culprit in (None, module):
+            where, culprit = f" ({Path(frame.f_code.co_filename).name}, line {line})", module
+    return error_text(error) + where
 
 
 def _digest(value: Any) -> bytes:

@@ -13,7 +13,6 @@ from ..games.adversaries import AttackContext
 from ..games.exchange.arrays import OpenSpace
 from ..games.messages.balanced import ClassWeights
 from ..games.messages.rounding import round_rows
-from ..games.peer_sampling import PeerSampler
 from ..games.space import with_groups
 from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
@@ -22,8 +21,14 @@ from .models.protocol import ModelError
 from .peer_choice import PeerChoice
 from .saved_rows import saved_rows
 
-type Generate = Callable[[int], tuple[Batch, ClassWeights | None]]
-"""A function that generates n rows from a player's model. It also returns their weights if they are balanced."""
+type Generated = tuple[Batch, ClassWeights | None]
+"""The rows of a message, and their weights if they are balanced."""
+
+type Generate = Callable[[int], Generated]
+"""A function that generates n rows from a player's model."""
+
+type Audience = tuple[Sequence[Hashable], Generate]
+"""A group of receivers, with the function that gives the content of their message."""
 
 
 @dataclass(eq=False, slots=True)
@@ -80,9 +85,9 @@ class Speaker:
         self._mailbox = mailbox
         self._streams = streams
         self._spec = spec
-        self._samples = spec.samples
+
         self._gossip = spec.gossip
-        self._attack = spec.conduct
+
         self.peers = PeerChoice(name, spec.gossip, streams, mailbox.ages)
         self.listeners: Mapping[Hashable, Space] = {}
         self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
@@ -92,11 +97,7 @@ class Speaker:
         if "rounding" in streams:
             self.rounding = partial(round_rows, encoding=spec.gossip.encoding, rng=streams["rounding"])
 
-    def use_sampler(self, sampler: PeerSampler) -> None:
-        """Replaces the peer sampler of the gossip policy."""
-        self.peers.use_sampler(sampler)
-
-    def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space] | None = None) -> None:
+    def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space]) -> None:
         """Sets the players that receive this player's messages; see `Player.connect`.
 
         `former` has the receivers of earlier graphs. Their pull requests are still answered.
@@ -110,7 +111,7 @@ class Speaker:
                     "it; change `publish` or the edge"
                 )
         self.listeners = dict(listeners)
-        self._may_ask = {**listeners, **(former or {})}
+        self._may_ask = {**listeners, **former}
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Generate | None) -> Move:
         """Creates the messages that the player sends in one move, and chooses the neighbours to request messages from.
@@ -132,10 +133,10 @@ class Speaker:
         # All listeners of an audience receive the same rows. An empty audience generates rows for the echo only.
         if listeners and not gossip.fresh:
             return self.send(number, [(listeners, generate)], requests)
-        audiences: list[tuple[Hashable, ...]] = [(listener,) for listener in listeners]
+        audiences: list[Audience] = [([listener], generate) for listener in listeners]
         if gossip.echo:
-            audiences.append(())
-        return self.send(number, [(audience, generate) for audience in audiences], requests)
+            audiences.append(([], generate))
+        return self.send(number, audiences, requests)
 
     def receivers(self, number: int) -> tuple[Hashable, ...]:
         """Chooses the players to which move `number` pushes a message."""
@@ -144,13 +145,11 @@ class Speaker:
     def forecast(self, neighbours: Iterable[Hashable], work: Work, size_of: SizeOf) -> Forecast:
         """Returns the forecast of a player that has a message whenever its gossip policy chooses a receiver."""
         peers = self.peers.detached()
-        if peers is None or self._attack is not None or self._gossip.send is not None:
+        if peers is None or self._spec.conduct is not None or self._gossip.send is not None:
             return Forecast(work)
         return Forecast(work, peers.addressees, size_of, tuple(self.listeners), tuple(neighbours), self._may_ask)
 
-    def send(
-        self, number: int, audiences: Iterable[tuple[Sequence[Hashable], Generate]], requests: tuple[Hashable, ...]
-    ) -> Move:
+    def send(self, number: int, audiences: Iterable[Audience], requests: tuple[Hashable, ...] = ()) -> Move:
         """Creates one message for each group of receivers, from the function that comes with the group."""
         messages: dict[Hashable, Message] = {}
         more: list[tuple[Hashable, Message]] = []
@@ -202,8 +201,9 @@ class Speaker:
 
         The rows come with their weights, their first sequence number, and the number of messages that repeat them.
         """
-        if self._attack is None:
-            rows, weights = generate(self._samples)
+        attack = self._spec.conduct
+        if attack is None:
+            rows, weights = generate(self._spec.samples)
             self.sequence += 1
             if not rows:
                 return None
@@ -212,11 +212,11 @@ class Speaker:
         heard = [received[0].batch for received in self._mailbox.read().values()]
         rng = self._streams["conduct"]
         context = AttackContext(
-            lambda n: generate(n)[0], self._samples, self._space, number, self.sequence, heard, self._first, rng
+            lambda n: generate(n)[0], self._spec.samples, self._space, number, self.sequence, heard, self._first, rng
         )
         try:
             with self._spec.codebook.applied():
-                output = self._attack(context)
+                output = attack(context)
             if output is None:
                 return None
             if output.batch.space != self._space and not isinstance(self._space, OpenSpace):

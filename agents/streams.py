@@ -8,9 +8,23 @@ import numpy as np
 from numpy.typing import NDArray
 
 PURPOSES = (
-    *("learn", "generate", "pace", "measure", "gossip", "network"),
-    *("inspect", "conduct", "screen", "memory", "rows", "weights", "metrics", "rounding", "personal"),
-    *("send", "receive"),
+    "learn",
+    "generate",
+    "pace",
+    "measure",
+    "gossip",
+    "network",
+    "inspect",
+    "conduct",
+    "screen",
+    "memory",
+    "rows",
+    "weights",
+    "metrics",
+    "rounding",
+    "personal",
+    "send",
+    "receive",
 )
 """The names of the random streams. Each purpose has its own stream, so that purposes do not affect each other.
 
@@ -25,25 +39,21 @@ _SEEDING = threading.Lock()
 """Keeps two threads from creating the same stream twice."""
 
 
-def stream(seed: int, player: int, purpose: str) -> np.random.Generator:
-    """Returns the random stream of a player for a purpose, spawned from `SeedSequence(seed)` by (player, purpose).
+def stream(seed: int, player: int, purpose: str, *key: int) -> np.random.Generator:
+    """Returns a new random stream of a player, spawned from `SeedSequence(seed)` by (player, purpose, *key).
 
     Arguments:
         seed: the seed of the run.
         player: the position of the player in the graph's order.
         purpose: one of `PURPOSES`.
-
-    Raises:
-        ValueError: the purpose is unknown.
+        key: further integers, such as the number of a move.
 
     >>> stream(1, 0, "learn").random() == stream(1, 0, "learn").random()
     True
     >>> stream(1, 0, "learn").random() == stream(1, 0, "generate").random()
     False
     """
-    if purpose not in PURPOSES:
-        raise ValueError(f"purpose is {purpose!r}, expected one of {', '.join(PURPOSES)}")
-    return keyed_stream(seed, player, PURPOSES.index(purpose))
+    return keyed_stream(seed, player, PURPOSES.index(purpose), *key)
 
 
 def keyed_stream(seed: int, *key: int) -> np.random.Generator:

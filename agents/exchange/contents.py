@@ -1,13 +1,24 @@
 """Passes the named arrays of an exchange method to the sender, and lets the method inspect received ones."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
 
-from ...games import Batch, BatchError
+from ...games import Batch, BatchError, Space
+from ...games.adversaries import Poisoner
 from ...games.exchange.arrays import arrays_in
-from ..sender import Generate
+from ..sender import Generate, Generated, Speaker
+from .interface import Participant
+
+
+def array_speaker(player: Participant, space: Space) -> Speaker:
+    """Returns a sender of single rows over `space`, which are not rounded. A poisoner alters training rows instead."""
+    spec = player.spec
+    attack = None if isinstance(spec.conduct, Poisoner) else spec.conduct
+    sending = replace(spec, samples=1, conduct=attack, gossip=replace(spec.gossip, encoding="plain"))
+    return Speaker(player.name, space, sending, player.mailbox, player.streams)
 
 
 def supplying(content: Batch) -> Generate:
@@ -16,7 +27,7 @@ def supplying(content: Batch) -> Generate:
     Only a flooding attack asks for several copies, and receivers reject them.
     """
 
-    def supply(copies: int) -> tuple[Batch, None]:
+    def supply(copies: int) -> Generated:
         if copies == 1:
             return content, None
         return content.select(np.zeros(copies, np.intp)), None

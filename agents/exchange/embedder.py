@@ -7,10 +7,9 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, PlayerSpec
+from ...games import PlayerSpec
 from ...games.checks.balancing import balanced_classes
 from ...games.embedding.features import FEATURES, Embedding, FeatureMap
-from ...games.messages.balanced import ClassWeights
 from ...games.model_hooks import (
     CountsSteps,
     DrawsMessages,
@@ -25,9 +24,7 @@ from ...topology._support.extras import is_instance
 from ..deferred_calls import when_done
 from ..models.protocol import GenerativeModel, ModelError, State, limited_threads
 from ..models.sampling import MessageNoise
-
-type Generated = tuple[Batch, ClassWeights | None]
-"""The rows of a message, and their weights if they are balanced."""
+from ..sender import Generated
 
 
 class _Sample(NamedTuple):

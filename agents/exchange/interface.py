@@ -6,17 +6,18 @@ what a move does with them. Engines call only the player, so they play every met
 
 from abc import ABC, abstractmethod
 from collections import Counter, deque
-from collections.abc import Collection, Hashable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from typing import Any, ClassVar, Protocol
 
-from ...games import Batch, PlayerSpec
+from ...games import Batch, PlayerSpec, Space
 from ...games.exchange.context import Vector
 from ...games.former_edges import IncomingWeights
-from ..edges import Edges, FormerNeighbour, Neighbour
+from ..edges import FormerNeighbour, Neighbour
 from ..forecast import Forecast, Work
 from ..mailbox import Mailbox, Received
 from ..messages import Message
-from ..models.protocol import GenerativeModel, Source, State
+from ..models.protocol import GenerativeModel, Source, State, WaitingFor, limited_threads
 from ..sender import Move, Speaker
 from ..streams import PlayerStreams
 from ..weighting.rules import Weighting, Weights
@@ -26,8 +27,11 @@ type ReceivedRows = Mapping[Hashable, Sequence[Received]]
 """The messages of each sender that hold rows to train on, newest first."""
 
 
+_ONE_FIT = Work()
+
+
 class Exchanger(ABC):
-    """One player's part in an exchange method.
+    """One player's part in an exchange method. The defaults suit a method that only pushes named arrays.
 
     The methods get the player as an argument and do not keep it, because a reference cycle would leave the many players
     of a large game to the garbage collector.
@@ -37,13 +41,15 @@ class Exchanger(ABC):
         forwards: whether the method collects the rows or generators of other players; see `collected_rows`.
         serves: whether this is a server, which is not measured as a player.
         speaker: the sender of the messages.
+        space: the variables of all messages, or None if each edge carries those that its two players share.
         network: the personal model that is trained during play, or None.
     """
 
-    sends_rows: ClassVar[bool]
+    sends_rows: ClassVar[bool] = False
     forwards: ClassVar[bool] = False
     serves: ClassVar[bool] = False
     speaker: Speaker
+    space: Space | None = None
     network: Any = None
 
     @abstractmethod
@@ -54,9 +60,9 @@ class Exchanger(ABC):
     def publish(self, player: Participant, number: int) -> Move:
         """Performs the second half of a move, which creates the messages and requests."""
 
-    @abstractmethod
     def answer(self, player: Participant, asker: Hashable) -> Message | None:
         """Returns the reply to a request, or None if there is none."""
+        return None
 
     @abstractmethod
     def admit(self, content: Batch) -> None:
@@ -66,13 +72,9 @@ class Exchanger(ABC):
             BatchError: the method cannot use the content, so the message is rejected.
         """
 
-    @abstractmethod
-    def edges(self, of_graph: Edges) -> Edges:
-        """Returns the player's edges with the variables that this method sends along them."""
-
-    @abstractmethod
     def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
         """Returns the received rows from which a model may learn. Without `commit`, the call changes nothing."""
+        return {}
 
     def collected_rows(self, player: Participant) -> Weights | None:
         """Returns the weighted rows of a personal model, or None if they are in the mailbox. It changes nothing."""
@@ -92,13 +94,13 @@ class Exchanger(ABC):
         """
         return message if self.sends_rows else None
 
-    @abstractmethod
     def next_work(self, player: Participant) -> Work:
         """Returns what the next move will compute."""
+        return _ONE_FIT
 
-    @abstractmethod
     def forecast(self, player: Participant) -> Forecast:
         """Returns what is certain about the next moves. A scheduler waits for whatever is left open."""
+        return Forecast(self.next_work(player))
 
     @abstractmethod
     def state(self, player: Participant) -> State:
@@ -107,6 +109,14 @@ class Exchanger(ABC):
     @abstractmethod
     def load(self, player: Participant, state: State) -> None:
         """Restores these entries from the state of the player."""
+
+
+@contextmanager
+def training_of(player: Participant, model: object) -> Iterator[None]:
+    """Limits the threads to the player's share, and records that it waits for a model that trains in the block."""
+    threads = nullcontext() if player.threads is None else limited_threads(player.threads)
+    with threads, WaitingFor(lambda: [player.name], model):
+        yield
 
 
 class Participant(Protocol):

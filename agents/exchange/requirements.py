@@ -38,8 +38,7 @@ def require_exchange(game: Game) -> None:
         spanning_tree(game.graph)
     _require_roundable(plan.settings)
     known: dict[Any, _Shapes] = {}
-    first = None
-    for player in game.graph:
+    for player in game.players:
         spec = game.specs[player]
         network = SharedNetwork.of(spec) or plan.network
         _require_consistent(player, spec, network, plan.settings)
@@ -49,8 +48,14 @@ def require_exchange(game: Game) -> None:
         if key not in known:
             with building_on_cpu():
                 known[key] = _shapes(player, spec, network, plan.settings)
-        first = first or (player, known[key])
-        _require_equal_shapes(*first, player, known[key])
+        expected, shapes = next(iter(known.values())), known[key]
+        if shapes != expected:
+            name, _ = min(expected.items() ^ shapes.items())
+            raise ExchangeError(
+                f"players {game.players[0]} and {player} have models of different shapes ({name}: {expected.get(name)} "
+                f"and {shapes.get(name)}), whose parameters cannot be averaged; give all players the same model, or "
+                "set play.exchange=data"
+            )
 
 
 def _require_roundable(settings: Exchange) -> None:
@@ -84,17 +89,6 @@ def _require_consistent(player: Hashable, spec: PlayerSpec, network: SharedNetwo
             f"fine_tune is auto, which player {player} cannot use, because it needs an exponential family without "
             "a privacy budget or a personal network; give a share from 0 to 1, or set model.personal.kind=same"
         )
-
-
-def _require_equal_shapes(first: Hashable, expected: _Shapes, player: Hashable, shapes: _Shapes) -> None:
-    if shapes == expected:
-        return
-    name = next(name for name in (*expected, *shapes) if expected.get(name) != shapes.get(name))
-    found = " and ".join(str(list(one[name])) if name in one else "none" for one in (expected, shapes))
-    raise ExchangeError(
-        f"players {first} and {player} have models of different shapes ({name}: {found}), whose parameters "
-        "cannot be averaged; give all players the same model, or set play.exchange=data"
-    )
 
 
 def _shapes(player: Hashable, spec: PlayerSpec, network: SharedNetwork | None, settings: Exchange) -> _Shapes:

@@ -1,31 +1,29 @@
 """The move of a player that fits its generator once, and then forwards rows or generators."""
 
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Any, cast, final
 
 import numpy as np
 
-from ....games import Batch, BatchError, Space, Variable
-from ....games.adversaries import Poisoner
+from ....games import Batch, BatchError, Variable
 from ....games.exchange.arrays import OpenSpace, arrays_in
 from ....games.exchange.context import NUMBER, Vector
 from ....games.exchange.forwarding import Conventions, ForwardingContext, ForwardingMethod, Integers, Part, identifier
 from ....games.model_traits import class_variable_of
 from ....games.player_spec import MAX_ROWS
+from ...balancing import generate_classes
 from ...deferred_calls import flush
-from ...edges import Edges
-from ...forecast import Forecast, Work
-from ...mailbox import Mailbox, Received
+from ...mailbox import Received
 from ...messages import Message
 from ...models.protocol import ModelError, Request, Source, State, own_sources
 from ...plugins import Plugin
-from ...sender import Move, Speaker
-from ...streams import PURPOSES, keyed_stream
+from ...sender import Move
+from ...streams import stream
 from ...weighting.rules import Weights
-from ..contents import require_accepted, supplying
-from ..interface import Exchanger, Participant, ReceivedRows
+from ..contents import array_speaker, require_accepted, supplying
+from ..interface import Exchanger, Participant
 from ..plan import ExchangePlan
 from ..poisoning import training_rows
 from ..rows.best_response import train_if_enough_rows
@@ -44,8 +42,8 @@ _LEAST_MASS = 0.5
 class Forwarder(Exchanger):
     """Runs a `ForwardingMethod`, and provides what it has collected to the personal model."""
 
-    sends_rows = False
     forwards = True
+    space: OpenSpace
 
     def __init__(self, player: Participant, plan: ExchangePlan) -> None:
         spec = player.spec
@@ -55,11 +53,9 @@ class Forwarder(Exchanger):
         self._conventions = Conventions(
             model.space, class_variable_of(model), spec.samples, spec.gossip.encoding, partial(read_part, model)
         )
-        self._space = OpenSpace((Variable(NUMBER, "real"),), MAX_ROWS * model.space.row_bytes + _SPARE_BYTES)
+        self.space = OpenSpace((Variable(NUMBER, "real"),), MAX_ROWS * model.space.row_bytes + _SPARE_BYTES)
         self._has_generator = False
-        attack = None if isinstance(spec.conduct, Poisoner) else spec.conduct  # A poisoner alters its training rows.
-        sending = replace(spec, samples=1, conduct=attack, gossip=replace(spec.gossip, encoding="plain"))
-        self.speaker = Speaker(player.name, self._space, sending, player.mailbox, player.streams)
+        self.speaker = array_speaker(player, self.space)
 
     def learn(self, player: Participant, number: int, alone: bool) -> bool:
         """Fits the generator in move 0, and stores the new messages.
@@ -79,25 +75,14 @@ class Forwarder(Exchanger):
         """Sends the method's messages to the receivers that the gossip policy chooses."""
         try:
             messages = self._method.send(self._context(player, number, {}, "rounding"), self.speaker.receivers(number))
-            audiences = [((one,), supplying(self._space.pack(arrays))) for one, arrays in messages.items()]
+            audiences = [((one,), supplying(self.space.pack(arrays))) for one, arrays in messages.items()]
         except BatchError as error:  # The encoding cannot represent a generated value.
             raise ModelError(str(player.name), number, str(error)) from error
-        return self.speaker.send(number, audiences, ())
-
-    def answer(self, player: Participant, asker: Hashable) -> None:
-        """Gives no answer, because the players only push."""
+        return self.speaker.send(number, audiences)
 
     def admit(self, content: Batch) -> None:
         """Rejects a message that the method cannot use."""
         require_accepted(self._method.accepts_message, content, self._conventions)
-
-    def edges(self, of_graph: Edges) -> Edges:
-        """Returns the edges, all of which carry named arrays."""
-        return of_graph.carrying(self._space)
-
-    def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
-        """Returns no rows, because the generator learns from none."""
-        return {}
 
     def collected_rows(self, player: Participant) -> Weights:
         """Returns the rows of each origin. They share the weight 1 − α_ii in proportion to their masses."""
@@ -114,21 +99,13 @@ class Forwarder(Exchanger):
     def disclosed(self, player: Participant, message: Message) -> Message | None:
         """Returns the rows that a valid message holds, or that its generators generate."""
         try:
-            content = message.checked(self._space, 1)
+            content = message.checked(self.space, 1)
             self.admit(content)
         except BatchError:
             return None
-        rng = keyed_stream(player.key[0], identifier(message.sender), PURPOSES.index("inspect"), message.sequence)
+        rng = stream(player.key[0], identifier(message.sender), "inspect", message.sequence)
         rows = self._method.rows_in(arrays_in(content), self._conventions, rng)
         return None if rows is None else Message.of(rows, sender=message.sender, sequence=message.sequence)
-
-    def next_work(self, player: Participant) -> Work:
-        """Returns the work of an ordinary move."""
-        return Work()
-
-    def forecast(self, player: Participant) -> Forecast:
-        """Leaves the messages open, because they depend on what has arrived."""
-        return Forecast(self.next_work(player))
 
     def state(self, player: Participant) -> State:
         """Returns the state of the method and of the sender."""
@@ -151,7 +128,7 @@ class Forwarder(Exchanger):
             inbox_rows=player.spec.samples * max(len(player.senders), 1),
             arrays={sender: arrays_in(message.batch) for sender, message in new.items()},
             generator=OwnGenerator(player, number, self._conventions.label) if self._has_generator else None,
-            rng=keyed_stream(*player.key, PURPOSES.index(purpose), number),
+            rng=stream(*player.key, purpose, number),
         )
 
 
@@ -184,14 +161,11 @@ class OwnGenerator:
     def generate(self, labels: Integers) -> Batch:
         """Returns one new row for each label."""
         player = self.player
-        model = player.model
         rng = player.streams["generate"]
-        request = Request(player.name, self.move, model, "generate", len(labels), rng, player.threads)
-        if self.label is not None:
-            given = Space((model.space[self.label],)).batch({self.label: labels})
-            has_shortcut = hasattr(model, "generate_classes")
-            request = replace(request, method="generate_classes" if has_shortcut else "complete", what=given)
-        return cast("Batch", request.answer())
+        request = Request(player.name, self.move, player.model, "generate", len(labels), rng, player.threads)
+        if self.label is None:
+            return cast("Batch", request.answer())
+        return generate_classes(request, self.label, labels)
 
     def parts(self, max_bytes: int) -> list[Part]:
         """Returns the generator in parts. It raises `ModelError` if one of them cannot be made small enough."""

@@ -6,23 +6,17 @@ from functools import partial
 
 import numpy as np
 
-from ....games import Space
-from ....games.adversaries import Poisoner
+from ....games import Batch, Space
 from ....games.exchange.context import Vector
-from ...edges import Edges
 from ...forecast import Forecast
-from ...mailbox import Mailbox
 from ...messages import Message
 from ...models.protocol import State
-from ...sender import Generate, Move, Speaker
-from ..contents import supplying
-from ..interface import Exchanger, Participant, ReceivedRows
+from ...sender import Audience, Move
+from ..contents import array_speaker, supplying
+from ..interface import Exchanger, Participant
 from ..plan import ExchangePlan
 from .local_model import LocalModel
 from .method import Method
-
-type _Audience = tuple[Sequence[Hashable], Generate]
-"""A group of receivers, with the content of their message."""
 
 
 class ParameterExchanger(Exchanger):
@@ -35,7 +29,7 @@ class ParameterExchanger(Exchanger):
         own: the result of the last local training, or a server's global model. It is None at the start.
     """
 
-    sends_rows = False
+    space: Space
 
     def __init__(self, player: Participant, plan: ExchangePlan) -> None:
         self._plan = plan
@@ -43,22 +37,14 @@ class ParameterExchanger(Exchanger):
         self.method = Method(player, plan, self.local.learner)
         self.network = self.local.network
         self.space = self.method.format.space
-        attack = player.spec.conduct
-        if isinstance(attack, Poisoner):  # It has altered the training rows instead.
-            attack = None
-        spec = replace(player.spec, samples=1, conduct=attack)
-        self.speaker = Speaker(player.name, self.space, spec, player.mailbox, player.streams)
+        self.speaker = array_speaker(player, self.space)
         self.own: Vector | None = None
         self._sent_to: tuple[Hashable, ...] = ()
         self._revealed: tuple[tuple[Hashable, Message], ...] = ()
 
-    def edges(self, of_graph: Edges) -> Edges:
-        """Returns the edges, all of which carry the parameters."""
-        return of_graph.carrying(self.space)
-
-    def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
-        """Returns no rows, because the messages hold none."""
-        return {}
+    def admit(self, content: Batch) -> None:
+        """Rejects a message that the method cannot merge."""
+        self.method.admit(content)
 
     def state(self, player: Participant) -> State:
         """Returns the state of the method, of the personal network and of the sender."""
@@ -76,7 +62,7 @@ class ParameterExchanger(Exchanger):
         self.own = None if saved["own"] is None else np.array(saved["own"], self.local.learner.dtype)
         if self.network is not None:
             self.network.load(saved["network"])
-        self.local.cancel_training()
+        self.local.training = None
         self.method.plugin.load(saved["method"], player.name, player.moves)
         was_sent = zip(self.speaker.listeners, saved["sent_to"], strict=False)
         self._sent_to = tuple(name for name, sent in was_sent if sent)
@@ -91,12 +77,12 @@ class ParameterExchanger(Exchanger):
         """Returns whether the generator has been fitted, to private rows or by a merge, after a given move."""
         return self.network is None and (number > 0 or bool(player.data))
 
-    def _same_for_all(self, number: int, receivers: Sequence[Hashable], parameters: Vector) -> list[_Audience]:
+    def _same_for_all(self, number: int, receivers: Sequence[Hashable], parameters: Vector) -> list[Audience]:
         if not receivers:
             return []
         return [(receivers, supplying(self.method.format.pack(number, parameters)))]
 
-    def _send(self, number: int, audiences: Sequence[_Audience], requests: tuple[Hashable, ...] = ()) -> Move:
+    def _send(self, number: int, audiences: Sequence[Audience], requests: tuple[Hashable, ...] = ()) -> Move:
         """Ends a move with one message for each group of receivers."""
         move = self.speaker.send(number, audiences, requests)
         self._sent_to = tuple(move.messages)
@@ -107,7 +93,7 @@ class ParameterExchanger(Exchanger):
         self._revealed = ()
         sent_generator = bool(self._sent_to) and self.network is None
         if player.audited and sent_generator and self.own is not None:
-            rows = self.local.generate_with(self.own, number)
+            rows = self.local.generate_with(player, self.own, number)
             message = Message.of(rows, sender=player.name, sequence=number)
             self._revealed = tuple((one, message) for one in observers if one != player.name)
 

@@ -25,7 +25,8 @@ from ...forecast import Forecast, Work
 from ...messages import Message
 from ...peer_choice import Addressees
 from ...sender import Move
-from ...streams import PURPOSES, keyed_stream
+from ...streams import stream
+from ..contents import supplying
 from ..interface import Participant
 from .base import ParameterExchanger
 
@@ -38,32 +39,24 @@ class Client(ParameterExchanger):
         """Begins the local training, if this is the first move or a new global model has arrived."""
         self._reveal(player, number, self._plan.players)  # The global model reaches everybody.
         if self.own is None:
-            self.local.begin_first_training(player, number, self.method.gain)
-        elif player.mailbox.has_unread:
-            download = player.mailbox.take_unread()[self._plan.server]
-            parameters = self.method.format.parameters_in(download.batch)
+            self.local.begin_training(player, number, None, self.method.gain)
+        elif new := player.mailbox.take_unread():
+            parameters = self.method.format.parameters_in(new[self._plan.server].batch)
             self.local.begin_training(player, number, parameters, self.method.gain)
         return self._trains_generator(player, number)
 
     def publish(self, player: Participant, number: int) -> Move:
         """Uploads the result of the local training, if there was one, and requests the next global model."""
         requests = (self._plan.server,)
-        trained = self.local.finish_training(number)
+        trained = self.local.finish_training(player, number)
         if trained is None:
             return self._send(number, [], requests)
         self.own = trained
         return self._send(number, self._same_for_all(number, self.speaker.receivers(number), trained), requests)
 
-    def answer(self, player: Participant, asker: Hashable) -> None:
-        """Gives no answer, because only the server gets requests."""
-
-    def admit(self, content: Batch) -> None:
-        """Rejects a global model that the local model cannot have."""
-        self.method.admit(content)
-
     def next_work(self, player: Participant) -> Work:
         """Returns the work of one local training, or none if the server has not sampled this client."""
-        trains = self.own is None or player.mailbox.has_unread
+        trains = self.own is None or player.mailbox.unread()
         return Work(idle=not trains, examples=self.local.learner.examples)
 
     def forecast(self, player: Participant) -> Forecast:
@@ -97,7 +90,7 @@ class Server(ParameterExchanger):
         round_ = self._current_round(player)
         if asker not in round_.clients:
             return None
-        return self.speaker.answer(asker, round_.number, lambda _: (round_.content, None))
+        return self.speaker.answer(asker, round_.number, supplying(round_.content))
 
     def admit(self, content: Batch) -> None:
         """Rejects an upload that the model cannot have. Any other upload outdates the global model."""
@@ -134,9 +127,8 @@ class Server(ParameterExchanger):
         """Returns the aggregate of the new uploads, or the last global model if there is no valid aggregate."""
         learner = self.local.learner
         last = learner.get() if self.own is None else self.own
-        if not player.mailbox.has_unread:
+        if not (uploads := player.mailbox.take_unread()):
             return last
-        uploads = player.mailbox.take_unread()
         rows = {client: player.senders[client].alpha for client in uploads}
         aggregate = self.method.merge(player, player.moves, last, IncomingWeights(0.0, rows), uploads)
         if learner.fault(aggregate) is not None:
@@ -146,7 +138,7 @@ class Server(ParameterExchanger):
     def _sampled_clients(self, player: Participant) -> frozenset[Hashable]:
         """Samples the clients of the next round, without replacement."""
         clients = self._plan.players
-        rng = keyed_stream(*player.key, PURPOSES.index("gossip"), player.moves)
+        rng = stream(*player.key, "gossip", player.moves)
         count = max(1, round(self.method.fraction * len(clients)))
         return frozenset(clients[k] for k in rng.permutation(len(clients))[:count])
 

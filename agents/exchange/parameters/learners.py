@@ -2,8 +2,7 @@
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Hashable, Iterator, Sequence
-from contextlib import nullcontext
+from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
 from typing import Any, final
 
@@ -15,7 +14,8 @@ from ....games.exchange.context import Vector
 from ....games.exchange.settings import Exchange
 from ...deferred_calls import call_model, flush
 from ...models.exponential_family import ExponentialFamilyModel, PartialFamily
-from ...models.protocol import ModelError, Request, Source, WaitingFor, limited_threads
+from ...models.protocol import ModelError, Request, Source
+from ..interface import Participant, training_of
 
 _RATE, _STEPS = 0.03, 20
 """The default learning rate of a personal network, and its default number of gradient steps in a move."""
@@ -25,10 +25,10 @@ class Learner(ABC):
     """Trains a model on a player's private rows, and presents the model's parameters as one vector.
 
     Arguments:
-        name: the name of the player, for error messages.
+
         model: a model with `get_parameters` and `set_parameters`.
         settings: the settings of the local training.
-        sources: the private rows.
+        sources: the private rows. Those of a network must have labels.
 
     Attributes:
         size, dtype: the length and the floating-point type of the vector.
@@ -39,8 +39,8 @@ class Learner(ABC):
 
     examples = 0
 
-    def __init__(self, name: Hashable, model: Any, settings: Exchange, sources: Sequence[Source]) -> None:
-        self.model, self._name, self._settings, self._sources = model, name, settings, sources
+    def __init__(self, model: Any, settings: Exchange, sources: Sequence[Source]) -> None:
+        self.model, self._settings, self.sources = model, settings, sources
         arrays = {key: np.asarray(values) for key, values in sorted(model.get_parameters().items())}
         self._shapes = {key: values.shape for key, values in arrays.items()}
         buffer_names = set(model.buffer_names()) if hasattr(model, "buffer_names") else set()
@@ -75,10 +75,13 @@ class Learner(ABC):
             return "range"
         return None
 
+    def call_learn(self, player: Participant, move: int) -> None:
+        """Lets a generative model learn from the private rows. The call may be deferred."""
+        rng = player.streams["learn"]
+        call_model(Request(player.name, move, self.model, "learn", [*self.sources], rng, player.threads))
+
     @abstractmethod
-    def train(
-        self, start: Vector, move: int, gain: float, rng: np.random.Generator, threads: int | None
-    ) -> Callable[[], Vector]:
+    def train(self, player: Participant, start: Vector, move: int, gain: float) -> Callable[[], Vector]:
         """Begins the local training from the parameters `start`, which the model already has.
 
         It returns a function that returns the result. The call to the model may be deferred until then, so that the
@@ -88,7 +91,7 @@ class Learner(ABC):
             start: the merged parameters.
             move: the number of the move.
             gain: a factor of the learning rate.
-            rng, threads: as for `Request`.
+
 
         Raises:
             ModelError: the model failed.
@@ -99,16 +102,14 @@ class Learner(ABC):
 class ModelLearner(Learner):
     """Trains a generative model by one call of `learn`, and goes the share `rate` of the way to the result."""
 
-    def train(
-        self, start: Vector, move: int, gain: float, rng: np.random.Generator, threads: int | None
-    ) -> Callable[[], Vector]:
+    def train(self, player: Participant, start: Vector, move: int, gain: float) -> Callable[[], Vector]:
         """Begins the local training; see `Learner.train`."""
         settings = self._settings
         rate = (1.0 if settings.rate is None else settings.rate) * StepSize(1.0, self._horizon).at(move + 1)
         share = min(1.0, gain * rate / (1 + settings.proximal))
-        if not (self._sources and share):
+        if not (self.sources and share):
             return lambda: start
-        call_model(Request(self._name, move, self.model, "learn", [*self._sources], rng, threads))
+        self.call_learn(player, move)
         return self.get if share == 1 else lambda: start + share * (self.get() - start)
 
     @property
@@ -125,33 +126,28 @@ class ModelLearner(Learner):
 class NetworkLearner(Learner):
     """Trains a `TorchPredictor` by SGD on shuffled minibatches of the labelled private rows."""
 
-    def __init__(self, name: Hashable, model: Any, settings: Exchange, sources: Sequence[Source]) -> None:
-        self._labelled = model.inputs.labelled(sources)
-        super().__init__(name, model, settings, sources)
-        self._rows = sum(len(source.batch) for source in self._labelled)
+    def __init__(self, model: Any, settings: Exchange, sources: Sequence[Source]) -> None:
+        super().__init__(model, settings, sources)
+        self._rows = sum(len(source.batch) for source in sources)
         self._rate = _RATE if settings.rate is None else settings.rate
         per_epoch = len(self._epoch(np.arange(self._rows)))
         steps = settings.steps or _STEPS if settings.epochs is None else math.ceil(settings.epochs * per_epoch)
         self._steps = steps if self._rows and self._rate else 0
         self.examples = sum(map(len, self._batches(np.random.default_rng(0))))
 
-    def train(
-        self, start: Vector, move: int, gain: float, rng: np.random.Generator, threads: int | None
-    ) -> Callable[[], Vector]:
+    def train(self, player: Participant, start: Vector, move: int, gain: float) -> Callable[[], Vector]:
         """Trains the network; see `Learner.train`."""
         if not self._steps:
             return lambda: start
         settings = self._settings
         options = {name: getattr(settings, name) for name in ("momentum", "weight_decay", "proximal")}
         rate = gain * self._rate * StepSize(1.0, settings.horizon).at(move)
+        rng = player.streams["learn"]
         try:
-            with (
-                WaitingFor(lambda: [self._name], self.model),
-                nullcontext() if threads is None else limited_threads(threads),
-            ):
-                self.model.descend(self._labelled, list(self._batches(rng)), rng, rate=rate, **options)
+            with training_of(player, self.model):
+                self.model.descend(self.sources, list(self._batches(rng)), rng, rate=rate, **options)
         except Exception as error:
-            raise ModelError.of(self._name, move, "learn", error) from error
+            raise ModelError.of(player.name, move, "learn", error) from error
         return self.get
 
     def _batches(self, rng: np.random.Generator) -> Iterator[NDArray[np.int64]]:

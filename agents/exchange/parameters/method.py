@@ -6,25 +6,21 @@ from typing import Any, final
 
 import numpy as np
 
-from ....games import Batch, BatchError
+from ....games import Batch, BatchError, Variable
 from ....games.exchange.arrays import OpenSpace, arrays_in
-from ....games.exchange.context import PARAMETERS, ExchangeContext, Vector, is_reciprocal, sends_any_arrays
+from ....games.exchange.context import NUMBER, PARAMETERS, ExchangeContext, Vector, is_reciprocal, sends_any_arrays
 from ....games.former_edges import IncomingWeights
 from ...mailbox import Received
-from ...plugins import Plugin, describe_exception
-from ...streams import PURPOSES, keyed_stream
+from ...plugins import Plugin
+from ...streams import stream
 from ..contents import require_accepted
 from ..interface import Participant
 from ..plan import ExchangePlan
-from .formats import EightBits, FullPrecision, VectorFormat, number_in, payload_space
+from .formats import EightBits, FullPrecision
 from .learners import Learner
 
 _HUGE = 1e30
 """If a value is this large before a merge, an overflow is not the method's fault."""
-
-_MOST_VECTORS = 64
-_SPARE_BYTES = 2**20
-"""A message of named arrays may be as large as `_MOST_VECTORS` vectors of parameters, plus this many bytes."""
 
 
 @final
@@ -46,7 +42,12 @@ class Method:
         self.composes_messages = plan.server is None and hasattr(self.plugin.owner, "send")
         self.sends_any_arrays = self.composes_messages and sends_any_arrays(self.plugin.owner)
         self.reciprocal = is_reciprocal(plan.settings.loaded)
-        self.format = self._chosen_format(player, plan)
+        numbers = [Variable(NUMBER, "real")] if self.composes_messages else []
+        self.format: FullPrecision | EightBits
+        if plan.settings.bits is None:
+            self.format = FullPrecision(learner, numbers, is_open=self.sends_any_arrays)
+        else:
+            self.format = EightBits(learner, numbers, player.key)
 
     def detached(self) -> Method:
         """Returns a copy whose calls leave this method unchanged."""
@@ -86,8 +87,8 @@ class Method:
             self_weight=weights.self_weight,
             received={sender: self.format.parameters_in(content) for sender, content in vectors.items()},
             weights=weights.alpha,
-            numbers={sender: number_in(content) for sender, content in vectors.items() if self.composes_messages},
-            rng=keyed_stream(*player.key, PURPOSES.index("weights"), number),
+            numbers={sender: _number_in(content) for sender, content in vectors.items() if self.composes_messages},
+            rng=stream(*player.key, "weights", number),
             arrays={sender: arrays_in(message.batch) for sender, message in new.items() if sender not in vectors},
             buffers=self._learner.buffers,
         )
@@ -108,7 +109,7 @@ class Method:
             PluginError: the method failed, or composed a message that receivers would reject.
         """
         contents = {}
-        try:
+        with self.plugin.reporting(self._name, number, "its method send failed:"):
             messages = self.plugin.owner.send(trained, receivers)
             for one in receivers:
                 try:
@@ -118,9 +119,6 @@ class Method:
                         continue
                     raise
                 contents[one] = self._content_of(number, message)
-        except Exception as error:
-            cause = f"its method send failed: {describe_exception(error)}"
-            raise self.plugin.error(self._name, number, cause) from error
         return contents
 
     def admit(self, content: Batch) -> None:
@@ -128,16 +126,13 @@ class Method:
         if len(content) != 1:
             raise BatchError("size", f"got {len(content)} vectors of parameters, expected one")
         if self._has_vector(content):
-            self._require_valid(self.format.parameters_in(content))
+            vector = self.format.parameters_in(content)
+            # The vector of a composed message need not be a model's parameters.
+            is_valid = self.composes_messages and np.isfinite(vector).all()
+            if not is_valid and (fault := self._learner.fault(vector)):
+                raise BatchError(fault, "got parameters that the model cannot have")
         if hasattr(self.plugin.owner, "accepts_message"):
             require_accepted(self.plugin.owner.accepts_message, content, self._learner.size)
-
-    def _require_valid(self, vector: Vector) -> None:
-        if self.composes_messages and np.isfinite(vector).all():  # The vector need not be a model's parameters.
-            return
-        fault = self._learner.fault(vector)
-        if fault is not None:
-            raise BatchError(fault, "got parameters that the model cannot have")
 
     def _has_vector(self, content: Batch) -> bool:
         return not self.sends_any_arrays or PARAMETERS in content.space
@@ -150,14 +145,9 @@ class Method:
             raise ValueError("it returned named arrays, expected a vector and a number; remove `sends_vectors`")
         return space.pack(message)
 
-    def _chosen_format(self, player: Participant, plan: ExchangePlan) -> VectorFormat:
-        learner = self._learner
-        if plan.settings.bits is not None:
-            return EightBits(learner, player.key, numbered=self.composes_messages)
-        space = payload_space(learner.size, learner.dtype, numbered=self.composes_messages)
-        if self.sends_any_arrays:
-            space = OpenSpace(space.variables, _MOST_VECTORS * space.row_bytes + _SPARE_BYTES)
-        return FullPrecision(space)
+
+def _number_in(content: Batch) -> float:
+    return float(content[NUMBER][0]) if NUMBER in content.space else 0.0
 
 
 def _has_moderate_values(context: ExchangeContext) -> bool:

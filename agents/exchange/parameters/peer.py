@@ -8,7 +8,6 @@ from collections.abc import Hashable, Mapping
 from dataclasses import replace
 from typing import final
 
-from ....games import Batch
 from ....games.exchange.context import Vector
 from ....games.former_edges import IncomingWeights
 from ...forecast import Forecast, Work
@@ -33,16 +32,13 @@ class Peer(ParameterExchanger):
     def learn(self, player: Participant, number: int, alone: bool) -> bool:
         """Merges the new messages into the player's parameters, and begins the local training from the result."""
         self._reveal(player, number, self._sent_to)
-        if self.own is None:
-            self.local.begin_first_training(player, number, self.method.gain)
-        else:
-            merged = self._merged(player, number, self.own)
-            self.local.begin_training(player, number, merged, self.method.gain)
+        merged = None if self.own is None else self._merged(player, number, self.own)
+        self.local.begin_training(player, number, merged, self.method.gain)
         return self._trains_generator(player, number)
 
     def publish(self, player: Participant, number: int) -> Move:
         """Finishes the local training, and sends its result to the receivers that the gossip policy chooses."""
-        trained = self.local.finish_training(number)
+        trained = self.local.finish_training(player, number)
         if trained is None:
             return self._send(number, [])
         self.own = trained
@@ -61,7 +57,7 @@ class Peer(ParameterExchanger):
         """Merges the new messages, and returns what a reciprocal method sends to the asker. Other peers only push."""
         if not self.method.reciprocal or self.own is None or not self.speaker.answers(asker):
             return None
-        if player.mailbox.has_unread:
+        if player.mailbox.unread():
             self.own = self._merged(player, player.moves, self.own)
             if self._uses_every_merge:
                 self.local.learner.set(self.own)
@@ -76,16 +72,12 @@ class Peer(ParameterExchanger):
 
         The method merges before every use of its parameters, so the next use would start from these.
         """
-        if not self._uses_every_merge or self.own is None or not player.mailbox.has_unread:
+        if not self._uses_every_merge or self.own is None or not (new := player.mailbox.unread()):
             return None
         if not isinstance(self.local.learner.model, ExponentialFamilyModel):
             return None
-        merged = _merge(self.method.detached(), player, player.moves, self.own, player.mailbox.unread())
+        merged = _merge(self.method.detached(), player, player.moves, self.own, new)
         return merged if self.local.learner.fault(merged) is None else None
-
-    def admit(self, content: Batch) -> None:
-        """Rejects a message that the method cannot merge."""
-        self.method.admit(content)
 
     def next_work(self, player: Participant) -> Work:
         """Returns the work of one local training."""

@@ -11,14 +11,12 @@ from ....games.messages.stratified import Stratified
 from ....topology._support.values.mappings import without
 from ...balancing import generate_balanced, weight_bytes
 from ...deferred_calls import call_model, flush
-from ...edges import Edges
-from ...forecast import Forecast, Work
+from ...forecast import Forecast
 from ...mailbox import Mailbox, Received
 from ...messages import Message
 from ...models.protocol import ModelError, Request, Source, State, TooFewRowsError, contributing, kind_of
-from ...sender import Generate, Move, Speaker
-from ...streams import PURPOSES, keyed_stream
-from ..embedder import Generated
+from ...sender import Generate, Generated, Move, Speaker
+from ...streams import stream
 from ..interface import Exchanger, Participant, ReceivedRows
 from .functions import MessageFunction
 from .mixture import training_mixture
@@ -29,9 +27,6 @@ SKIPPED_FITS = "skipped_fits"
 
 LATER_FITS = "later_fits"
 """The count of a player's successful fits after a skipped one."""
-
-
-_ONE_FIT = Work()
 
 
 @final
@@ -49,9 +44,13 @@ class BestResponse(Exchanger):
     def __init__(self, player: Participant) -> None:
         self.speaker = Speaker(player.name, player.model.space, player.spec, player.mailbox, player.streams)
         gossip = player.spec.gossip
-        is_honest = player.spec.conduct is None  # An attack decides itself what is sent.
-        self._send = MessageFunction("send", gossip.send) if gossip.send is not None and is_honest else None
-        self._receive = None if gossip.receive is None else MessageFunction("receive", gossip.receive)
+        self._functions: dict[str, MessageFunction] = {}
+        if gossip.send is not None and player.spec.conduct is None:  # An attack decides itself what is sent.
+            self._functions["send"] = MessageFunction("send", gossip.send)
+        if gossip.receive is not None:
+            self._functions["receive"] = MessageFunction("receive", gossip.receive)
+        self._send = self._functions.get("send")
+        self._receive = self._functions.get("receive")
 
     def learn(self, player: Participant, number: int, alone: bool) -> bool:
         """Trains the model on the mixture of private and received rows. Move 0 has only the private rows."""
@@ -90,10 +89,6 @@ class BestResponse(Exchanger):
     def admit(self, content: Batch) -> None:
         """Accepts all valid rows. Verifiers and defences judge them when a move reads them."""
 
-    def edges(self, of_graph: Edges) -> Edges:
-        """Returns the edges unchanged, because each carries the variables that its two players share."""
-        return of_graph
-
     def received_rows(self, player: Participant, mailbox: Mailbox, commit: bool) -> ReceivedRows:
         """Returns what the player's verifier and its function `receive` keep of the stored messages."""
         if player.spec.verifier is None and self._receive is None:
@@ -115,23 +110,20 @@ class BestResponse(Exchanger):
             return message
         return self._receive.kept(player, sender, message, commit=commit)
 
-    def next_work(self, player: Participant) -> Work:
-        """Returns the work of an ordinary move."""
-        return _ONE_FIT
-
     def forecast(self, player: Participant) -> Forecast:
         """Returns the receivers and sizes of all later messages, as soon as the model can generate rows."""
+        work = self.next_work(player)
         if self._generator(player) is None:
-            return Forecast(_ONE_FIT)
+            return Forecast(work)
         spec = player.spec
         weights = weight_bytes(player.model) if spec.balanced else 0
         size_of = partial(_message_size, spec.samples, spec.gossip.encoding, weights)
-        return replace(self.speaker.forecast(player.neighbours, _ONE_FIT, size_of), answers=True)
+        return replace(self.speaker.forecast(player.neighbours, work, size_of), answers=True)
 
     def state(self, player: Participant) -> State:
         """Returns the state of the sender and the functions. The rest is in the model and the mailbox."""
         state = self.speaker.state()
-        for key, function in self._functions().items():
+        for key, function in self._functions.items():
             state[key] = function.plugin.state(player.name, player.moves)
             state[PRIVATE_ROWS[key]] = sorted(function.private.found)
         return state
@@ -139,13 +131,9 @@ class BestResponse(Exchanger):
     def load(self, player: Participant, state: State) -> None:
         """Restores the sender and the functions."""
         self.speaker.load(state)
-        for key, function in without(self._functions(), *state.get("new_parts", ())).items():
+        for key, function in without(self._functions, *state.get("new_parts", ())).items():
             function.plugin.load(state[key], player.name, player.moves)
             function.private.found = set(state.get(PRIVATE_ROWS[key], ()))
-
-    def _functions(self) -> dict[str, MessageFunction]:
-        functions = {"send": self._send, "receive": self._receive}
-        return {key: function for key, function in functions.items() if function is not None}
 
     def _generator(self, player: Participant, sent: list[Generated] | None = None) -> Generate | None:
         """Returns the function that generates the rows of a message, or None while the player may send nothing.
@@ -188,7 +176,7 @@ def _rows(player: Participant, rng: Any, rounding: Callable[[Batch], Batch] | No
 
 def _unsent_rows(player: Participant, move: int, draw: int, *, balanced: bool) -> Generate:
     """Returns a function that generates rows at once, from a stream of their own, so that they change no message."""
-    rng = keyed_stream(*player.key, PURPOSES.index("measure"), move, draw)
+    rng = stream(*player.key, "measure", move, draw)
     if player.spec.stratified:
         rng = Stratified(rng)
 

@@ -8,8 +8,6 @@ from types import SimpleNamespace
 from typing import Any, Literal, final
 from zlib import crc32
 
-import numpy as np
-
 from ....games import Batch, Rows
 from ....games.messages.message_context import MessageContext
 from ....games.named.rows import Codebook, is_frame
@@ -21,9 +19,8 @@ from ...deferred_calls import flush
 from ...mailbox import Received
 from ...models.seeding import draw_seed, seeded_globals
 from ...plugins import Plugin
-from ...sender import Generate
-from ...streams import PURPOSES, keyed_stream
-from ..embedder import Generated
+from ...sender import Generate, Generated
+from ...streams import stream
 from ..interface import Participant
 from .private_rows import PRIVATE_ROWS, PrivateRows, marked
 
@@ -55,18 +52,18 @@ class MessageFunction:
     ) -> Generated:
         """Returns what the function makes of generated rows. `number` distinguishes the calls of one move."""
         rows, weights = generated
-        rng = self._stream(player, player.moves, number, commit)
+        rng = stream(*player.key, self._key, player.moves, number, commit)
         named = player.spec.codebook.rows
         context = MessageContext(named(rows), _name(player, player.name), player.moves, rng, None, _weights=weights)
         context._generate = lambda count: named(generate(count)[0])
         result = self._result(player, context, commit)
-        if player.embedder is not None and not _are_equal(rows, result[0]):
+        if player.embedder is not None and rows != result[0]:
             player.embedder.rows_were_changed = True
         return result
 
     def kept(self, player: Participant, sender: Hashable, message: Received, *, commit: bool) -> Received:
         """Returns what the function keeps of a message."""
-        rng = self._stream(player, crc32(str(sender).encode()), message.sequence)
+        rng = stream(*player.key, self._key, crc32(str(sender).encode()), message.sequence)
         name, sender = _name(player, player.name), _name(player, sender)
         given = player.spec.codebook.rows(message.batch)
         context = MessageContext(given, name, player.moves + 1, rng, None, sender, _weights=message.weights)
@@ -76,9 +73,6 @@ class MessageFunction:
         # A memory with a budget has kept the rows whose random keys are below some limit.
         keys = None if message.keys is None else rng.uniform(0, message.keys.max(), len(rows))
         return replace(message, batch=rows, keys=keys, weights=weights, packed=None)
-
-    def _stream(self, player: Participant, *key: int) -> np.random.Generator:
-        return keyed_stream(*player.key, PURPOSES.index(self._key), *key)
 
     def _result(self, player: Participant, context: MessageContext, commit: bool) -> Generated:
         """Gives the context what the player may show of itself, calls the function, and validates its result."""
@@ -145,7 +139,3 @@ class _NamedModel:
 def _name(player: Participant, node: Hashable) -> Hashable:
     """Returns the name by which the user knows a node of the graph."""
     return player.sites.get(node, node)
-
-
-def _are_equal(one: Batch, other: Batch) -> bool:
-    return one is other or all(np.array_equal(one[name], other[name]) for name in one.space.names)

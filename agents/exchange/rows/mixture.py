@@ -7,7 +7,7 @@ from ....games import Batch
 from ....games.player_spec import Stream
 from ...mailbox import Received
 from ...models.protocol import Source, own_sources
-from ...streams import PURPOSES, keyed_stream
+from ...streams import stream
 from ...weighting.rules import Weights
 from ..edge_weights import move_weights
 from ..interface import Exchanger, Participant, ReceivedRows
@@ -80,7 +80,7 @@ def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move:
         index: the position of the player in the graph's order.
         move: the number of the move.
     """
-    rng = keyed_stream(seed, 0 if drawn.shared else index + 1, PURPOSES.index("rows"), move)
+    rng = stream(seed, 0 if drawn.shared else index + 1, "rows", move)
     chosen = rng.integers(sum(map(len, parts)), size=drawn.rows)
     batches = []
     for part in parts:

@@ -10,7 +10,6 @@ from operator import itemgetter
 from typing import Any, NamedTuple
 
 from ....agents import Message, State, blueprints
-from ....agents.placement import Placement
 from ....games import Game, Space
 from ....topology._support.values.mappings import without
 from ..pause import Timing
@@ -58,10 +57,10 @@ def senders_in(stage: Stage, seed: int, graph_at: float) -> _Senders:
     graphs = stage.timing.graphs
     if graphs is None:
         return {one.name: _spaces(one.neighbours) for one in blueprints(stage.game, seed)}
-    placements: Mapping[Hashable, Placement] = placements_of(stage.game, graphs, seed).at(graphs.number_at(graph_at))
+    placements = placements_of(stage.game, graphs, seed).at(graphs.number_at(graph_at))
     senders: dict[Hashable, Mapping[Hashable, Space]] = {player: {} for player in stage.game.players}
     for name, placement in placements.items():
-        senders[name] = _spaces({**placement.blueprint.neighbours, **placement.former_neighbours})
+        senders[name] = _spaces({**placement.edges.neighbours, **placement.edges.former_neighbours})
     return senders
 
 

@@ -157,7 +157,7 @@ class Simulation:
             return
         number = graphs.number_at(self._world.graph_at)
         for name, placement in self._placements.at(number).items():
-            self._executor.connect(name, placement.connection, number)
+            self._executor.connect(name, placement, number)
         for name in graphs.absent[number]:
             self._executor.connect(name, Connection(), number)
 

@@ -9,7 +9,7 @@ import pytest
 
 from nashgossip.agents import blueprints
 from nashgossip.agents.exchange.interface import Exchanger
-from nashgossip.agents.forecast import Forecast, Work
+from nashgossip.agents.forecast import Work
 from nashgossip.agents.sender import Speaker
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import Network, rounds, virtual
@@ -34,23 +34,11 @@ class Maximum(Exchanger):
         row = player.model.space.batch({"x": [[self.largest]]})
         return self.speaker.publish(number, player.neighbours, lambda n: (row, None))
 
-    def answer(self, player, asker):
-        return None
-
     def admit(self, content):
         pass
 
-    def edges(self, of_graph):
-        return of_graph
-
-    def received_rows(self, player, mailbox, commit):
-        return {}
-
     def next_work(self, player):
         return Work(examples=100)
-
-    def forecast(self, player):
-        return Forecast(self.next_work(player))
 
     def state(self, player):
         return {"largest": self.largest, **self.speaker.state()}

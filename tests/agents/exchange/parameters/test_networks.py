@@ -86,7 +86,7 @@ def test_parameters_that_were_trained_without_noise_are_not_sent_under_a_budget(
 
 def test_networks_of_different_shapes_are_refused_before_play():
     game = classifiers("d-psgd", lambda i: Personal("mlp", {"width": 8 + (i == 2)}))
-    with pytest.raises(ExchangeError, match=r"players 0 and 2 .* different shapes \(1.weight: \[8, 4\] and \[9, 4\]\)"):
+    with pytest.raises(ExchangeError, match=r"players 0 and 2 .* different shapes \(1.weight: \(8, 4\) and \(9, 4\)\)"):
         play(game, moves=1)
 
 
@@ -145,7 +145,7 @@ def test_an_attack_that_makes_training_diverge_gives_a_poor_score(method):
     assert last.scores[0].accuracy < 0.5
 
 
-def test_a_model_that_fails_on_attacked_parameters_names_the_attack():
+def test_a_model_that_fails_on_attacked_parameters_ends_the_run():
     class Checked(torch.nn.Linear):
         def forward(self, x):
             assert self.weight.abs().max() < 1e3
@@ -153,7 +153,7 @@ def test_a_model_that_fails_on_attacked_parameters_names_the_attack():
 
     game = classifiers(Exchange("fedavg", steps=1), Personal(Checked(4, 3)))
     game = Game(game.graph, {**game.specs, 1: replace(game.specs[1], conduct=SignFlipper(1e9))})
-    with pytest.raises(ModelError, match="at move 1: (?s:.*)whose attack may have ruined the merged parameters"):
+    with pytest.raises(ModelError, match="at move 1: learn raised AssertionError"):
         list(rounds(game, seed=0, moves=2))
 
 

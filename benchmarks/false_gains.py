@@ -14,7 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from nashgossip.agents.metrics.gains import Gain
-from nashgossip.agents.metrics.scoring.comparison import _class_gains, _Classified, _likelihood_gain
+from nashgossip.agents.metrics.scoring.comparison import _class_gains, _likelihood_gain
+from nashgossip.agents.metrics.scoring.scores import Classified
 
 ROWS = (2, 3, 5, 7, 10, 15, 20, 30, 40, 50)
 
@@ -31,7 +32,7 @@ def guessing(metric: str, rng: np.random.Generator, n: int) -> Gain | None:
     classes = (rng.random(n) < 0.5).astype(np.int64)
     scores = rng.normal(size=(2, n))
     probabilities = 1 / (1 + np.exp(np.stack([scores, -scores], axis=2)))
-    played, alone = (_Classified(classes, one, one.argmax(axis=1)) for one in probabilities)
+    played, alone = (Classified(classes, one, one.argmax(axis=1)) for one in probabilities)
     return next((gain for gain in _class_gains("held_out", played, alone) if gain.metric == metric), None)
 
 

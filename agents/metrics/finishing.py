@@ -4,11 +4,8 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-import numpy as np
-from numpy.typing import NDArray
-
 from ...games.metadata.columns import Column
-from ..models.protocol import State
+from ..models.protocol import Array, State
 from .gains import Rows
 from .results import NashCheck
 
@@ -72,7 +69,7 @@ class Findings:
         kept_private_images: whether the personal model fell back on the private images; see `Personal.own_rows`.
     """
 
-    shares: NDArray[np.float64] | None = None
+    shares: Array | None = None
     copies: Sequence[CopySearch] | None = None
     generator: State | None = None
     scores: Mapping[Rows, Mapping[str, float]] = field(default_factory=dict)

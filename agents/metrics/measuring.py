@@ -1,7 +1,7 @@
 """Measures and finishes one player, in the process where it lives."""
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, final
 
@@ -15,9 +15,9 @@ from ..models.seeding import seeded_for
 from ..player import Player
 from . import measures
 from .finishing import Findings, Finishing
-from .results import WITHOUT_ROWS
+from .results import WITHOUT_ROWS, TestRows
 
-type ScorePlayer = Callable[[Player, Batch | Sequence[Batch] | None, dict[str, Any], dict[str, Any]], None]
+type ScorePlayer = Callable[[Player, TestRows | None, dict[str, Any], dict[str, Any]], None]
 """A function of a player and its test rows, which adds to the fields of `Observation` and to those of `Findings`."""
 
 
@@ -48,7 +48,7 @@ class PlayerMeasurement:
     scoring: ScorePlayer | None
     finishing: Finishing
 
-    def __call__(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
+    def __call__(self, player: Player, test: TestRows | None) -> dict[str, Any]:
         """Returns the results by the fields of `Observation` that they belong to. `test` is the player's test rows."""
         results: dict[str, Any] = {}
         found: dict[str, Any] = {}  # the fields of `Findings`

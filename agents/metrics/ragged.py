@@ -7,7 +7,7 @@ from typing import Any, final, overload
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology._support.values.mappings import by_key
+from ...topology._support.values.mappings import by_key, by_position
 
 
 @final
@@ -44,18 +44,14 @@ class Ragged(Sequence[NDArray[Any] | None]):
     def assemble(n: int, groups: Sequence[tuple[NDArray[np.int64], NDArray[Any]]]) -> Ragged:
         """Builds a sequence of length `n` from pairs of positions and stacked arrays. A later pair takes precedence."""
         block, row = np.full(n, -1), np.zeros(n, np.int64)
-        kinds: dict[Any, int] = {}
-        stacks: list[list[NDArray[Any]]] = []
-        sizes: list[int] = []
+        by_kind = by_key(((stacked.shape[1:], stacked.dtype), stacked) for _, stacked in groups)
+        sizes = dict.fromkeys(by_kind, 0)
+        numbers = by_position(by_kind)
         for at, stacked in groups:
-            number = kinds.setdefault((stacked.shape[1:], stacked.dtype), len(kinds))
-            if number == len(stacks):
-                stacks.append([])
-                sizes.append(0)
-            block[at], row[at] = number, sizes[number] + np.arange(len(at))
-            stacks[number].append(stacked)
-            sizes[number] += len(at)
-        return Ragged([np.concatenate(parts) for parts in stacks], block, row)
+            kind = stacked.shape[1:], stacked.dtype
+            block[at], row[at] = numbers[kind], sizes[kind] + np.arange(len(at))
+            sizes[kind] += len(at)
+        return Ragged([np.concatenate(parts) for parts in by_kind.values()], block, row)
 
     @staticmethod
     def concatenate(parts: Sequence[Ragged]) -> Ragged:
@@ -75,7 +71,7 @@ class Ragged(Sequence[NDArray[Any] | None]):
             if len(at := np.flatnonzero(self.block == number)):
                 yield at, stacked[self.row[at]]
 
-    def take(self, at: NDArray[Any]) -> Ragged:
+    def take(self, at: NDArray[Any] | slice) -> Ragged:
         """Returns the players that an array of positions or a mask selects."""
         return Ragged(self.blocks, self.block[at], self.row[at])
 
@@ -97,6 +93,6 @@ class Ragged(Sequence[NDArray[Any] | None]):
     def __getitem__(self, at: slice) -> Ragged: ...
     def __getitem__(self, at: int | slice) -> NDArray[Any] | Ragged | None:
         if isinstance(at, slice):
-            return Ragged(self.blocks, self.block[at], self.row[at])
+            return self.take(at)
         number = self.block.item(at)
         return None if number < 0 else self.blocks[number][self.row.item(at), ...]

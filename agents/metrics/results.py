@@ -7,7 +7,11 @@ from typing import Any, Literal, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ...games import Batch
 from .gains import Gains
+
+type TestRows = Batch | Sequence[Batch]
+"""The test rows of a player, with one batch for each pattern of missing variables."""
 
 type Baseline = bool | Literal["auto", "cheap"]
 """Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.

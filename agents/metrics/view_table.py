@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from ...topology._support.values.mappings import by_key
 from ..exchange.rows.move_log import log_as_array
 from ..mailbox import Mailbox
+from ..models.protocol import Array
 from ..player import Player
 from .ragged import Ragged
 from .recorded import COUNTERS
@@ -42,14 +43,14 @@ class ViewTable(Sequence[PlayerView]):
     mean: Ragged
     received: CountColumns
     rejected: CountColumns
-    staleness: NDArray[np.float64]
+    staleness: Array
     bytes: NDArray[np.int64]
     shares: NDArray[np.object_]
     privacy: NDArray[np.object_]
     heard: Ragged
     name: NDArray[np.object_]
     sent: NDArray[np.int64]
-    staleness_since_sent: NDArray[np.float64]
+    staleness_since_sent: Array
     embedding: Ragged
 
     @staticmethod

@@ -11,6 +11,7 @@ from ...games.privacy import PrivacySpent
 from ...topology._support.reprs import short_repr
 from ..models.exponential_family import PartialFamily
 from ..models.protocol import (
+    Array,
     ModelError,
     State,
     accountant_of,
@@ -47,7 +48,7 @@ class PlayerView:
     """
 
     moves: int
-    mean: NDArray[np.float64] | None
+    mean: Array | None
     received: Mapping[str, int]
     rejected: Mapping[str, int]
     staleness: float
@@ -63,7 +64,7 @@ class PlayerView:
     __repr__ = short_repr
 
 
-def mean_parameters(player: Player) -> NDArray[np.float64] | None:
+def mean_parameters(player: Player) -> Array | None:
     """Returns the mean parameters of the player's model, `[size]`, or None if theory does not predict them.
 
     The result is None for a model without mean parameters. It is also None for an exponential family that accepts rows
@@ -76,13 +77,13 @@ def mean_parameters(player: Player) -> NDArray[np.float64] | None:
     if partial_family and not isinstance(player.model, Tabulated):
         return None
     try:  # `model_failures` would take longer than the rest of this function
-        mean: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
+        mean: Array | None = getattr(player.model, "mean_parameters", None)
         return None if mean is None else np.asarray(mean)
     except Exception as error:
         raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
 
 
-def current_mean(player: Player) -> NDArray[np.float64] | None:
+def current_mean(player: Player) -> Array | None:
     """Returns the `mean_parameters`, with the messages that the exchange method counts from their arrival.
 
     The player must not be moving in another thread.
@@ -93,7 +94,7 @@ def current_mean(player: Player) -> NDArray[np.float64] | None:
 
 
 def view_player(
-    player: Player, mean: Callable[[Player], NDArray[np.float64] | None] = current_mean, *, moving: bool = False
+    player: Player, mean: Callable[[Player], Array | None] = current_mean, *, moving: bool = False
 ) -> PlayerView:
     """Returns the counters and mean parameters of a player that runs in this process.
 

@@ -1,8 +1,7 @@
 """Builds personal models from their specification, and checks them before play."""
 
 import copy
-import inspect
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from typing import Any, Protocol
 
@@ -10,7 +9,6 @@ import numpy as np
 
 from ...games import Game, GameError, PlayerSpec, Space
 from ...games.checks.personal_scope import personal_variables
-from ...games.data.errors import abridged
 from ...games.metadata.columns import Column
 from ...games.model_traits import ModelFactory, building_on_cpu
 from ...games.personal import ENSEMBLE, ONLY_NETWORKS_CONTINUE, Personal, is_continual
@@ -91,7 +89,7 @@ def build_personal(
 
 def _built(personal: Personal, space: Space, label: str | None, seed: int, columns: Sequence[Column]) -> PersonalModel:
     kind, options = personal.kind, dict(personal.options)
-    if isinstance(kind, str) and kind == ENSEMBLE:
+    if kind == ENSEMBLE:
         is_hashed = options.pop("hashed", False) and any(map(is_text, space))
         kind = TextClassifier if is_hashed else ensemble_for(space, label)
     elif isinstance(kind, str):
@@ -191,11 +189,10 @@ def _called(make: Any, options: dict[str, Any], space: Space, label: str | None,
     return make(**filled, **arguments)
 
 
-def _parameters(make: Any) -> Mapping[str, inspect.Parameter]:
+def _parameters(make: Any) -> list[str]:
     if not callable(make) or (not isinstance(make, type) and hasattr(make, "forward")):
-        return {}
-    parameters = parameters_of(make).items()
-    return {name: p for name, p in parameters if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)}
+        return []
+    return [name for name, p in parameters_of(make).items() if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)]
 
 
 def _is_network(model: Any) -> bool:
@@ -224,28 +221,13 @@ def _wrapper_of(model: Any, space: Space, label: str | None) -> Callable[..., Pe
         from sklearn.base import is_classifier, is_regressor
 
         if is_classifier(model) or is_regressor(model):
-            _require_task(name, space, label, classifies=is_classifier(model))
+            if is_classifier(model) == is_numeric:
+                raise ValueError(
+                    f"{name} is a {'classifier' if is_numeric else 'regressor'}, but the target {label} is "
+                    f"{'numeric' if is_numeric else 'not one number'}; use a classifier for classes and a regressor "
+                    "for numbers, or correct data.label or the column's kind in data.options.kinds"
+                )
             return SklearnRegressor if is_numeric else SklearnClassifier
     raise ValueError(
         f"it is a {name}, expected a torch.nn.Module, a scikit-learn classifier or regressor, or a generative model"
     )
-
-
-def _require_task(name: str, space: Space, label: str | None, *, classifies: bool) -> None:
-    """Refuses a classifier of a numeric target, and a regressor of anything else."""
-    is_numeric = has_numeric_target(space, label)
-    if classifies and is_numeric:
-        raise ValueError(
-            f"{name} is a classifier, but the target {label} is numeric; use a regressor, such as "
-            "sklearn.linear_model:Ridge, or give its column the kind categorical in data.options.kinds"
-        )
-    if not classifies and label in space.labels:
-        raise ValueError(
-            f"{name} is a regressor, but the label {label} has classes; use a classifier, such as "
-            "sklearn.linear_model:LogisticRegression, or give its column the kind real in data.options.kinds"
-        )
-    if not classifies and not is_numeric:
-        raise ValueError(
-            f"{name} is a regressor, but its target is {label}, expected a scalar numeric variable among "
-            f"{abridged(space.names, 12)}; name it with data.label or Personal(label=...)"
-        )

@@ -1,20 +1,19 @@
 """A personal network that learns in every move of its player."""
 
-from contextlib import AbstractContextManager, nullcontext
 from functools import partial
-from typing import Any, cast, final
+from typing import cast, final
 
 import numpy as np
 
 from ...games.specs.task import has_timed_training
 from ...topology._support.phrases import error_text
 from ..deferred_calls import flush
-from ..exchange.interface import Participant
+from ..exchange.interface import Participant, training_of
 from ..models.neural.classification.averaged_network import AveragedNetwork
 from ..models.neural.classification.predictor import TorchPredictor
-from ..models.protocol import Source, State, WaitingFor, limited_threads, note_activity, own_sources
+from ..models.protocol import Source, State, note_activity, own_sources
 from ..models.seeding import draw_seed
-from ..streams import PURPOSES, keyed_stream
+from ..streams import stream
 from .building import personal_model_of
 from .image_check import nearest_classes
 from .rows import needs_private_rows, prepared, with_own_rows
@@ -36,7 +35,7 @@ class ContinualTraining:
 
     def __init__(self, player: Participant) -> None:
         self._spec = player.spec
-        self._key = *player.key, PURPOSES.index("personal")
+        self._stream = partial(stream, *player.key, "personal")
         self._network = AveragedNetwork(self._untrained())
         self._has_seen_two_classes = False
         self._kept_private_images = False
@@ -53,9 +52,9 @@ class ContinualTraining:
         flush(player.model)  # It is unconditional, because the batching of generators affects their rounding.
         if self._failure is not None:
             return
-        rng = keyed_stream(*self._key, player.moves)
+        rng = self._stream(player.moves)
         try:
-            with _threads_of(player), WaitingFor(lambda: [player.name], self._network.learner):
+            with training_of(player, self._network.learner):
                 if sources := self._sources(player, rng):
                     self._restart_at_second_class(sources)
                     self._network.learn(sources, rng)
@@ -80,9 +79,9 @@ class ContinualTraining:
         """Returns the classifier that the player would have after as many moves without any message."""
         network = AveragedNetwork(self._untrained())
         sources = prepared(player, network.learner, own_sources(player.data, 1.0))
-        with _threads_of(player), WaitingFor(lambda: [player.name], network.learner):
+        with training_of(player, network.learner):
             for move in range(player.moves + 1):
-                network.learn(sources, keyed_stream(*self._key, move))
+                network.learn(sources, self._stream(move))
                 note_activity()
         return self._classifier_of(network)
 
@@ -129,16 +128,10 @@ class ContinualTraining:
 
     def _untrained(self) -> TorchPredictor:
         """Returns a network with the initial weights that a final training would start from."""
-        seed = draw_seed(keyed_stream(*self._key))
+        seed = draw_seed(self._stream())
         return cast("TorchPredictor", personal_model_of(self._spec, seed))
 
     def _classifier_of(self, network: AveragedNetwork) -> TorchPredictor:
         classifier = self._untrained()
         network.copy_to(classifier)
         return classifier
-
-
-def _threads_of(player: Participant) -> AbstractContextManager[Any]:
-    if player.threads is None:
-        return nullcontext()
-    return limited_threads(player.threads)

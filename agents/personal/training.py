@@ -29,7 +29,7 @@ from ..models.protocol import (
 )
 from ..models.seeding import draw_seed, seeded_call
 from ..player import Player
-from ..streams import PURPOSES, keyed_stream
+from ..streams import stream
 from .building import PersonalModel, inputs_of, personal_model_of
 from .rows import needs_private_rows, prepared, with_own_rows
 from .sources import learns_weights, validated_sources, weighted_sources
@@ -64,7 +64,7 @@ def train_personal(player: Player, *, alone: bool = False, played: object = None
     exchanger = player.exchanger
     if exchanger.network is not None and not alone:
         return cast("PersonalModel", exchanger.network)
-    rng = keyed_stream(*player.key, PURPOSES.index("personal"))
+    rng = stream(*player.key, "personal")
     new_model = partial(_new_model, player, draw_seed(rng))
     model = new_model()
     threads = nullcontext() if player.threads is None else limited_threads(player.threads)
@@ -116,7 +116,9 @@ def _fit(
     new_model: Callable[[], PersonalModel],
     rng: np.random.Generator,
 ) -> None:
-    calls = _calls(player, model)
+    # A network like the generator gets as many calls as the generator has had.
+    descends = isinstance(model, HasParameters) and not isinstance(model, ExponentialFamilyModel)
+    calls = player.moves + 1 if descends and cast("Personal", player.spec.personal).like_generator else 1
     if _imputes(player, model, sources):
         calls = max(calls, _REFITS)
     # Families need no validation, and networks are too slow for it.
@@ -152,9 +154,3 @@ def _fine_tuned(player: Player, model: Any, rng: np.random.Generator) -> Persona
         with WaitingFor(lambda: [player.name], model):
             model.learn(own_sources(player.data, 1.0), rng)
     return cast("PersonalModel", model)
-
-
-def _calls(player: Player, model: PersonalModel) -> int:
-    """Returns the number of calls of `learn`. A network like the generator gets as many as the generator has had."""
-    descends = isinstance(model, HasParameters) and not isinstance(model, ExponentialFamilyModel)
-    return player.moves + 1 if descends and cast("Personal", player.spec.personal).like_generator else 1

@@ -1,7 +1,9 @@
 """The built-in defences, screening and trust, which weight senders by comparing their rows with the private rows."""
 
+import math
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, final
 
 import numpy as np
@@ -12,7 +14,7 @@ from ...games.adversaries import clipped
 from ...games.families.base import Array
 from ..mailbox import Received
 from ..models.encoding import one_hot_columns, one_hot_width
-from ..streams import PURPOSES, keyed_stream
+from ..streams import stream
 from .rules import WeightContext
 
 _ONE_THREAD = 2**18
@@ -53,15 +55,10 @@ class Guard:
 
     def __init__(self, settings: games.Defence, data: Sequence[Batch], *, seed: int, index: int) -> None:
         self._settings, self._data = settings, data
-        self._key = seed, index, PURPOSES.index("screen")
+        self._stream = partial(stream, seed, index, "screen")
         self._records: dict[Hashable, _Record] = {}
-        self._shares: dict[Hashable, float] = {}
-        self._references: dict[Space, tuple[Space, Array, Array]] = {}
 
-    @property
-    def shares(self) -> Mapping[Hashable, float]:
-        """The weight of each neighbour in the last move."""
-        return self._shares
+        self._references: dict[Space, tuple[Space, Array, Array]] = {}
 
     def __call__(self, context: WeightContext) -> tuple[float, Mapping[Hashable, float]]:
         """Returns the weight of the private rows and the weight of each sender for one move.
@@ -86,14 +83,11 @@ class Guard:
                 else:
                     kept = True
             trusted[sender] = context.alpha[sender] * record.trust if kept else 0.0
-        own, shares = self._normalized(context.own if self._data else 0.0, trusted)
-        self._shares = {sender: shares.get(sender, 0.0) for sender in self._records}
-        return own, shares
+        return self._normalized(context.own if self._data else 0.0, trusted)
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
         """Replaces the set of neighbours. The neighbours that remain keep their trust values."""
         self._records = {sender: self._records.get(sender, _Record()) for sender in neighbours}
-        self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._records}
 
     def state(self) -> dict[str, Any]:
         """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
@@ -101,13 +95,12 @@ class Guard:
         return {
             "trust": [record.trust for record in records],
             "judged": [record.judged for record in records],
-            "shares": list(self._shares.values()),
             "found": [[[k, test.coefficient, test.p_value] for k, test in record.tests.items()] for record in records],
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores the trust values, weights and test results from a result of `state()`."""
-        self._shares = dict(zip(self._records, map(float, state["shares"]), strict=True))
+        """Restores the trust values and test results from a result of `state()`."""
+
         saved = state["trust"], state["judged"], state.get("found") or [[]] * len(self._records)
         for record, trust, judged, tests in zip(self._records.values(), *saved, strict=True):
             record.trust, record.judged = float(trust), int(judged)
@@ -135,7 +128,7 @@ class Guard:
         return test.p_value <= screen.level and test.coefficient > screen.limit
 
     def _compare(self, message: Received) -> EnergyTest:
-        rng = keyed_stream(*self._key, message.sequence)
+        rng = self._stream(message.sequence)
         space, own, scale = self._reference(message.batch.space)
         rows = features(message.batch, space) / scale
         if message.weights is not None:  # Rejection sampling restores the sender's class shares, and repeats no row.
@@ -143,9 +136,10 @@ class Guard:
             rows = rows[rng.random(len(rows)) < weights / weights.max()]
         chosen = rng.permutation(len(rows))[: self._settings.rows]  # an attacker cannot know which rows are tested
         screen = self._settings.screen
-        permutations = 0 if screen is None else int(np.ceil(1.0 / screen.level)) - 1
-        above = 0.0 if screen is None else screen.limit
-        return energy_test(own, rows[chosen], permutations=permutations, rng=rng, above=above)
+        if screen is None:
+            return energy_test(own, rows[chosen])
+        permutations = math.ceil(1.0 / screen.level) - 1
+        return energy_test(own, rows[chosen], permutations=permutations, rng=rng, above=screen.limit)
 
     def _reference(self, heard: Space) -> tuple[Space, Array, Array]:
         """Returns a sample of the private rows, against which received messages are tested.
@@ -160,7 +154,7 @@ class Guard:
             part = max(overlapping, key=lambda part: (sum(v.name in heard for v in part.space), len(part)))
             space = part.space._only(heard)
             rows = features(part, space)
-            chosen = keyed_stream(*self._key).permutation(len(rows))[: self._settings.rows]
+            chosen = self._stream().permutation(len(rows))[: self._settings.rows]
             scale = rows.std(axis=0)
             widths = list(map(one_hot_width, space))
             indicators = np.repeat([v.kind in ("binary", "categorical") for v in space], widths)

@@ -1,10 +1,17 @@
-"""Weighting rules, which choose the weights of a player's private rows and of its neighbours before each move."""
+"""Weighting rules, which choose the weights of a player's private rows and of its neighbours before each move.
+
+A rule is any function that takes a `WeightContext`, and returns the weight of the private rows and the weight of each
+neighbour by name. The weights must be finite and not negative, and are rescaled to sum to 1. An omitted neighbour gets
+the weight 0. If all weights are 0, the model is not trained in this move.
+
+If the rule has a method `resize(neighbours)`, it is called with the names of the neighbours whenever they change.
+"""
 
 import copy
 import math
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from textwrap import shorten
 from typing import Any, Protocol, final
 
@@ -15,7 +22,7 @@ from ..deferred_calls import flush
 from ..mailbox import Received
 from ..models.protocol import GenerativeModel, accountant_of
 from ..plugins import Plugin, is_number
-from ..streams import PURPOSES, keyed_stream
+from ..streams import stream
 
 
 @dataclass(eq=False)
@@ -59,7 +66,7 @@ class WeightContext:
             PermissionError: the player has a privacy budget. The budget would not cover weights that depend on its
                 rows.
         """
-        if self._model is not None and accountant_of(self._model) is not None:
+        if accountant_of(self._model) is not None:
             raise PermissionError("the player has a privacy budget, so its weights must not depend on its private rows")
         return self._data
 
@@ -72,7 +79,7 @@ class WeightContext:
     @cached_property
     def rng(self) -> np.random.Generator:
         """A random generator that depends only on the seed of the run, the player and the move."""
-        return keyed_stream(*self._key, PURPOSES.index("weights"), self.move)
+        return stream(*self._key, "weights", self.move)
 
     def reject(self, sender: Hashable, message: Received, *, counted: bool = True) -> None:
         """Excludes one message from this move. The sender's weight is divided among its remaining messages.
@@ -88,24 +95,6 @@ class WeightContext:
         if sender not in self.messages:
             raise ValueError(f"the sender is {sender!r}, expected a key of context.messages")
         self._rejected[sender, message.sequence] = counted
-
-
-class WeightingRule(Protocol):
-    """Chooses the training weights of a player's private rows and of its neighbours before each move.
-
-    Any function that takes a `WeightContext` and returns these weights is a weighting rule.
-
-    If the rule has a method `resize(neighbours)`, that method is called with the names of the player's neighbours
-    whenever the neighbours change.
-    """
-
-    def __call__(self, context: WeightContext, /) -> tuple[float, Mapping[Hashable, float]]:
-        """Returns the weight of the private rows, and the weight of each neighbour by name.
-
-        The weights must be finite and not negative, and are rescaled to sum to 1. An omitted neighbour gets the weight
-        0. If all weights are 0, the model is not trained in this move.
-        """
-        ...
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -228,8 +217,7 @@ class RuleWeighting:
         self._rule.load(state["rule"], self._player, self._moves())
 
     def _validated(self, result: Any, move: int) -> tuple[float, dict[Hashable, float]]:
-        def fail(cause: str) -> Exception:
-            return self._rule.error(self._player, move, cause)
+        fail = partial(self._rule.error, self._player, move)
 
         if not (isinstance(result, tuple | list) and len(result) == 2 and isinstance(result[1], Mapping)):
             raise fail(f"it returned {shorten(repr(result), 80)}, expected a pair (own weight, {{neighbour: weight}})")

@@ -1,12 +1,13 @@
 """The baseline of a player: its model, trained on its private rows alone."""
 
 from collections.abc import Sequence
-from functools import lru_cache, partial
+from functools import partial
 from typing import cast
 
 import numpy as np
 
 from ....games import Batch
+from ....games.checks.personal_scope import personal_variables
 from ....games.model_traits import tags_of
 from ....topology._support.notes import Note
 from ....topology._support.phrases import error_text
@@ -18,7 +19,6 @@ from ...models.protocol import (
     GenerativeModel,
     HasClasses,
     HasLogDensity,
-    ModelError,
     Request,
     accountant_of,
     lift_budget,
@@ -28,9 +28,9 @@ from ...parts import model_of
 from ...player import Player
 from ...streams import stream
 from ..gains import Gains
-from ..results import NO_ROWS, Baseline, BaselineResult
+from ..results import NO_ROWS, Baseline, TestRows
 from .comparison import class_variable, compare, scored_rows
-from .scores import model_failures, most_densities, visible_rows, visible_variables
+from .scores import most_densities, visible_rows, visible_variables
 
 BASELINE_OFF = "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
 
@@ -45,14 +45,8 @@ It applies to the relative change of the mean parameters in one step.
 
 
 def compare_with_baseline(
-    player: Player,
-    baseline: Baseline = "auto",
-    test: Batch | Sequence[Batch] | None = None,
-    label: str = "",
-    *,
-    streamed: bool = True,
-    pool: Sequence[Batch] = (),
-) -> BaselineResult:
+    player: Player, baseline: Baseline, test: TestRows | None, label: str, *, streamed: bool, pool: Sequence[Batch]
+) -> Gains:
     """Compares a player's model with its baseline, which is the same model trained on the private rows alone.
 
     This function trains the baseline. It does not change the player or its random streams. A model failure during the
@@ -71,71 +65,59 @@ def compare_with_baseline(
         pool: the `pooled_held_out` rows. They replace missing test rows if the model gets a baseline by default.
     """
     if (obstacle := _obstacle(player, baseline, test, label)) is not None:
-        return _unmeasured(obstacle)
-    model, held_out = player.model, player.spec.holdout_parts
+        return Gains(note=obstacle)
+    model = player.model
+    train = partial(train_alone, player, streamed=streamed, last_fits=baseline is not True)
     try:
-        with model_failures(player, "the baseline"):
-            train = partial(train_alone, player, streamed=streamed, last_fits=baseline is not True)
-            alone, noisy = train(private=False), None if accountant_of(model) is None else train(private=True)
-            own_label = class_variable(model, player.spec)
-            gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label, noisy=noisy)
-    except ModelError as error:
-        return BaselineResult(Gains(note=error.cause))
-    if test is None and gets_baseline(model, "auto"):
-        gains = with_pooled_gains(gains, player, model, alone, pool, own_label, noisy=noisy)
-    return BaselineResult(gains)
+        alone = train(private=False)
+        noisy = None if accountant_of(model) is None else train(private=True)
+        return gains_over(player, model, alone, test, label, pool if gets_baseline(model, "auto") else (), noisy)
+    except Exception as error:
+        return Gains(note=f"the baseline raised {error_text(error)}")
 
 
-@lru_cache
-def _unmeasured(note: str) -> BaselineResult:
-    """Returns the result of a player without a baseline. Players share it, so that an actor sends it once."""
-    return BaselineResult(Gains(note=note))
-
-
-def compare_on_own_rows(
+def gains_over(
     player: Player,
     model: GenerativeModel,
     alone: GenerativeModel,
-    held_out: Sequence[Batch],
-    own_label: str | None,
-    test: Batch | Sequence[Batch] | None,
+    test: TestRows | None,
     label: str,
-    *,
+    pool: Sequence[Batch],
     noisy: GenerativeModel | None = None,
 ) -> Gains:
-    """Compares two models on a player's held-out rows and test rows, whose classes are `own_label` and `label`."""
+    """Compares a player's generator or personal model with its baseline; see `compare` for the models.
+
+    They are compared on the held-out rows, and on the test rows, whose classes are `label`. Without test rows, the
+    `pool` takes their place, and a failure on it becomes a note.
+    """
+    spec = player.spec
+    is_generator = model is player.model
+    is_classifier = not isinstance(model, HasLogDensity)
+    own_label = class_variable(model, spec) if is_generator else personal_variables(spec)[1]
+    held_out = spec.holdout_parts if is_generator else scored_rows(model, spec.holdout_parts)
     compare_on = partial(compare, model, alone, noisy=noisy)
+
     results = []
     if held_out:
         results.append(compare_on(held_out, "held_out", own_label, population=player.data))
     if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
         results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
-    notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
-    return Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
+    measured = tuple(gain for one in results for gain in one.measured)
+    note = next((one.note for one in results if one.note), None)
+    if not results:
+        note = "the test rows hold no variable of the model"
+    elif measured and is_classifier and not is_generator:  # A personal model need not have a log-density.
+        note = None
 
-
-def with_pooled_gains(
-    gains: Gains,
-    player: Player,
-    model: GenerativeModel,
-    alone: GenerativeModel,
-    pool: Sequence[Batch],
-    label: str | None,
-    *,
-    noisy: GenerativeModel | None = None,
-) -> Gains:
-    """Adds the comparison of two models on the held-out rows of all players. A failure becomes a note."""
-    if not pool or any(name not in player.spec.variables for name in pool[0].space.names):
-        return gains
+    if test is not None or not pool or any(name not in spec.variables for name in pool[0].space.names):
+        return Gains(measured, note)
     try:
-        pooled = compare(model, alone, scored_rows(model, pool), "pooled", label, noisy=noisy)
+        pooled = compare_on(scored_rows(model, pool), "pooled", own_label)
     except Exception as error:
         pooled = Gains(note=f"the model raised {error_text(error)}")
-    is_classifier = pooled.measured and not isinstance(model, HasLogDensity)  # It needs no note on its density.
-    note = gains.note
-    if pooled.note and not note and not is_classifier:
+    if pooled.note and not note and not (pooled.measured and is_classifier):
         note = f"on the held-out rows of all players, {pooled.note}"
-    return Gains(gains.measured + pooled.measured, note)
+    return Gains(measured + pooled.measured, note)
 
 
 def train_alone(
@@ -170,10 +152,11 @@ def train_alone(
     drawn = spec.stream if streamed and player.sends_rows else None
     rng = stream(*player.key, "learn")
     moves = range(spec.start == "reference", player.moves + 1)  # move 0 is the training before the first message
-    if last_fits and _is_refitted(model):
+    tags = tags_of(type(model))
+    if last_fits and tags.refits:  # The previous fit then only imputes missing values.
         complete = all(len(part.space.names) == len(model.space.names) for part in player.data)
         moves = moves[-1 if complete else -_REFITS :]
-    elif last_fits and _needs_one_fit(model):
+    elif last_fits and tags.few_exchanges:  # One call of `learn` trains such a model fully.
         moves = moves[-1:]
     settles, mean = drawn is None and _is_family(model), None
     for move in moves:
@@ -186,7 +169,7 @@ def train_alone(
     return model
 
 
-def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] | None, label: str) -> str | None:
+def _obstacle(player: Player, baseline: Baseline, test: TestRows | None, label: str) -> str | None:
     """Returns the reason why a player cannot be compared with its baseline, or None if it can be compared."""
     spec, name = player.spec, type(player.model).__name__
     if spec.commons:
@@ -215,22 +198,12 @@ def gets_baseline(model: GenerativeModel, baseline: Baseline) -> bool:
     """Returns whether a model is also trained alone under the setting `baseline`."""
     if isinstance(baseline, bool):
         return baseline
-    return is_cheap(model) or (baseline == "auto" and _needs_one_fit(model))
+    return is_cheap(model) or (baseline == "auto" and tags_of(type(model)).few_exchanges)
 
 
 def is_cheap(model: GenerativeModel) -> bool:
     """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
-    return _is_family(model) or _is_refitted(model)
-
-
-def _needs_one_fit(model: GenerativeModel) -> bool:
-    """Returns whether one call of `learn` trains a model fully, so that its first fit is its baseline."""
-    return tags_of(type(model)).few_exchanges
-
-
-def _is_refitted(model: GenerativeModel) -> bool:
-    """Returns whether each call of `learn` refits a model. Its previous fit then only imputes missing values."""
-    return tags_of(type(model)).refits
+    return _is_family(model) or tags_of(type(model)).refits
 
 
 def _is_family(model: GenerativeModel) -> bool:

@@ -4,12 +4,11 @@ import math
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games import Batch, BoundaryError, PlayerSpec, SpaceError
+from ....games import Batch, BoundaryError, PlayerSpec
 from ....games.checks.personal_scope import personal_variables
 from ....games.specs.classes import label_of
 from ....games.variables.variable import is_text
@@ -17,17 +16,14 @@ from ...models.protocol import (
     Array,
     GenerativeModel,
     HasByteDensity,
-    HasClasses,
     HasLogDensity,
-    has_numeric_target,
-    predicted_classes,
 )
 from ...models.sampling import rows_over
 from ..gains import ROUNDING, Gain, Gains, Rows
 from .own_population import class_counts, for_own_population
-from .regression import SquaredErrors, predictable_parts, squared_errors
+from .regression import SquaredErrors, squared_errors
 from .remembered import evaluated
-from .scores import log_odds, most_densities, own_label, thinned
+from .scores import Classified, classify, log_odds, most_densities, own_label, thinned
 
 
 def compare(
@@ -54,22 +50,22 @@ def compare(
         population: a player's private rows, if all models are to predict for its own population.
     """
     gains, note = list[Gain](), None
-    dense = parts if most is None else thinned(parts, most)
     if not isinstance(played, HasLogDensity):
         note = f"{type(played).__name__} has no log-density"
     else:
         try:
-            logs = (np.concatenate([evaluated(m, "log_density", p) for p in dense]) for m in (played, alone))
-            gain = _likelihood_gain(rows, *logs)
-            note = None if gain is not None else "both models give some rows the probability 0; use smoothing"
-            gains += [] if gain is None else [gain]
+            gain = _likelihood_gain(rows, _log_densities(played, parts, most), _log_densities(alone, parts, most))
+            if gain is None:
+                note = "both models give some rows the probability 0; use smoothing"
+            else:
+                gains.append(gain)
         except BoundaryError:
             note = "a model is on the boundary of its family, where it has no log-density; use smoothing"
     gains += _perplexity_gains(rows, played, alone, parts)
     predictor = own_predictor(played, population, label)
     predictor_alone = own_predictor(alone, population, label)
-    first = _classify(predictor, parts, label)
-    if first is not None and (second := _classify(predictor_alone, parts, label)) is not None:
+    first = classify(predictor, parts, label)
+    if first is not None and (second := classify(predictor_alone, parts, label)) is not None:
         gains += _class_gains(rows, first, second)
     errors = squared_errors(predictor, parts, label)
     if errors is not None and (errors_alone := squared_errors(predictor_alone, parts, label)) is not None:
@@ -94,9 +90,8 @@ def model_metrics(
     """Returns the metrics that apply to one model, on the rows that `compare` uses with the same arguments."""
     metrics = prediction_metrics(model, parts, label)
     if parts and isinstance(model, HasLogDensity):
-        dense = parts if most is None else thinned(parts, most)
         with suppress(BoundaryError):  # A model on the boundary of its family has no log-density.
-            metrics["log_likelihood"] = float(np.concatenate([model.log_density(part) for part in dense]).mean())
+            metrics["log_likelihood"] = float(_log_densities(model, parts, most).mean())
     return metrics
 
 
@@ -104,7 +99,7 @@ def prediction_metrics(model: GenerativeModel, parts: Sequence[Batch], label: st
     """Returns those of accuracy, AUC, R², RMSE and perplexity that apply to one model."""
     if (errors := squared_errors(model, parts, label)) is not None:
         against_itself = _regression_gains("held_out", errors, errors)
-    elif (found := _classify(model, parts, label)) is not None:
+    elif (found := classify(model, parts, label)) is not None:
         against_itself = _class_gains("held_out", found, found)
     else:
         against_itself = _perplexity_gains("held_out", model, model, parts)
@@ -148,14 +143,6 @@ def auc_placements(scores: Array, positive: NDArray[np.bool_]) -> tuple[Array, A
     return share_below(high, low), 1 - share_below(low, high)
 
 
-class _Classified(NamedTuple):
-    """The true classes of rows, `[n]`, a model's probabilities, `[n, classes]`, and its predictions, `[n]`."""
-
-    classes: NDArray[np.int64]
-    probabilities: Array
-    predicted: NDArray[np.int64]
-
-
 def share_below(scores: Array, sample: Array) -> Array:
     """Returns the share of `sample` that lies below each score. A tie counts half."""
     ordered = np.sort(sample)
@@ -163,25 +150,9 @@ def share_below(scores: Array, sample: Array) -> Array:
     return np.asarray(counts / len(sample))
 
 
-def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> _Classified | None:
-    """Returns the true classes of the labelled rows, and the model's probabilities and predictions for them.
-
-    A row is used only if it has the label and at least one other variable. The result is None if there are no such
-    rows, or if the model cannot predict this label.
-    """
-    if has_numeric_target(model.space, label):
-        return None
-    labelled = predictable_parts(parts, label)
-    if label is None or not labelled or not isinstance(model, HasClasses) or own_label(model) not in (None, label):
-        return None
-    inputs = [part.restrict(part.space._without(label)) for part in labelled]
-    try:
-        probabilities = [evaluated(model, "class_probabilities", rows) for rows in inputs]
-    except SpaceError:  # the model was built without a label
-        return None
-    predicted = [predicted_classes(model, rows, shares) for rows, shares in zip(inputs, probabilities, strict=True)]
-    classes = np.concatenate([part[label] for part in labelled])
-    return _Classified(classes, np.concatenate(probabilities), np.concatenate(predicted))
+def _log_densities(model: GenerativeModel, parts: Sequence[Batch], most: int | None) -> Array:
+    dense = parts if most is None else thinned(parts, most)
+    return np.concatenate([evaluated(model, "log_density", part) for part in dense])
 
 
 def _likelihood_gain(rows: Rows, played: Array, alone: Array) -> Gain | None:
@@ -217,7 +188,7 @@ def _perplexity_gains(
         yield Gain(rows, "perplexity", math.exp(-gain.played), math.exp(-gain.alone), error, gain.count)
 
 
-def _class_gains(rows: Rows, played: _Classified, alone: _Classified) -> Iterator[Gain]:
+def _class_gains(rows: Rows, played: Classified, alone: Classified) -> Iterator[Gain]:
     """Yields the gains in classification metrics, given how both models classify the same rows.
 
     The gain in AUC comes first, and only if there are two classes and both occur. The gain in accuracy is always

@@ -1,25 +1,23 @@
 """The scores of a player's personal model, and its gains over the same model trained alone."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import cast
 
 from ....games import Batch
-from ....games.checks.personal_scope import has_default_predictor, personal_variables
+from ....games.checks.personal_scope import has_default_predictor
 from ....games.personal import Personal
 from ....topology._support.notes import Note, reports
 from ....topology._support.phrases import error_text
 from ...models.ensemble.model import Ensemble
-from ...models.protocol import GenerativeModel, HasLogDensity, State
+from ...models.protocol import GenerativeModel, State
 from ...models.sampling import rows_over
 from ...models.scikit_learn.predictor import SklearnPredictor
 from ...personal.training import train_personal
 from ...player import Player
 from ..gains import Gains
-from ..results import NO_ROWS, Baseline, BaselineResult, Scores
-from .baseline import BASELINE_OFF, compare_on_own_rows, gets_baseline, with_pooled_gains
-from .comparison import scored_rows
-from .generator_scores import generator_stands_in, joined_gains, joined_scores
+from ..results import NO_ROWS, Baseline, Scores, TestRows
+from .baseline import BASELINE_OFF, gains_over, gets_baseline
 from .scores import score_model, visible_variables
 
 _CHEAP_VALUES = 1_000_000
@@ -31,34 +29,27 @@ class PersonalResult:
     """What is measured of one personal model.
 
     Arguments:
-        baseline: the comparison with the same model trained alone. Its note says why anything is missing.
+        gains: the comparison with the same model trained alone. Its note says why anything is missing.
         scores: the scores on the test rows, or None.
         state: the `state()` of the trained model, or None.
         model: the trained model at the end of the run, or None.
     """
 
-    baseline: BaselineResult
+    gains: Gains
     scores: Scores | None = None
     state: State | None = None
     model: GenerativeModel | None = None
-
-    def with_generator(self, scores: Scores | None, baseline: BaselineResult | None) -> PersonalResult:
-        """Returns the result, completed by whatever was measured of the generator; see `generator_scores`."""
-        if baseline is None or not generator_stands_in(self.baseline.gains, baseline.gains):
-            scores = joined_scores(self.scores, scores)
-        gains = self.baseline.gains if baseline is None else joined_gains(self.baseline.gains, baseline.gains)
-        return replace(self, baseline=BaselineResult(gains), scores=scores)
 
 
 def measure_personal(
     player: Player,
     baseline: Baseline,
-    test: Batch | Sequence[Batch] | None,
+    test: TestRows | None,
     label: str,
     *,
     last: bool,
-    states: bool = True,
-    pool: Sequence[Batch] = (),
+    states: bool,
+    pool: Sequence[Batch],
 ) -> PersonalResult:
     """Trains and scores a player's personal model, if that is due at this measurement.
 
@@ -72,70 +63,37 @@ def measure_personal(
         states: whether the result may hold model states.
         pool: the `pooled_held_out` rows, which replace missing test rows.
     """
-    if (reason := _reason_to_skip(player, last=last, has_test=test is not None)) is not None:
-        return _noted(reason)
+    personal = player.spec.personal
+    if not isinstance(personal, Personal):
+        return PersonalResult(Gains(note="no personal model"))
+    has_curve = test is not None and (personal.curve or player.trains_network)
+    if not last and not has_curve:
+        return PersonalResult(Gains())
+    if not player.ready and not player.trains_network:
+        return PersonalResult(Gains(note="the personal model has no rows to learn from"))
+
     try:
-        model = _trained(player)
+        model = cast("GenerativeModel", train_personal(player))
         scores = None
         if test is not None:
             parts = [test] if isinstance(test, Batch) else test
             test = [_test_rows(model, part, label) for part in parts]
             scores = score_model(model, test, label, visible_variables(player.data))
         if not last:
-            return PersonalResult(BaselineResult(Gains()), scores)
+            return PersonalResult(Gains(), scores)
         state = model.state() if states else None
     except Exception as error:
-        return _noted(Note("the personal model failed: ", error_text(error), kind="failed"))
-    if (obstacle := _obstacle(player, model, baseline, test)) is not None:
-        return replace(_noted(obstacle), scores=scores, state=state, model=model)
-    return PersonalResult(_compared_with_alone(player, model, test, label, pool), scores, state, model)
+        return PersonalResult(Gains(note=Note("the personal model failed: ", error_text(error), kind="failed")))
 
-
-def _trained(player: Player, *, alone: bool = False, played: object = None) -> GenerativeModel:
-    return cast("GenerativeModel", train_personal(player, alone=alone, played=played))
-
-
-def _reason_to_skip(player: Player, *, last: bool, has_test: bool) -> str | None:
-    """Returns why the personal model is not measured now, or None if it is."""
-    personal = player.spec.personal
-    if not isinstance(personal, Personal):
-        return "no personal model"
-    trained_in_play = player.trains_network
-    has_curve = has_test and (personal.curve or trained_in_play)
-    if not last and not has_curve:
-        return "the personal model is trained at the end"
-    if not player.ready and not trained_in_play:
-        return "the personal model has no rows to learn from"
-    return None
-
-
-def _compared_with_alone(
-    player: Player,
-    model: GenerativeModel,
-    test: Batch | Sequence[Batch] | None,
-    label: str,
-    pool: Sequence[Batch],
-) -> BaselineResult:
-    """Trains the same model on the private rows alone, and compares the two."""
-    try:
-        alone = _trained(player, alone=True, played=model)
-        held_out = scored_rows(model, player.spec.holdout_parts)
-        own_label = personal_variables(player.spec)[1]
-        gains = compare_on_own_rows(player, model, alone, held_out, own_label, test, label)
-        if gains.measured and not isinstance(model, HasLogDensity):
-            gains = replace(gains, note=None)  # A classifier is not expected to have a log-density.
-        if test is None:
-            gains = with_pooled_gains(gains, player, model, alone, pool, own_label)
-        return BaselineResult(gains)
-    except Exception as error:
-        if reports(error, "no labels"):
-            return BaselineResult(Gains(note="without labelled rows, the personal model cannot be trained alone"))
-        note = Note("the personal model failed when trained alone: ", error_text(error), kind="failed alone")
-        return BaselineResult(Gains(note=note))
-
-
-def _noted(note: str) -> PersonalResult:
-    return PersonalResult(BaselineResult(Gains(note=note)))
+    if (note := _obstacle(player, model, baseline, test)) is None:
+        try:
+            alone = cast("GenerativeModel", train_personal(player, alone=True, played=model))
+            return PersonalResult(gains_over(player, model, alone, test, label, pool), scores, state, model)
+        except Exception as error:
+            note = Note("the personal model failed when trained alone: ", error_text(error), kind="failed alone")
+            if reports(error, "no labels"):
+                note = "without labelled rows, the personal model cannot be trained alone"
+    return PersonalResult(Gains(note=note), scores, state, model)
 
 
 def _test_rows(model: GenerativeModel, part: Batch, label: str) -> Batch:
@@ -143,9 +101,7 @@ def _test_rows(model: GenerativeModel, part: Batch, label: str) -> Batch:
     return part if label and label not in model.space else rows_over(model.space, part) or part
 
 
-def _obstacle(
-    player: Player, model: GenerativeModel, baseline: Baseline, test: Batch | Sequence[Batch] | None
-) -> str | None:
+def _obstacle(player: Player, model: GenerativeModel, baseline: Baseline, test: TestRows | None) -> str | None:
     """Returns the reason why a personal model is not compared with its baseline, or None if it is compared."""
     if test is None and not player.spec.holdout_parts:
         return NO_ROWS

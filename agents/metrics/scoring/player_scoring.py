@@ -11,7 +11,7 @@ from ...models.protocol import GenerativeModel, HasByteDensity, HasClasses
 from ...player import Player
 from .. import measures
 from ..finishing import Finishing
-from ..results import Baseline
+from ..results import Baseline, BaselineResult, TestRows
 from .baseline import compare_with_baseline
 from .comparison import own_predictor, prediction_metrics, scored_label, scored_rows
 from .remembered import remembering
@@ -44,63 +44,50 @@ class PlayerScoring:
     personal: bool
     pool: Sequence[Batch]
 
-    def __call__(
-        self, player: Player, test: Batch | Sequence[Batch] | None, results: dict[str, Any], found: dict[str, Any]
-    ) -> None:
+    def __call__(self, player: Player, test: TestRows | None, results: dict[str, Any], found: dict[str, Any]) -> None:
         """Adds the scores to `results`, and the rest to `found`."""
-        with remembering():
-            results |= self._of_generator(player, test)
-            predictor = None
-            if self.personal and self.figures:
-                predictor = self._add_personal(results, found, player, test)
-        if self.last and self.finishing.store_generator is not None:
-            found |= self._unpaired_scores(results, player, predictor)
-
-    def _of_generator(self, player: Player, test: Batch | Sequence[Batch] | None) -> dict[str, Any]:
-        results: dict[str, Any] = {}
         spec = player.spec
         cannot_predict = spec.personal is None and spec.label is not None and spec.label not in spec.variables
         is_scored = not self.personal or keeps_generator_scores(spec) or cannot_predict
-        if is_scored and test is not None:
-            results["scores"] = score(player, test, self.label)
-        if self.figures or player.metrics:
-            results["figures"] = measures.figures(player, built_in=self.figures)
-        if is_scored and self.last:
-            results["baselines"] = compare_with_baseline(
-                player, self.baseline, test, self.label, streamed=self.streamed, pool=self.pool
-            )
-        return results
+        gains = predictor = None
+        with remembering():
+            if is_scored and test is not None:
+                results["scores"] = score(player, test, self.label)
+            if self.figures or player.metrics:
+                results["figures"] = measures.figures(player, built_in=self.figures)
+            if is_scored and self.last:
+                gains = compare_with_baseline(
+                    player, self.baseline, test, self.label, streamed=self.streamed, pool=self.pool
+                )
+            if self.personal and self.figures:
+                from ...personal.building import inputs_of
+                from .generator_scores import joined
+                from .personal import measure_personal
 
-    def _add_personal(
-        self, results: dict[str, Any], found: dict[str, Any], player: Player, test: Batch | Sequence[Batch] | None
-    ) -> GenerativeModel | None:
-        """Joins the generator's results with those of the personal model, which it returns at the end of the run."""
-        from ...personal.building import inputs_of
-        from .personal import measure_personal
+                own = measure_personal(
+                    player, self.baseline, test, self.label, last=self.last, states=self.states, pool=self.pool
+                )
+                scores, gains = joined(own, results.pop("scores", None), gains)
+                if scores is not None:
+                    results["scores"] = scores
+                if own.state is not None:
+                    store = self.finishing.store_personal
+                    stored = None if store is None else store(player.key[1], own.state)
+                    results["personal_states"] = own.state if stored is None else stored
+                predictor = own.model
+                if predictor is not None and (inputs := inputs_of(predictor)) and inputs.kept_private_images:
+                    found["kept_private_images"] = True
+        if not self.last or gains is None:
+            return
+        results["baselines"] = BaselineResult(gains)
 
-        own = measure_personal(
-            player, self.baseline, test, self.label, last=self.last, states=self.states, pool=self.pool
-        )
-        joined = own.with_generator(results.pop("scores", None), results.get("baselines"))
-        if joined.scores is not None:
-            results["scores"] = joined.scores
-        if self.last:
-            results["baselines"] = joined.baseline
-        if joined.state is not None:
-            store = self.finishing.store_personal
-            stored = None if store is None else store(player.key[1], joined.state)
-            results["personal_states"] = joined.state if stored is None else stored
-        if joined.model is not None and (inputs := inputs_of(joined.model)) and inputs.kept_private_images:
-            found["kept_private_images"] = True
-        return joined.model
+        has_score = gains.measured or results.get("scores") is not None
+        if self.finishing.store_generator is not None and spec.holdout_parts and not has_score:
+            found |= self._unpaired_scores(player, predictor)
 
-    def _unpaired_scores(
-        self, results: dict[str, Any], player: Player, model: GenerativeModel | None
-    ) -> dict[str, Any]:
-        """Scores the personal `model`, or else the generator, on held-out rows if `results` has no score of it."""
+    def _unpaired_scores(self, player: Player, model: GenerativeModel | None) -> dict[str, Any]:
+        """Scores the personal `model`, or else the generator, on held-out rows."""
         spec = player.spec
-        if results["baselines"].gains.measured or results.get("scores") is not None or not spec.holdout_parts:
-            return {}
         if not self.personal and player.ready and isinstance(player.model, HasClasses | HasByteDensity):
             model = player.model
         if model is None:

@@ -5,12 +5,11 @@ from functools import partial
 from typing import cast
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games import Batch, BoundaryError, Space
 from ....games.folds import folds_of
 from ....games.space import groups_of
-from ...models.protocol import GenerativeModel, HasLogDensity, Source, TooFewRowsError, accountant_of
+from ...models.protocol import Array, GenerativeModel, HasLogDensity, Source, TooFewRowsError, accountant_of
 from ...parts import model_of
 from ...player import Player
 from ..results import RegretEstimate
@@ -47,7 +46,7 @@ def gain_of_clone(
     model: GenerativeModel,
     clone: Callable[[], GenerativeModel],
     sources: Sequence[Source],
-    holdout: Batch | Sequence[Batch] | None,
+    holdout: Sequence[Batch],
     steps: int,
     rng: np.random.Generator,
 ) -> RegretEstimate | None:
@@ -76,12 +75,12 @@ def gain_of_clone(
         return None
     taught, compared = [], []
     sources = _joined(sources)
-    parts = [holdout] if isinstance(holdout, Batch) else list(holdout or ())
+
     own = [source.batch for source in sources if source.own]
     is_grouped = groups_of(own) is not None
     folds = dict(zip(map(id, own), folds_of(own, 2), strict=True))
     for source in sources:
-        if source.own and (held_rows := _held_out_for(source, parts)):
+        if source.own and (held_rows := _held_out_for(source, holdout)):
             taught.append(source)
             compared.append(held_rows)
             continue
@@ -100,8 +99,8 @@ def gain_of_clone(
     for _ in range(steps):
         better.learn(taught, rng)
     gain = variance = 0.0
-    held: list[NDArray[np.float64]] = []  # parts of one player compared on the same rows are not independent
-    gains: dict[int, NDArray[np.float64]] = {}  # by batch: private sources share held-out rows with missing values
+    held: list[Array] = []  # parts of one player compared on the same rows are not independent
+    gains: dict[int, Array] = {}  # by batch: private sources share held-out rows with missing values
     for source, batches, whole in zip(taught, compared, sources, strict=True):
         for rows in batches:
             if id(rows) not in gains:
@@ -117,7 +116,7 @@ def gain_of_clone(
     return RegretEstimate(gain, float(np.sqrt(variance))) if np.isfinite(gain) else None
 
 
-def _held_out_for(source: Source, parts: list[Batch]) -> list[Batch]:
+def _held_out_for(source: Source, parts: Sequence[Batch]) -> Sequence[Batch]:
     """Returns the batches of held-out rows that stand in for the private training rows `source` during evaluation.
 
     `parts` holds all held-out rows. The result is empty if there are fewer than two held-out rows, or if `parts` is a

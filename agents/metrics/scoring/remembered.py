@@ -37,15 +37,9 @@ def evaluated(
     """Returns the result of a model's method for some rows. The caller must not change it."""
     calls = _CALLS.get()
     for call in calls or ():
-        if call.model is model and call.method == method and _are_equal(call.rows, rows):
+        if call.model is model and call.method == method and call.rows == rows:
             return call.result
     result: Array = getattr(model, method)(rows)
     if calls is not None:
         calls.append(_Call(model, method, rows, np.array(result)))  # A model may reuse its buffer.
     return result
-
-
-def _are_equal(first: Batch, second: Batch) -> bool:
-    if len(first) != len(second) or first.space.names != second.space.names:
-        return False
-    return all(np.array_equal(first[name], second[name]) for name in first.space.names)

@@ -3,15 +3,16 @@
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games import Batch, BoundaryError, Space, Variable
+from ....games import Batch, BoundaryError, Space, SpaceError
 from ....games.model_hooks import HasLabel, NamesLabel, implements
 from ....games.variables.variable import is_text
 from ...models.protocol import (
+    Array,
     GenerativeModel,
     HasByteDensity,
     HasClasses,
@@ -22,12 +23,12 @@ from ...models.protocol import (
 )
 from ...parts import model_of
 from ...player import Player
-from ..results import Scores
-from .regression import squared_errors
+from ..results import Scores, TestRows
+from .regression import predictable_parts, squared_errors
 from .remembered import evaluated
 
 
-def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
+def score(player: Player, test: TestRows, label: str) -> Scores | None:
     """Evaluates a player on test rows. Returns None while its model is not ready.
 
     The model sees the variables that occur in the player's private rows, or all its variables if there are no such
@@ -55,9 +56,7 @@ _MOST_TEXTS = 300
 """The maximum number of test texts on which a text model is evaluated."""
 
 
-def score_model(
-    model: GenerativeModel, test: Batch | Sequence[Batch], label: str, held: Collection[str] | None = None
-) -> Scores:
+def score_model(model: GenerativeModel, test: TestRows, label: str, held: Collection[str] | None = None) -> Scores:
     """Evaluates a model on test rows.
 
     Arguments:
@@ -69,42 +68,51 @@ def score_model(
             rows. If None, the model may see all of its variables.
     """
     parts = [test] if isinstance(test, Batch) else test
-    texts = [v for v in model.space if is_text(v)]
-    if len(texts) == len(model.space.names) == 1 and isinstance(model, HasByteDensity):
-        return _score_on_texts(model, Batch.concatenate([part.restrict(Space((texts[0],))) for part in parts]))
-    return _score_on_rows(model, parts, label, held)
-
-
-def _score_on_rows(model: GenerativeModel, parts: Sequence[Batch], label: str, held: Collection[str] | None) -> Scores:
-    has_label = label in model.space
-    has_classes = has_label and not has_numeric_target(model.space, label)
-    total = max(1, sum(map(len, parts)))
-    sizes = []
-    truth = []
-    probabilities = []
-    predictions = []
-    densities = []
-    for part in parts:
-        shown = _inputs(model, part, label, held)
-        if not shown:
-            continue
-        rows = part.restrict(Space(shown))
-        dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
-        densities.append(mean_log_density(model, evenly_spaced(dense, _MOST_DENSITIES * len(dense) / total)))
-        sizes.append(len(part))
-        if has_classes and isinstance(model, HasClasses) and own_label(model) in (None, label):
-            truth.append(part[label])
-            probabilities.append(evaluated(model, "class_probabilities", rows))
-            predictions.append(predicted_classes(model, rows, probabilities[-1]))
-    if not sizes:
+    space = model.space
+    if len(space.names) == 1 and all(map(is_text, space)) and isinstance(model, HasByteDensity):
+        return _score_on_texts(model, Batch.concatenate([part.restrict(space) for part in parts]))
+    visible = visible_rows(model, parts, label, held)
+    if not visible:
         return Scores()
+    total = sum(map(len, parts))
+    sizes = list(map(len, visible))
+    densities = [mean_log_density(model, evenly_spaced(part, _MOST_DENSITIES * len(part) / total)) for part in visible]
     log_density = pooled_mean(densities, sizes)
-    if predictions:
-        return _classification_scores(np.concatenate(probabilities), np.concatenate(predictions), truth, log_density)
-    errors = squared_errors(model, visible_rows(model, parts, label, held), label)
+    if (classified := classify(model, visible, label)) is not None:
+        return _classification_scores(classified, sizes, log_density)
+    errors = squared_errors(model, visible, label)
     if errors is None:
         return Scores(log_density=log_density)
     return Scores(log_density=log_density, r2=errors.r2, rmse=errors.rmse)
+
+
+class Classified(NamedTuple):
+    """The true classes of rows, `[n]`, a model's probabilities, `[n, classes]`, and its predictions, `[n]`."""
+
+    classes: NDArray[np.int64]
+    probabilities: Array
+    predicted: NDArray[np.int64]
+
+
+def classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> Classified | None:
+    """Returns the true classes of the labelled rows, and the model's probabilities and predictions for them.
+
+    A row is used only if it has the label and at least one other variable. The result is None if there are no such
+    rows, or if the model cannot predict this label.
+    """
+    if has_numeric_target(model.space, label):
+        return None
+    labelled = predictable_parts(parts, label)
+    if label is None or not labelled or not isinstance(model, HasClasses) or own_label(model) not in (None, label):
+        return None
+    inputs = [part.restrict(part.space._without(label)) for part in labelled]
+    try:
+        probabilities = [evaluated(model, "class_probabilities", rows) for rows in inputs]
+    except SpaceError:  # the model was built without a label
+        return None
+    predicted = [predicted_classes(model, rows, shares) for rows, shares in zip(inputs, probabilities, strict=True)]
+    classes = np.concatenate([part[label] for part in labelled])
+    return Classified(classes, np.concatenate(probabilities), np.concatenate(predicted))
 
 
 def pooled_mean(means: Sequence[float | None], sizes: Sequence[int]) -> float | None:
@@ -114,19 +122,13 @@ def pooled_mean(means: Sequence[float | None], sizes: Sequence[int]) -> float | 
     return sum(terms) if len(terms) == len(means) else None
 
 
-def _classification_scores(
-    probabilities: NDArray[np.float64],
-    predicted: NDArray[Any],
-    truth: Sequence[NDArray[Any]],
-    log_density: float | None,
-) -> Scores:
-    """Scores the probabilities, `[n, classes]`, and the predictions, `[n]`, against the true classes of each part."""
-    classes = np.concatenate(truth)
+def _classification_scores(classified: Classified, sizes: Sequence[int], log_density: float | None) -> Scores:
+    """Scores the classification of rows that come in parts with these `sizes`."""
+    classes, probabilities, predicted = classified
     with np.errstate(divide="ignore"):
         log_class = float(np.log(probabilities[np.arange(len(classes)), classes]).mean())
     right = predicted == classes
-    ends = np.cumsum([len(part) for part in truth])[:-1]
-    by_part = tuple(float(part.mean()) for part in np.split(right, ends)) if len(truth) > 1 else ()
+    by_part = tuple(float(part.mean()) for part in np.split(right, np.cumsum(sizes)[:-1])) if len(sizes) > 1 else ()
     auc = None
     if probabilities.shape[1] == 2 and len(np.unique(classes)) == 2:
         from sklearn.metrics import roc_auc_score  # imported late, so that players start without scikit-learn
@@ -135,7 +137,7 @@ def _classification_scores(
     return Scores(float(right.mean()), auc, log_class, log_density, by_part=by_part)
 
 
-def log_odds(probabilities: NDArray[np.float64]) -> NDArray[np.float64]:
+def log_odds(probabilities: Array) -> Array:
     """Returns the finite log-odds of class 1, `[n]`, given the probabilities of two classes, `[n, 2]`.
 
     An AUC ranks rows by them, because p(c = 1) alone is rounded to 1 for many rows of a confident model.
@@ -165,16 +167,16 @@ def visible_variables(data: Sequence[Batch]) -> set[str] | None:
     return {name for rows in data for name in rows.space.names} or None
 
 
-def visible_rows(
-    model: GenerativeModel, test: Batch | Sequence[Batch], label: str, held: Collection[str] | None
-) -> list[Batch]:
+def visible_rows(model: GenerativeModel, test: TestRows, label: str, held: Collection[str] | None) -> list[Batch]:
     """Returns the test rows with only the variables on which the model is evaluated.
 
-    These are the variables that `score_model` passes to the model as inputs, and the label if the model has it.
+    These are the variables that the model has and that are `held`, and the label if the model has it.
     """
+    visible = model.space.names if held is None else held
     parts = []
     for part in [test] if isinstance(test, Batch) else test:
-        if part and (shown := _inputs(model, part, label, held)):
+        shown = tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
+        if part and shown:
             parts.append(part.restrict(Space((part.space[label], *shown) if label in model.space else shown)))
     return parts
 
@@ -235,12 +237,6 @@ def model_failures(player: Player, method: str) -> Iterator[None]:
         yield
     except Exception as error:
         raise ModelError.of(player.name, player.moves, method, error) from error
-
-
-def _inputs(model: GenerativeModel, part: Batch, label: str, held: Collection[str] | None) -> tuple[Variable, ...]:
-    """Returns the test variables that a model may see, without the label."""
-    visible = model.space.names if held is None else held
-    return tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
 
 
 def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:

@@ -65,7 +65,9 @@ class CrossValidation:
     def __init__(self, settings: LearnedWeights, spec: PlayerSpec, model: GenerativeModel) -> None:
         self._settings = settings
         rows = independent_rows(spec.rows, groups_of(spec.parts))
-        self._history = None if spec.commons or rows < 2 else History(_statistics_of(spec, model), rows)
+        statistics = None if spec.commons or rows < 2 else _statistics_of(spec, model)
+        self._history = None if statistics is None else History(statistics, rows)
+        self._moments = statistics if isinstance(statistics, Moments) else None
         self._weights: dict[Hashable, float] = {}  # the positive ones, in the order of the neighbours
         self._asked: dict[Hashable, int] = {}  # the move at which each neighbour was last asked, or −1
         self._senders, self._due = 0, 0  # the number of senders at the last fit, and the move of the next one
@@ -130,11 +132,6 @@ class CrossValidation:
             self._history.load(state["history"])
         if (moments := self._moments) is not None:
             moments.fitted = None if state["fitted"] is None else np.array(state["fitted"], bool)
-
-    @property
-    def _moments(self) -> Moments | None:
-        statistics = None if self._history is None else self._history.statistics
-        return statistics if isinstance(statistics, Moments) else None
 
     def _fit(self, history: History, context: WeightContext) -> None:
         if (moments := self._moments) is not None and moments.fitted is None:

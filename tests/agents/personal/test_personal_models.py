@@ -210,7 +210,7 @@ def test_ray_trains_the_same_models_as_rounds():
         (Personal("cnn", {"steps": 0}), "steps is 0"),
         (Personal("cnn", {"rate": -1}), "expected a positive number"),
         (Personal("cnn", label="x"), "a classifier needs a class label and another variable"),
-        (LinearRegression(), "LinearRegression is a regressor, but the label c has classes"),
+        (LinearRegression(), "LinearRegression is a regressor, but the target c is not one number"),
         (LogisticRegression(tol=-1), "The 'tol' parameter"),
         (EmpiricalModel, "EmpiricalModel has no log-density and does not classify"),
     ],

@@ -47,7 +47,7 @@ def guard_of(defence: Defence, own: Batch, neighbours: Iterable[str], seed: int 
 def weigh(guard: Guard, weights: Weights) -> Weights:
     """Applies a guard to the weights of one move, as a player does."""
     weighting = RuleWeighting(Plugin("weighting rule", guard, shared=False), None, int, guard._data)
-    weighting.resize(guard.shares)
+    weighting.resize(guard._records)
     return weighting.weigh(weights, commit=True)
 
 

@@ -27,7 +27,12 @@ def taught(mean: float, n: int = 20_000) -> ExponentialFamilyModel:
 
 def estimate(model: Any, sources: list[Source], holdout: Batch | None = None, seed: int = 0) -> RegretEstimate:
     made = gain_of_clone(
-        model, lambda: ExponentialFamilyModel(FAMILY), sources, holdout, 1, np.random.default_rng(seed)
+        model,
+        lambda: ExponentialFamilyModel(FAMILY),
+        sources,
+        [holdout] if holdout else [],
+        1,
+        np.random.default_rng(seed),
     )
     assert made is not None
     return made
@@ -93,7 +98,7 @@ def test_parts_of_the_private_rows_are_compared_on_what_they_hold() -> None:
     holdout = Means.space.batch({"x": rng.normal(1.0, 1.0, 4000), "y": rng.normal(2.0, 1.0, 4000)})
     parts = [Space((v,)).batch({v.name: rng.normal(m, 1.0, 4000)}) for v, m in ((x, 1.0), (y, 2.0))]
     sources = [Source(part, 0.5, own=True) for part in parts]
-    found = gain_of_clone(Means(), Means, sources, holdout, 1, rng)  # type: ignore[arg-type]
+    found = gain_of_clone(Means(), Means, sources, [holdout], 1, rng)  # type: ignore[arg-type]
     assert found is not None
     assert abs(found.gain - 0.5 * (0.5 * 1.0 + 0.5 * 4.0)) < 5 * found.error + 1e-2
 
@@ -104,8 +109,8 @@ def test_there_is_none_without_density_or_rows() -> None:
 
     few = [Source(rows(0.0, 3, 1), 1.0)]
     rng = np.random.default_rng(0)
-    assert gain_of_clone(Silent(), Silent, few, None, 1, rng) is None  # type: ignore[arg-type]
-    assert gain_of_clone(taught(0.0), lambda: taught(0.0), few, None, 1, rng) is None
+    assert gain_of_clone(Silent(), Silent, few, [], 1, rng) is None  # type: ignore[arg-type]
+    assert gain_of_clone(taught(0.0), lambda: taught(0.0), few, [], 1, rng) is None
 
 
 def test_a_player_estimates_on_what_it_hears_from_a_stream_of_its_own() -> None:

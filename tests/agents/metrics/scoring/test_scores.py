@@ -6,8 +6,8 @@ from numpy.typing import NDArray
 
 from nashgossip.agents import ConditionalGaussianModel, EstimatorModel, Player, Source
 from nashgossip.agents.metrics.results import Scores
-from nashgossip.agents.metrics.scoring.comparison import _class_gains, _Classified
-from nashgossip.agents.metrics.scoring.scores import score, score_model
+from nashgossip.agents.metrics.scoring.comparison import _class_gains
+from nashgossip.agents.metrics.scoring.scores import Classified, score, score_model
 from nashgossip.games import Batch, PlayerSpec, Space, Variable
 
 C, X, Y = Variable("c", "categorical", categories=2), Variable("x", "real"), Variable("y", "real")
@@ -142,6 +142,6 @@ def test_the_auc_ranks_rows_whose_probability_is_rounded_to_1() -> None:
     probabilities = model.class_probabilities(test.restrict(Space((X,))))
     assert (probabilities[:, 1] == 1).all()
     assert score_model(model, test, "c").auc == 1
-    played, alone = (_Classified(test["c"], p, p.argmax(axis=1)) for p in (probabilities, probabilities[::-1]))
+    played, alone = (Classified(test["c"], p, p.argmax(axis=1)) for p in (probabilities, probabilities[::-1]))
     gain, _ = _class_gains("test", played, alone)
     assert (gain.metric, gain.played, gain.alone) == ("auc", 1, 0)

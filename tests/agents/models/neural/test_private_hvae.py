@@ -124,7 +124,7 @@ def test_the_laboratorys_clone_is_neither_stopped_nor_paid_for_by_the_player():
     model.learn([Source(blank, 1.0, own=True)], rng)
     spent, clones = model.accountant.spent(), []
     sources = [Source(blank, 0.5, own=True), Source(own_rows(200), 0.5)]
-    found = gain_of_clone(model, lambda: clones.append(make()) or clones[-1], sources, blank, steps=5, rng=rng)
+    found = gain_of_clone(model, lambda: clones.append(make()) or clones[-1], sources, [blank], steps=5, rng=rng)
     assert found is not None
     assert found.gain > 3 * found.error
     assert clones[0].steps == model.steps + 15

@@ -143,7 +143,7 @@ def test_the_weight_of_received_rows_and_the_regret():
 
     rng = np.random.default_rng(0)
     validated_sources([*own, Source(with_groups(visits(9, 1, seed=1), None), 0.5)], new_model, rng)
-    gain_of_clone(Witness(), new_model, own, None, 1, rng)
+    gain_of_clone(Witness(), new_model, own, [], 1, rng)
     assert len(models) == 13
     assert all(len(model.learned) + len(model.scored) == len(model.learned | model.scored) == 12 for model in models)
 

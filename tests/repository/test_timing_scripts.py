@@ -69,6 +69,7 @@ def language_model(tmp_path_factory):
 
     sizes = {"model_type": "gpt2", "n_embd": 8, "n_layer": 1, "n_head": 1, "n_positions": 80}
     texts, folder = load_python_texts(length=32, rows=50).batch, tmp_path_factory.mktemp("language") / "model"
+    texts = texts.restrict(texts.space._only({"text"}))
     return str(train_language_model(texts, folder, architecture=sizes, vocabulary=270, steps=1))
 
 

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Protocol
 
 import torch
@@ -69,6 +70,7 @@ class FastConditionals(ConditionalArchitecture):
         code: the size of the VAE's latent code h for a real-valued image.
         bits_code: the size of h for a binary image.
         prior: whether h has a learned prior given the other variables, in place of a standard normal prior.
+        depth: the number of convolutions at the finer level.
     """
 
     width: int = 16
@@ -76,37 +78,25 @@ class FastConditionals(ConditionalArchitecture):
     code: int = 32
     bits_code: int = 16
     prior: bool = True
+    depth: int = 1
 
     def conditional(self, target: Variable, others: Sequence[Variable]) -> nn.Module:
-        return (ImageConditional if is_image(target) else FlatConditional)(target, others, self, depth=1)
+        return (ImageConditional if is_image(target) else FlatConditional)(target, others, self)
 
 
-@dataclass(frozen=True)
-class PaperConditionals(ConditionalArchitecture):
-    """The network sizes of experiment C in Schlesinger & Flach (2025), as far as that paper states them.
+PaperConditionals = partial(FastConditionals, width=64, hidden=512, code=256, bits_code=0, prior=False, depth=2)
+"""The network sizes of experiment C in Schlesinger & Flach (2025), as far as that paper states them.
 
-    A real-valued image has a 256-dimensional latent code h, and a binary image has Bernoulli pixels without h. The
-    paper does not specify its layers. This class therefore uses the layers of `FastConditionals`, but makes them wider
-    and adds one layer per level. Unlike the authors' code and `InvertingConditionals`, it has no built-in inversion.
+A real-valued image has a 256-dimensional latent code h, and a binary image has Bernoulli pixels without h. The paper
+does not specify its layers, so these are those of `FastConditionals`, but wider and with one more per level. Unlike the
+authors' code and `InvertingConditionals`, they have no built-in inversion.
 
-    The arguments are the same as those of `FastConditionals`.
-
-    Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025.
-    """
-
-    width: int = 64
-    hidden: int = 512
-    code: int = 256
-    bits_code: int = 0
-    prior: bool = False
-
-    def conditional(self, target: Variable, others: Sequence[Variable]) -> nn.Module:
-        return (ImageConditional if is_image(target) else FlatConditional)(target, others, self, depth=2)
+Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025.
+"""
 
 
 # --- the network of one variable --------------------------------------------------------------------------------------
 
-type _Sizes = FastConditionals | PaperConditionals
 
 _WIDEST = 6.0
 """The bound on the absolute value of a predicted log standard deviation.
@@ -129,15 +119,14 @@ class FlatConditional(nn.Module):
         self,
         target: Variable,
         others: Sequence[Variable],
-        sizes: _Sizes,
-        depth: int,
+        sizes: FastConditionals,
         *,
         body: Callable[[Inputs, int], nn.Module] | None = None,
     ) -> None:
         super().__init__()
         self._target, self._categories, self.inputs = target, target.categories or 1, Inputs(others)
         out = one_hot_width(target) * (2 if target.kind == "real" else 1)
-        self.body = _Predictor(self.inputs, sizes, out, depth) if body is None else body(self.inputs, out)
+        self.body = _Predictor(self.inputs, sizes, out) if body is None else body(self.inputs, out)
 
     def logits(self, rows: Rows, seen: Seen) -> Tensor:
         """Returns the parameters of the target variable's distribution for each row, `[n, parameters]`.
@@ -188,14 +177,14 @@ class ImageConditional(nn.Module):
     Source: Sohn, Lee & Yan, *Learning Structured Output Representation using Deep Conditional Generative Models*, 2015.
     """
 
-    def __init__(self, target: Variable, others: Sequence[Variable], sizes: _Sizes, depth: int) -> None:
+    def __init__(self, target: Variable, others: Sequence[Variable], sizes: FastConditionals) -> None:
         super().__init__()
         code = sizes.bits_code if target.kind == "binary" else sizes.code
         self._name, self._code, self.inputs = target.name, code, Inputs(others)
-        self.decoder = _Decoder(target, self.inputs, code, sizes, depth)
+        self.decoder = _Decoder(target, self.inputs, code, sizes)
         # Both networks output the mean and log-variance of h: the encoder from x and u, and the prior from u.
         self.encoder = _Encoder(target, self.inputs, 2 * code, sizes) if code else None
-        self.prior = _Predictor(self.inputs, sizes, 2 * code, depth) if code and sizes.prior else None
+        self.prior = _Predictor(self.inputs, sizes, 2 * code) if code and sizes.prior else None
         self.log_sigma = pixel_log_sigma(target)
 
     def noise(self, n: int, stream: torch.Generator) -> Tensor:
@@ -210,14 +199,13 @@ class ImageConditional(nn.Module):
             shown = 2 * image - 1 if planes is None else torch.cat([2 * image - 1, planes], dim=1)
             mean, log_variance = mean_and_variance(self.encoder(vector, shown))
             divergence = gaussian_divergence(mean, log_variance, *self._code_prior(vector, planes))
-            vector = torch.cat([mean + torch.exp(0.5 * log_variance) * noise, vector], dim=1)
+            vector = with_code(mean, log_variance, noise, vector)
         return value_losses(image, self.decoder(vector, planes), self.log_sigma) + divergence
 
     def draw(self, rows: Rows, seen: Seen, stream: torch.Generator, *, noise: bool = True) -> Tensor:
         vector, planes = self.inputs(rows, seen)
         if self._code:
-            mean, log_variance = self._code_prior(vector, planes)
-            vector = torch.cat([mean + torch.exp(0.5 * log_variance) * normal(mean.shape, stream), vector], dim=1)
+            vector = with_code(*self._code_prior(vector, planes), self.noise(len(vector), stream), vector)
         output: Tensor = self.decoder(vector, planes)
         return draw_values(output, self.log_sigma, stream) if noise or self.log_sigma is None else output
 
@@ -276,7 +264,7 @@ class _Predictor(nn.Module):
     If there are no images, the network has a linear skip connection from the input to the output.
     """
 
-    def __init__(self, inputs: Inputs, sizes: _Sizes, out: int, depth: int) -> None:
+    def __init__(self, inputs: Inputs, sizes: FastConditionals, out: int) -> None:
         super().__init__()
         given, size = inputs.size, sizes.width
         self.convolutions = self.linear = None
@@ -284,7 +272,7 @@ class _Predictor(nn.Module):
             self.convolutions = nn.Sequential(
                 nn.Conv2d(inputs.planes, size, 5, stride=2, padding=2),
                 nn.SiLU(),
-                *_more(size, depth - 1),
+                *_more(size, sizes.depth - 1),
                 nn.Conv2d(size, 2 * size, 3, stride=2, padding=1),
                 nn.SiLU(),
                 nn.Flatten(),
@@ -304,7 +292,7 @@ class _Predictor(nn.Module):
 class _Encoder(nn.Module):
     """The VAE encoder, which maps a vector and pixel-unshuffled image channels to outputs `[n, out]`."""
 
-    def __init__(self, target: Variable, inputs: Inputs, out: int, sizes: _Sizes) -> None:
+    def __init__(self, target: Variable, inputs: Inputs, out: int, sizes: FastConditionals) -> None:
         super().__init__()
         size = sizes.width
         self.first = nn.Conv2d(4 * (channels_of(target) + inputs.planes), size, 3, padding=1)
@@ -324,7 +312,7 @@ class _Decoder(nn.Module):
     Its inputs are a vector and the channels of the other images. Its output is `[n, channels, height, width]`.
     """
 
-    def __init__(self, target: Variable, inputs: Inputs, code: int, sizes: _Sizes, depth: int) -> None:
+    def __init__(self, target: Variable, inputs: Inputs, code: int, sizes: FastConditionals) -> None:
         super().__init__()
         size, hidden, given = sizes.width, sizes.hidden, inputs.size + code
         self._sides, self._folded = target.shape[-2:], (2 * size, *folded_sides(target))
@@ -338,7 +326,7 @@ class _Decoder(nn.Module):
         self.up = nn.Sequential(
             nn.Conv2d((3 if inputs.planes else 2) * size, size, 3, padding=1),
             nn.SiLU(),
-            *_more(size, depth - 1),
+            *_more(size, sizes.depth - 1),
         )
         self.out = nn.Conv2d(size, 4 * channels_of(target), 3, padding=1)
 
@@ -386,6 +374,11 @@ def gaussian_divergence(mean: Tensor, log_variance: Tensor, prior_mean: Tensor, 
     log_ratio = log_variance - prior_log_variance
     scaled = (mean - prior_mean).square() * torch.exp(-prior_log_variance)
     return 0.5 * (scaled + log_ratio.exp() - 1 - log_ratio).sum(1)
+
+
+def with_code(mean: Tensor, log_variance: Tensor, noise: Tensor, given: Tensor) -> Tensor:
+    """Returns the input of a VAE's decoder: a code from a diagonal Gaussian, followed by the `given` values."""
+    return torch.cat([mean + torch.exp(0.5 * log_variance) * noise, given], dim=1)
 
 
 def mean_and_variance(output: Tensor) -> tuple[Tensor, Tensor]:

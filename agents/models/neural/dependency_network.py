@@ -7,13 +7,12 @@ from typing import Any, Literal, Self, cast
 
 import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError, Variable
 from ....games.model_traits import ModelTags
 from ..encoding import Encoding, by_moments
-from ..protocol import require_at_least, require_choice
+from ..protocol import Array, require_at_least, require_choice
 from .conditionals import (
     Conditional,
     ConditionalArchitecture,
@@ -208,7 +207,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         """Imputes the missing variables of each row by Gibbs sweeps, and keeps the observed ones."""
         return self._completed(batch, len(batch), rng)
 
-    def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
+    def class_probabilities(self, batch: Batch) -> Array:
         """Returns p(label | other variables), averaged over `class_sweeps` Gibbs sweeps, `[n, classes]`.
 
         The observed variables are held fixed, and a label in the rows is ignored. If no other variable is missing, one
@@ -262,11 +261,7 @@ def _model_space(variables: Space, latents: Mapping[str, int], publish: bool) ->
             raise SpaceError(
                 f"variable {v.name!r} has bounds, but Gaussian conditionals are unbounded; declare it without them"
             )
-    if any(bits < 1 for bits in latents.values()):
-        raise SpaceError(f"latents are {dict(latents)}, expected a number of bits above 0 for each name")
-    taken = [name for name in latents if name in variables]
-    if taken:
-        raise SpaceError(f"latents {', '.join(taken)} are variables already; give them other names")
+
     images = [v for v in variables if is_image(v)]
     if latents and not images:
         raise SpaceError(

@@ -89,8 +89,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         **training: Any,
     ) -> None:
         images = [v for v in space if is_image(v)]
-        classes = [space[name] for name in space.labels]
-        if len(images) != 1 or len(classes) > 1 or len(space.names) != 1 + len(classes):
+        if len(images) != 1 or len(space.names) != 1 + len(space.labels[:1]):
             raise SpaceError(
                 f"a diffusion model is over one image and a class or none, the space has {', '.join(space.names)}; "
                 "select its variables with the option `variables`"
@@ -100,12 +99,12 @@ class DiffusionModel(TorchModel["_Denoiser"]):
             raise ValueError(
                 f"inference_steps is {inference_steps} and pixels {pixels}, expected at least 1, and a < b"
             )
-        self._image, self._class = images[0], classes[0] if classes else None
+        self._image, self._class = images[0], next(iter(space.labels), None)
         self._inference_steps, self._pixels = inference_steps, (float(black), float(white))
         refuse_privacy("a diffusion model", training.get("privacy"))
         self._scheduler, self._noise_scheduler = schedulers_of(model, scheduler)
         shape = images[0].shape if len(images[0].shape) == 3 else (1, *images[0].shape)
-        count = None if self._class is None else self._class.categories
+        count = None if self._class is None else space[self._class].categories
         super().__init__(
             space, lambda: _Denoiser(model, shape, count), **{"batch": 64, "steps": 100, "chunk": 100, **training}
         )
@@ -128,7 +127,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         clean = (rows[self._image.name].reshape(-1, *self.network.shape) - low) / (high - low) * 2 - 1
         examples = noised(self._noise_scheduler, clean, stream)
         if self._class is not None:
-            examples["class"] = rows[self._class.name]
+            examples["class"] = rows[self._class]
             self.network.remember(examples["class"])
         yield RowLosses(self._squared_error, examples)
 
@@ -142,16 +141,18 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         return each
 
     def _denoise(self, n: int, stream: torch.Generator) -> Rows:
-        classes = None if self._class is None else draw_classes(self.network.shares.expand(n, -1), stream)
-        in_class = stream if classes is None else stratify_by(stream, classes)
+        rows: Rows = {}
+        classes, in_class = None, stream
+        if self._class is not None:
+            classes = rows[self._class] = draw_classes(self.network.shares.expand(n, -1), stream)
+            in_class = stratify_by(stream, classes)
         noise = normal((n, *self.network.shape), in_class)
         x = denoised(self._scheduler, partial(self.network, classes=classes), noise, self._inference_steps, stream)
         low, high = self._pixels
         image = ((x + 1) / 2 * (high - low) + low).reshape(n, *self._image.shape)
         if self._image.kind == "binary":
             image = (image > (low + high) / 2).float()
-        rows = {self._image.name: image}
-        return rows if self._class is None or classes is None else {**rows, self._class.name: classes}
+        return {self._image.name: image, **rows}
 
 
 class _Denoiser(nn.Module):

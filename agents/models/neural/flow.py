@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 import torch
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import ArrayLike
 from torch import Tensor, nn
 
 from ....games import Batch, Space
@@ -14,7 +14,7 @@ from ....games.model_traits import ModelTags
 from ....games.privacy import PrivacyError
 from ....games.variables.row_matrix import from_matrix, to_matrix
 from ..encoding import standardising
-from ..protocol import not_learned, require_at_least
+from ..protocol import Array, not_learned, require_at_least
 from ..sampling import row_weights
 from .steps import RowLosses, SourceRows, use_threads
 from .subclassing import whole_rows
@@ -114,7 +114,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
             parts = [to_float64(self.network.draw(size, stream)) for size in chunk_sizes(n, _CHUNK)]
         return from_matrix(self.space, np.concatenate(parts)) if parts else self.space.empty()
 
-    def log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def log_density(self, batch: Batch) -> Array:
         """Returns the log-density of each row, in nats, `[n]`."""
         self._require_scaled()
         if not batch:

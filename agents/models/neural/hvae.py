@@ -8,7 +8,6 @@ from typing import Any, Literal, Self, cast
 
 import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.nn import functional
 
@@ -16,7 +15,7 @@ from ....games import Batch, Space, SpaceError, Variable
 from ....games.model_traits import ModelTags
 from ....games.space import describe_variables
 from ..encoding import Encoding, by_moments
-from ..protocol import UnsuitableDataError, require_at_least, require_choice
+from ..protocol import Array, UnsuitableDataError, require_at_least, require_choice
 from .hvae_networks import (
     ARCHITECTURES,
     Architecture,
@@ -136,8 +135,8 @@ class HVAE(TorchModel["Hierarchy"]):
             raise SpaceError(
                 f"variable {image.name!r} has bounds, but Gaussian pixels are unbounded; declare it without them"
             )
-        if not latents or any(bits < 1 for bits in latents.values()):
-            raise SpaceError(f"latents are {dict(latents)}, expected at least one name with a number of bits above 0")
+        if not latents:
+            raise SpaceError("latents are empty, expected at least one name with its number of bits")
         if label is not None and (label.kind != "categorical" or label.shape):
             raise SpaceError(f"the label is {label}, expected a scalar categorical variable")
         require_choice("class_prior", class_prior, ("uniform", "learned", "adaptive"))
@@ -255,7 +254,7 @@ class HVAE(TorchModel["Hierarchy"]):
         whole = to_batch(self.space, self._row_encoding, joined(parts))
         return self.space.batch({**whole.arrays, **batch.arrays})  # the original values, not rounded to float32
 
-    def log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def log_density(self, batch: Batch) -> Array:
         """Estimates the log-density of the observed variables of each row by importance sampling, in nats, `[n]`.
 
         The estimate is log 1/K Σ_k p(c, z_k, x) / q(z_k | x), with z_k sampled from the encoder. K is the option
@@ -276,7 +275,7 @@ class HVAE(TorchModel["Hierarchy"]):
 
         return to_float64(torch.cat(self._in_chunks(batch, estimate))) - self._row_encoding.log_volume(batch)
 
-    def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
+    def class_probabilities(self, batch: Batch) -> Array:
         """Returns the class probabilities q(c | x) of each row, `[n, classes]`.
 
         Raises:

@@ -100,8 +100,25 @@ class Fast(Architecture):
         return _Classifier(self.width, classes, shape)
 
 
+class _Paper(Architecture):
+    """What the architectures of Schlesinger & Flach (2025) share. `width` is the base number of channels."""
+
+    width: int
+
+    def prior(self, given: int, size: int) -> None:
+        """Returns None, because the prior is uniform."""
+
+    def image(self, given: int, shape: Shape) -> nn.Module:
+        """Returns an image decoder made of transposed convolutions that mirror the encoder."""
+        return _TransposedStack(given, self.width, shape)
+
+    def classifier(self, classes: int, shape: Shape) -> nn.Module:
+        """Returns a classifier with the same convolutional architecture as the encoder."""
+        return _ConvolutionStack(0, self.width, classes, shape)
+
+
 @dataclass(frozen=True)
-class PaperDigits(Architecture):
+class PaperDigits(_Paper):
     """The `HVAE` architecture of experiment A in Schlesinger & Flach (2025), for binarised 28×28 digits.
 
     It is designed for two latent variables, z0 and z1.
@@ -109,32 +126,22 @@ class PaperDigits(Architecture):
     Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, and its code.
     """
 
-    def prior(self, given: int, size: int) -> nn.Module | None:
-        """Returns None, because the prior is uniform."""
-        return None
+    width = 32
 
     def latent(self, given: int, size: int) -> nn.Module:
         """Returns a perceptron with two tanh layers of 600 units and a linear skip connection."""
         return _Dense(given, 600, 600, size, activation=nn.Tanh)
-
-    def image(self, given: int, shape: Shape) -> nn.Module:
-        """Returns an image decoder made of transposed convolutions."""
-        return _TransposedStack(given, 32, shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
         """Returns a convolutional encoder of the image.
 
         Every layer also adds a linear function of the input vector, which holds the class and the lower latents.
         """
-        return _ConvolutionStack(given, 32, size, shape)
-
-    def classifier(self, classes: int, shape: Shape) -> nn.Module:
-        """Returns a classifier with the same convolutional architecture as the encoder."""
-        return _ConvolutionStack(0, 32, classes, shape)
+        return _ConvolutionStack(given, self.width, size, shape)
 
 
 @dataclass(frozen=True)
-class PaperFashion(Architecture):
+class PaperFashion(_Paper):
     """The `HVAE` architecture of experiment B in Schlesinger & Flach (2025), for 28×28 Fashion-MNIST images.
 
     It is designed for a class c and two latent variables, z0 and z1.
@@ -151,17 +158,9 @@ class PaperFashion(Architecture):
     width: int
     hidden: int
 
-    def prior(self, given: int, size: int) -> nn.Module | None:
-        """Returns None, because the prior is uniform."""
-        return None
-
     def latent(self, given: int, size: int) -> nn.Module:
         """Returns a perceptron with two hidden tanh layers."""
         return _Dense(given, self.hidden, self.hidden, size, activation=nn.Tanh, linear=False)
-
-    def image(self, given: int, shape: Shape) -> nn.Module:
-        """Returns an image decoder made of transposed convolutions that mirror the encoder."""
-        return _TransposedStack(given, self.width, shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
         """Returns the encoder of one latent variable.
@@ -170,12 +169,8 @@ class PaperFashion(Architecture):
         ignores the image.
         """
         if not lowest:
-            return _Dense(given, self.hidden, self.hidden, size, activation=nn.Tanh, linear=False)
+            return self.latent(given, size)
         return _ConvolutionStack(given, self.width, size, shape)
-
-    def classifier(self, classes: int, shape: Shape) -> nn.Module:
-        """Returns a classifier with the same convolutional architecture as the encoder."""
-        return _ConvolutionStack(0, self.width, classes, shape)
 
 
 ARCHITECTURES: dict[str, Callable[..., Architecture]] = {

@@ -21,6 +21,7 @@ from .conditionals import (
     gaussian_divergence,
     mean_and_variance,
     value_losses,
+    with_code,
 )
 from .tensors import Rows, draw_bits, draw_values, is_image, normal, perceptron
 
@@ -60,7 +61,7 @@ class InvertingConditionals(ConditionalArchitecture):
             return _InvertedImage(target, mask, flat, sizes)
         if target is image or image is None:
             return sizes.conditional(target, others)
-        return FlatConditional(target, others, sizes, 1, body=partial(_Classifier, image, sizes))
+        return FlatConditional(target, others, sizes, body=partial(_Classifier, image, sizes))
 
 
 def _only_image(kind: str, variables: Sequence[Variable]) -> Variable | None:
@@ -172,19 +173,16 @@ class _DenseVAE(nn.Module):
         """Returns the output for a code from the posterior, and the divergence of the posterior from the prior."""
         mean, log_variance = self._gaussian(self.encoder, torch.cat([values.flatten(1), given], dim=1))
         divergence = gaussian_divergence(mean, log_variance, *self._gaussian(self.prior, given))
-        return self._decode(mean, log_variance, noise, given), divergence
+        return self.decoder(with_code(mean, log_variance, noise, given)), divergence
 
     def draw(self, given: Tensor, stream: torch.Generator) -> Tensor:
         """Returns the output for a code from the prior, `[n, out]`."""
         mean, log_variance = self._gaussian(self.prior, given)
-        return self._decode(mean, log_variance, normal(mean.shape, stream), given)
+        output: Tensor = self.decoder(with_code(mean, log_variance, normal(mean.shape, stream), given))
+        return output
 
     def _gaussian(self, network: nn.Module | None, inputs: Tensor) -> tuple[Tensor, Tensor]:
         return mean_and_variance(inputs.new_zeros((len(inputs), 2 * self.code)) if network is None else network(inputs))
-
-    def _decode(self, mean: Tensor, log_variance: Tensor, noise: Tensor, given: Tensor) -> Tensor:
-        output: Tensor = self.decoder(torch.cat([mean + torch.exp(0.5 * log_variance) * noise, given], dim=1))
-        return output
 
 
 class _Contrast(nn.Module):

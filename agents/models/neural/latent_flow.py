@@ -84,8 +84,9 @@ class LatentFlowModel(TorchModel["_Networks"]):
         require_count("latent is", latent)
         require_count("width is", width)
         refuse_privacy("a flow with `latent`", training.get("privacy"))
-        self._image, self._label = arrays[0], space[space.labels[0]] if space.labels else None
-        classes = 1 if self._label is None else self._label.categories or 1
+        self._image = arrays[0]
+        self._label = next(iter(space.labels), None)
+        classes = 1 if self._label is None else space[self._label].categories or 1
         super().__init__(space, lambda: _Networks(arrays[0].shape, latent, width, classes), **{**_TRAINING, **training})
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
@@ -101,12 +102,12 @@ class LatentFlowModel(TorchModel["_Networks"]):
         if not network.has_learned:
             network.scale_by(x)
         network.widen_range(x)
-        label = None if self._label is None else self._label.name
-        network.shares.copy_(torch.as_tensor(class_weights([part.source for part in minibatch], label)))
+
+        network.shares.copy_(torch.as_tensor(class_weights([part.source for part in minibatch], self._label)))
         code = len(x), network.latent
         examples = {
             "x": x,
-            "class": x.new_zeros(len(x), dtype=torch.int64) if self._label is None else rows[self._label.name],
+            "class": x.new_zeros(len(x), dtype=torch.int64) if self._label is None else rows[self._label],
             "jitter": normal(code, stream),
             "start": normal(code, stream),
             "time": uniform((len(x), 1), stream),
@@ -127,7 +128,7 @@ class LatentFlowModel(TorchModel["_Networks"]):
         """
         if self._label is None:
             raise SpaceError("this flow has no class variable, so it cannot generate rows of given classes")
-        classes = batch[self._label.name].astype(np.int64)
+        classes = batch[self._label].astype(np.int64)
         if len(unknown := classes[self.class_shares()[classes] == 0]):
             raise ValueError(
                 f"cannot generate rows of class {unknown[0]}, expected a class of the newest training rows; see "
@@ -146,10 +147,6 @@ class LatentFlowModel(TorchModel["_Networks"]):
             raise not_learned("flow")
         return self.network
 
-    @property
-    def _label_name(self) -> str | None:
-        return None if self._label is None else self._label.name
-
     def _images_of(self, classes: Tensor, stream: torch.Generator) -> Batch:
         if not len(classes):
             return self.space.empty()
@@ -158,7 +155,7 @@ class LatentFlowModel(TorchModel["_Networks"]):
             x = torch.cat([self.network.draw(part, stream) for part in torch.split(classes, _CHUNK)])
         rows = {self._image.name: x.reshape(-1, *self._image.shape)}
         if self._label is not None:
-            rows[self._label.name] = classes
+            rows[self._label] = classes
         return to_batch(self.space, self._row_encoding, rows)
 
 

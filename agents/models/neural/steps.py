@@ -10,7 +10,6 @@ from typing import Any, final
 
 import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.func import grad, vmap
 
@@ -107,6 +106,10 @@ def has_secret_gaps(plan: PrivacyPlan | None) -> bool:
 # --- guarded steps ----------------------------------------------------------------------------------------------------
 
 
+type Losses = Callable[[int], Iterable[Tensor]]
+"""A function that returns the terms of the loss of step k."""
+
+
 @final
 class Trainer:
     """Trains a module with Adam, rolls back failed calls, and saves its state as plain arrays.
@@ -128,15 +131,11 @@ class Trainer:
         self._parameters = [p for p in module.parameters() if p.requires_grad]
         self.optimizer = torch.optim.Adam(self._parameters, lr=rate, foreach=True)
 
-    def take(self, losses: Callable[[int], Tensor | Iterator[Tensor]], steps: int) -> float:
+    def take(self, losses: Losses, steps: int) -> None:
         """Takes gradient steps on `losses(k)`, k = 0 … steps − 1.
 
-        `losses(k)` returns either the loss, or an iterator of terms that sum to the loss. The computation graph of each
-        term is freed before the next term is computed. The iterator of the terms may also add to the gradients directly
-        (see `PrivateSteps`).
-
-        Returns:
-            The mean loss.
+        The computation graph of each term is freed before the next term is computed. The iterator of the terms may also
+        add to the gradients directly (see `PrivateSteps`).
 
         Raises:
             LossError: a loss or a parameter was not finite. The module and the optimiser are restored.
@@ -144,19 +143,19 @@ class Trainer:
         """
         before = copy.deepcopy((learned_tensors(self.module), self.optimizer.state_dict()))
         try:
-            values = take_steps(partial(self._descend, losses), steps, self.steps, self._parameters)
+            take_steps(partial(self._descend, losses), steps, self.steps, self._parameters)
         except Exception:
             _fill(self.module, before[0])
             self.optimizer.load_state_dict(before[1])
             raise
         self.steps += steps
-        return sum(values.values()) / max(steps, 1)
 
     def state(self) -> State:
         """Returns the parameters, Adam's moments and the number of steps."""
         slots = self.optimizer.state
         moments = [{key: as_array(slots[p][key]) for key in slots[p]} if p in slots else None for p in self._parameters]
-        return {"module": as_arrays(self.module), "steps": self.steps, "moments": moments}
+        arrays = {name: as_array(tensor) for name, tensor in learned_tensors(self.module).items()}
+        return {"module": arrays, "steps": self.steps, "moments": moments}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`. Training then continues exactly as in the saved trainer.
@@ -181,12 +180,11 @@ class Trainer:
         since = step if restart is None or step < restart else step - restart
         return rate if decay is None else rate / (1 + since / decay)
 
-    def _descend(self, losses: Callable[[int], Tensor | Iterator[Tensor]], k: int) -> Tensor:
+    def _descend(self, losses: Losses, k: int) -> Tensor:
         self.optimizer.param_groups[0]["lr"] = self.rate_at(self.steps + k)
         self.optimizer.zero_grad()
         total = torch.zeros((), device=self._parameters[0].device)
-        terms = losses(k)
-        for loss in [terms] if isinstance(terms, Tensor) else terms:
+        for loss in losses(k):
             loss.backward()  # type: ignore[no-untyped-call]
             total += loss.detach()
         self.optimizer.step()
@@ -194,12 +192,7 @@ class Trainer:
 
 
 def take_steps(
-    step: Callable[[int], Tensor | float | None],
-    steps: int,
-    taken: int,
-    parameters: Iterable[Tensor],
-    *,
-    has_chunks: bool = True,
+    step: Callable[[int], Tensor | float | None], steps: int, taken: int, parameters: Iterable[Tensor]
 ) -> dict[int, float]:
     """Calls `step(k)` for k = 0 … steps − 1, reports the progress, and checks the result.
 
@@ -207,7 +200,7 @@ def take_steps(
         step: takes one gradient step, and returns its loss, or None if that is unknown.
         taken: the number of earlier steps.
         parameters: the tensors that must stay finite.
-        has_chunks: whether the model has the option `chunk`, which an error may recommend.
+
 
     Returns:
         The known losses by the number of their step, which counts from 1 and includes the earlier steps.
@@ -224,10 +217,10 @@ def take_steps(
                 losses[taken + k + 1] = loss
     except Exception as error:
         if is_out_of_memory(error):
-            chunks = "the rows that are computed at a time (model chunk, for texts below 8), " if has_chunks else ""
             raise MemoryLimitError(
-                f"memory ran out during a gradient step; reduce {chunks}the minibatch (model batch), the widths of the "
-                "networks, or the number of players per machine"
+                "memory ran out during a gradient step; reduce the minibatch (model batch), the rows that a TorchModel "
+                "computes at a time (model chunk, for texts below 8), the widths of the networks, or the number of "
+                "players per machine"
             ) from error
         _finite_losses(losses)  # Steps after a non-finite loss can raise arbitrary errors.
         raise
@@ -273,13 +266,8 @@ def is_out_of_memory(error: Exception) -> bool:
 # --- weights as plain arrays ------------------------------------------------------------------------------------------
 
 
-def as_arrays(module: nn.Module) -> dict[str, NDArray[Any]]:
-    """Returns copies of a module's trainable parameters and buffers, by name. Frozen parameters are omitted."""
-    return {name: as_array(tensor) for name, tensor in learned_tensors(module).items()}
-
-
 def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
-    """Loads the arrays that `as_arrays` returned into a module.
+    """Loads the `learned_tensors` of a module from arrays.
 
     Raises:
         ArchitectureError: the names or shapes differ. The message lists the first differences.
@@ -307,9 +295,8 @@ def learned_tensors(module: nn.Module) -> dict[str, Tensor]:
 
 
 def _fill(module: nn.Module, tensors: Mapping[str, Tensor]) -> None:
-    with torch.no_grad():
-        for name, tensor in learned_tensors(module).items():
-            tensor.copy_(tensors[name])
+    for name, tensor in learned_tensors(module).items():
+        tensor.detach().copy_(tensors[name])
 
 
 # --- private steps ----------------------------------------------------------------------------------------------------

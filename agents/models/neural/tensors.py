@@ -16,6 +16,7 @@ from ....games import Batch, Space, Variable
 from ....games.messages.stratified import Stratified
 from ....topology._support.values.mappings import by_key
 from ..encoding import Encoding
+from ..protocol import Array
 
 # --- rows -------------------------------------------------------------------------------------------------------------
 
@@ -39,7 +40,7 @@ def as_array(tensor: Tensor) -> NDArray[Any]:
     return wide.detach().cpu().numpy().copy()
 
 
-def to_float64(values: Tensor) -> NDArray[np.float64]:
+def to_float64(values: Tensor) -> Array:
     """Converts a tensor on any device to a float64 array."""
     return values.cpu().numpy().astype(np.float64)
 
@@ -177,12 +178,12 @@ def stratify_by[Stream: TorchStream](stream: Stream, groups: Tensor) -> Stream:
 
 def uniform(shape: Sequence[int], stream: TorchStream) -> Tensor:
     """Samples uniform numbers from [0, 1)."""
-    return _draw(shape, stream, _fill_uniform)
+    return _draw(shape, stream, Tensor.uniform_, Stratified.random)
 
 
 def normal(shape: Sequence[int], stream: TorchStream) -> Tensor:
     """Samples standard normal numbers."""
-    return _draw(shape, stream, _fill_normal)
+    return _draw(shape, stream, Tensor.normal_, Stratified.standard_normal)
 
 
 def draw_bits(logits: Tensor, stream: TorchStream) -> Tensor:
@@ -209,22 +210,14 @@ def draw_classes(shares: Tensor, stream: TorchStream) -> Tensor:
     return (ends[..., :-1] <= uniform((*shares.shape[:-1], 1), stream) * ends[..., -1:]).sum(-1)
 
 
-def _fill_uniform(out: Tensor, generator: torch.Generator) -> Tensor:
-    if isinstance(generator, _StratifiedStream):
-        return out.copy_(torch.as_tensor(generator.rng.random(tuple(out.shape), np.float32)))
-    return out.uniform_(generator=generator)
-
-
-def _fill_normal(out: Tensor, generator: torch.Generator) -> Tensor:
-    if isinstance(generator, _StratifiedStream):
-        return out.copy_(torch.as_tensor(generator.rng.standard_normal(tuple(out.shape), np.float32)))
-    return out.normal_(generator=generator)
-
-
-def _draw(shape: Sequence[int], stream: TorchStream, fill: Callable[..., Tensor]) -> Tensor:
-    if isinstance(stream, torch.Generator):
-        return fill(torch.empty(tuple(shape), device=stream.device), generator=stream)
-    return for_each_player(stream.player, lambda k: _draw(shape, stream.generators[k], fill))
+def _draw(shape: Sequence[int], stream: TorchStream, fill: Callable[..., Tensor], stratified: Any) -> Tensor:
+    """Draws numbers by `fill`, which is a method of a tensor, or by the same method of a `Stratified` generator."""
+    if isinstance(stream, StackedStreams):
+        return for_each_player(stream.player, lambda k: _draw(shape, stream.generators[k], fill, stratified))
+    out = torch.empty(tuple(shape), device=stream.device)
+    if isinstance(stream, _StratifiedStream):
+        return out.copy_(torch.as_tensor(stratified(stream.rng, tuple(shape), np.float32)))
+    return fill(out, generator=stream)
 
 
 def for_each_player(player: Tensor, function: Callable[..., Tensor], *values: Tensor) -> Tensor:

@@ -5,6 +5,7 @@ network or the generated rows, or that lets one row change the losses of others.
 then hold only the attributes that did not depend on the rows in these trials.
 """
 
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -32,6 +33,7 @@ from .devices import choose_device
 from .modes import TrainingMode
 from .stacking import run_in_stacks
 from .steps import (
+    Losses,
     MemoryLimitError,
     PrivateSteps,
     RowLosses,
@@ -158,18 +160,17 @@ class TorchModel[Net: nn.Module](ABC):
     ) -> None:
         if privacy is not None and not privacy.finite:
             privacy = None
-        if warmup is not None and privacy is not None:
-            raise ValueError("warmup cannot be used with a privacy budget, which counts `steps` per call; drop one")
-        if anew and privacy is not None:
-            raise ValueError("anew cannot be used with a privacy budget, which pays for each step once; drop one")
-        if epochs is not None and (not 0 < epochs < float("inf") or privacy is not None):
+        if privacy is not None and (warmup is not None or epochs is not None or anew):
             raise ValueError(
-                f"epochs is {epochs}, expected a number above 0, and no privacy budget, which counts steps"
+                "warmup, epochs and anew cannot be used with a privacy budget, which counts `steps` per call and pays "
+                "for each step once; leave them out"
             )
+        if epochs is not None and not 0 < epochs < math.inf:
+            raise ValueError(f"epochs is {epochs}, expected a number above 0")
         restart_at = warmup if restart else None
         warmup = steps if warmup is None else warmup
         require_at_least(1, batch=batch, steps=steps, warmup=warmup, chunk=chunk, threads=threads)
-        if not 0 < rate < float("inf"):
+        if not 0 < rate < math.inf:
             raise ValueError(f"rate is {rate}, expected a finite learning rate above 0")
         use_threads(threads)
         self.space = space
@@ -326,10 +327,7 @@ class TorchModel[Net: nn.Module](ABC):
             PrivacyError: only one of the two models has a privacy budget.
         """
         if ("privacy" in state) != (self.accountant is not None):
-            there, here = ("with", "without") if self.accountant is None else ("without", "with")
-            raise PrivacyError(
-                f"the state is from a model {there} privacy, but this one is {here}; use the original privacy settings"
-            )
+            raise PrivacyError("only one of the state and this model has privacy; use the original privacy settings")
         self._load_other_state(state)  # It comes first, because training may have created buffers.
         self._trainer.load(state)
         if isinstance(self.accountant, ScheduleAccountant) and self._private is not None:
@@ -376,7 +374,7 @@ class TorchModel[Net: nn.Module](ABC):
         """The number of gradient steps in the next call of `learn`."""
         return self._steps if self._trainer.steps and self._first is None else self._warmup
 
-    def _train(self, losses: Callable[[int], Iterator[Tensor]], steps: int, stream: torch.Generator) -> None:
+    def _train(self, losses: Losses, steps: int, stream: torch.Generator) -> None:
         with self._mode.enabled(), self._mode.seeded(stream):
             self._trainer.take(losses, steps)
 

@@ -61,6 +61,9 @@ class TorchPredictor(ABC):
         standardise: whether an array is centred and scaled by its training rows, as the columns of a table always are.
         device: `cpu`, `cuda`, or `auto` for a CUDA device if there is one.
 
+    Attributes:
+        examples: the number of examples on which one call of `learn` trains, counting repetitions.
+
     Raises:
         ValueError: an option is out of range, or the network does not map the inputs to `inputs.outputs` values.
 
@@ -91,7 +94,7 @@ class TorchPredictor(ABC):
         self.space = space
         self.inputs = Inputs(space, label, standardise=standardise)
         self._label = label
-        self._steps, self._batch, self._rate = steps, batch, rate
+        self.steps, self.examples, self._rate = steps, steps * batch, rate
         self._weight_decay, self._label_smoothing = weight_decay, label_smoothing
         self._device = choose_device(device)
         self.network = network.to(self._device)
@@ -119,16 +122,6 @@ class TorchPredictor(ABC):
         if self._bounded_by is not None:
             raise ValueError(f"the network ends in a {self._bounded_by}, whose values are bounded; remove it")
 
-    @property
-    def steps(self) -> int:
-        """The number of gradient steps in one call of `learn`."""
-        return self._steps
-
-    @property
-    def examples(self) -> int:
-        """The number of examples on which one call of `learn` trains, counting repetitions."""
-        return self._steps * self._batch
-
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes `steps` gradient steps on the labelled rows of the sources.
 
@@ -138,7 +131,7 @@ class TorchPredictor(ABC):
         optimizer = self.new_optimizer()
 
         def update(step: int) -> None:
-            height = _cycle((step + 0.5) / self._steps)
+            height = _cycle((step + 0.5) / self.steps)
             optimizer.param_groups[0].update(lr=self._rate * height, betas=(0.95 - 0.1 * height, 0.999))
             optimizer.step()
             optimizer.zero_grad()
@@ -157,16 +150,9 @@ class TorchPredictor(ABC):
             ValueError: no row has a label, or training diverged.
         """
         inputs, targets, weights = self.inputs.fit(sources)
-        chosen = allocated_indices(weights, self._steps * self._batch, rng)
-        batches = rng.permutation(chosen).reshape(self._steps, self._batch)
-        with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
-            for step, rows in enumerate(batches):
-                took_step(step, self._steps)
-                note_activity()  # A personal model may train as long as all moves together.
-                self._backward(inputs[rows], targets[rows], self._label_smoothing)
-                update(step)
-            is_finite = all(one.isfinite().all() for one in self.network.parameters() if one.requires_grad)
-        if not is_finite:
+        batches = rng.permutation(allocated_indices(weights, self.examples, rng)).reshape(self.steps, -1)
+        self._train(inputs, targets, list(batches), rng, self._label_smoothing, update)
+        if not all(one.isfinite().all() for one in self._trainable()):
             raise ValueError(f"training diverged at the learning rate {self._rate:g}; lower the option `rate`")
 
     def descend(
@@ -200,12 +186,8 @@ class TorchPredictor(ABC):
             self._trainable(), rate=rate, momentum=momentum, weight_decay=weight_decay, proximal=proximal
         )
         constants = self.constants()
-        with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
-            for step, rows in enumerate(np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])):
-                took_step(step, len(batches))
-                note_activity()
-                self._backward(inputs[rows], targets[rows], 0.0)
-                optimizer.step()
+        batches = np.split(positions, np.cumsum([len(batch) for batch in batches])[:-1])
+        self._train(inputs, targets, batches, rng, 0.0, lambda _: optimizer.step())
         if changed := _changed_buffers(self.network, constants):
             warn_caller(
                 f"training changed the buffer {min(changed)}, which is not exchanged because it stayed constant in "
@@ -275,8 +257,22 @@ class TorchPredictor(ABC):
     def _loss(self, outputs: Tensor, targets: NDArray[Any], label_smoothing: float) -> Tensor:
         """Returns the mean loss of a minibatch."""
 
-    def _backward(self, inputs: NDArray[np.float32], targets: NDArray[Any], label_smoothing: float) -> None:
-        self._loss(self._outputs(inputs), targets, label_smoothing).backward()  # type: ignore[no-untyped-call]
+    def _train(
+        self,
+        inputs: NDArray[np.float32],
+        targets: NDArray[Any],
+        batches: Sequence[NDArray[Any]],
+        rng: np.random.Generator,
+        label_smoothing: float,
+        update: Callable[[int], None],
+    ) -> None:
+        with self._mode.training(), seeded_globals(int(rng.integers(2**63))), torch.enable_grad():
+            for step, rows in enumerate(batches):
+                took_step(step, len(batches))
+                note_activity()  # A personal model may train as long as all moves together.
+                loss = self._loss(self._outputs(inputs[rows]), targets[rows], label_smoothing)
+                loss.backward()  # type: ignore[no-untyped-call]
+                update(step)
 
     def _evaluate(self, batch: Batch) -> Array:
         """Returns the outputs in evaluation mode, `[n, outputs]`."""

@@ -1,6 +1,5 @@
 """Causal language models from the transformers library, which are fine-tuned in full or with LoRA."""
 
-import contextlib
 import copy
 import logging
 import re
@@ -18,6 +17,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
+from torch.nn.utils.rnn import pad_sequence
 
 from .....games import Batch, PlayerSpec, Space, SpaceError
 from .....games.data.sets.python_texts import load_python_texts
@@ -30,7 +30,7 @@ from .....topology._support.file_locks import has_file_locks
 from .....topology._support.ignored import report_ignored
 from .....topology.outputs import writing_outputs
 from ...describing.description import Description, Options
-from ...protocol import Source
+from ...protocol import Array, Source
 from ..pretrained import PretrainedError, loading, without_progress
 from ..steps import RowLosses, SourceRows, use_threads
 from ..subclassing import refuse_privacy
@@ -173,11 +173,10 @@ class LanguageModel(TorchModel[nn.Module]):
                 f"a language model is over one text, the space has {', '.join(space.names)}; take data.source text, or "
                 "name the text in the option `variables`"
             )
-        if not 0 < temperature < float("inf") or not 0 < top_p <= 1:
+        if not 0 < temperature < np.inf or not 0 < top_p <= 1:
             raise ValueError(f"temperature is {temperature} and top_p {top_p}, expected above 0, and top_p at most 1")
         refuse_privacy("a language model", training.get("privacy"))
-        if precision not in ("float32", "bfloat16"):
-            raise ValueError(f"precision is {precision!r}, expected float32 or bfloat16")
+        require_name("precision", precision, ("float32", "bfloat16"))
         require_name("sampler", sampler, ("gumbel", "cumulative"))
         if not isinstance(generation, Mapping | None):
             raise ValueError(f"generation is {generation!r}, expected a mapping such as {{top_k: 50}}")
@@ -233,11 +232,11 @@ class LanguageModel(TorchModel[nn.Module]):
             tokens = self._decoder.draw(n, self.chunk, self._text.size, stream.initial_seed())
         return {self._text.name: torch.from_numpy(self._tokens.write(tokens, self._text.size))}
 
-    def log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of each text, in nats, `[n]`."""
         return np.asarray(np.nansum(self.byte_log_density(batch), axis=1))
 
-    def byte_log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def byte_log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of each token, stored at the position of its last byte; see `HasByteDensity`.
 
         Tokens beyond the model's context are not scored.
@@ -245,6 +244,8 @@ class LanguageModel(TorchModel[nn.Module]):
         texts = batch[self._text.name]
         length = texts.shape[1]
         density = np.full((len(texts), length + 1), np.nan)
+        if not batch:
+            return density
         scored = self._context - 1
         # Decoding may add bytes, which must not displace the others.
         returned = self._tokens.write([some[:scored] for some in self._tokens.read(texts)], 2 * length)
@@ -288,7 +289,7 @@ class LanguageModel(TorchModel[nn.Module]):
         """Returns the context manager for forward passes, which enables mixed precision if it is used."""
         return torch.autocast(self.device.type, torch.bfloat16) if self._mixed else nullcontext()
 
-    def _score(self, texts: NDArray[Any]) -> NDArray[np.float64]:
+    def _score(self, texts: NDArray[Any]) -> Array:
         """Returns the negative log-probability of each token of the texts, as `_token_losses` does.
 
         The texts are processed in groups of similar length to reduce padding.
@@ -301,8 +302,7 @@ class LanguageModel(TorchModel[nn.Module]):
         if self.device.type == "cpu":
             size = min(size, max(1, _MOST_LOGITS // (self._tokens.size * tokens.shape[1])))
         with torch.no_grad():
-            for start in range(0, len(tokens), size):
-                rows = by_length[start : start + size]
+            for rows in torch.split(by_length, size):
                 losses = self._token_losses(tokens[rows])
                 all_losses[rows, : losses.shape[1]] = losses
         return to_float64(all_losses)
@@ -322,11 +322,8 @@ class LanguageModel(TorchModel[nn.Module]):
 
         Each sequence begins with the start token, and is truncated to the model's context length.
         """
-        sequences = [[self._tokens.start, *sequence][: self._context] for sequence in self._tokens.read(texts)]
-        rows = np.full((len(sequences), max(map(len, sequences), default=1)), _IGNORED, np.int64)
-        for row, sequence in zip(rows, sequences, strict=True):
-            row[: len(sequence)] = sequence
-        return torch.from_numpy(rows).to(self.device)
+        sequences = [torch.tensor([self._tokens.start, *some][: self._context]) for some in self._tokens.read(texts)]
+        return pad_sequence(sequences, batch_first=True, padding_value=_IGNORED).to(self.device)
 
     def _memory(self, batches: Sequence[Batch]) -> MemoryEstimate:
         """Estimates the memory for training on these texts, and for generating texts of the same length."""
@@ -525,40 +522,37 @@ def train_language_model(
     vocabulary: int = 2000,
     steps: int = 1000,
     seed: int = 0,
-    threads: int = 1,
 ) -> Path:
     """Trains a tokenizer and a small language model from scratch, and saves both with `save_pretrained`.
 
     Arguments:
-        texts: rows with a text variable. Other variables are ignored.
+        texts: rows with one variable, which is a text.
         folder: the folder in which the tokenizer and the model are saved.
         architecture: `model_type` and its settings, as `transformers.AutoConfig.for_model` takes them.
         vocabulary: the vocabulary size of the byte-level BPE tokenizer, at least 257.
         steps: the number of gradient steps, with a batch size of 32.
         seed: the seed of the initial weights and the minibatches.
-        threads: the number of threads per operation. On a busy machine, several threads can be much slower than one.
+
 
     Returns:
         The folder, for `LanguageModel(space, model=folder)`.
 
     Raises:
-        SpaceError: the rows hold no text.
+
         PretrainedError: transformers is not installed.
     """
     with loading("tokenizer", folder, EXTRA):
         from tokenizers import ByteLevelBPETokenizer
         from transformers import PreTrainedTokenizerFast
 
-    text = next((v for v in texts.space if is_text(v)), None)
-    if text is None:
-        raise SpaceError(f"the rows hold {', '.join(texts.space.names)}, expected a text; take those of load_texts")
-    texts = texts.restrict(Space((text,)))
+    (text,) = texts.space
     end = "<|end|>"
     learned = ByteLevelBPETokenizer()
     learned.train_from_iterator(decode_texts(texts[text.name]), vocabulary, show_progress=False, special_tokens=[end])
     PreTrainedTokenizerFast(tokenizer_object=learned._tokenizer, eos_token=end, bos_token=end).save_pretrained(folder)
-    training: dict[str, Any] = {"steps": steps, "rate": 3e-3, "decay": steps / 4, "seed": seed, "threads": threads}
-    model = LanguageModel(texts.space, model=architecture, tokenizer=str(folder), **training)
+    model = LanguageModel(
+        texts.space, model=architecture, tokenizer=folder, steps=steps, rate=3e-3, decay=steps / 4, seed=seed
+    )
     model.learn([Source(texts, 1.0)], np.random.default_rng(seed))
     model._write(folder)
     return Path(folder)
@@ -584,7 +578,7 @@ def tiny_language_model(name: str) -> Path | None:
     cache.mkdir(parents=True, exist_ok=True)
     seed = int(match[1] or 0)
     # Players in other processes may request it at the same time. Without locks, each trains the same model.
-    with FileLock(f"{folder}.lock") if has_file_locks(cache) else contextlib.nullcontext():
+    with FileLock(f"{folder}.lock") if has_file_locks(cache) else nullcontext():
         if folder.exists():
             return folder
         with tempfile.TemporaryDirectory(dir=cache) as place:

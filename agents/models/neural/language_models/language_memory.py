@@ -1,8 +1,9 @@
 """Estimates the memory use of language models on the CPU, and rejects those that do not fit."""
 
 import gc
+import math
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -93,11 +94,12 @@ def estimate_memory(
     return MemoryEstimate(weights.kept, weights.step, learned * tokens * of_token, generation)
 
 
-def peak_beside(estimate: MemoryEstimate, others: Sequence[MemoryEstimate]) -> int:
-    """Returns the peak memory in bytes of a process in which one model trains and other models are also loaded.
+def _peak_with_others(estimate: MemoryEstimate, model: object | None) -> int:
+    """Returns the peak memory in bytes of this process while a model trains, and its other models are also loaded.
 
     The models train one at a time, but a checkpoint copies the states of all of them at once.
     """
+    others = [one for other, one in list(_LIVE.items()) if other is not model]
     checkpoint = sum(one.step for one in (estimate, *others)) * _SAVED // _DURING_STEP
     return estimate.peak + sum(one.kept for one in others) + max(0, checkpoint - estimate.step)
 
@@ -118,24 +120,16 @@ def require_room(estimate: MemoryEstimate, parameters: int, remedy: str, model: 
         MemoryLimitError: the estimate exceeds the memory of the machine, or the limit of the container or the job.
     """
     limit = _usable_memory()
-    if limit is not None and peak_beside(estimate, _others(model)) > limit:
+    if _peak_with_others(estimate, model) > limit:
         gc.collect()  # The models of an earlier run may linger in reference cycles.
-    others = _others(model)
-    needed = peak_beside(estimate, others)
-    if limit is not None and needed > limit:
-        size = f"{parameters / 1e9:,.1f} billion" if parameters >= 1e9 else f"{parameters / 1e6:,.0f} million"
-        beside = f" beside {len(others)} more in this process" * bool(others)
-        amount = f"{'at least ' * (model is None)}{_gb(needed)}"
+    if (needed := _peak_with_others(estimate, model)) > limit:
         raise MemoryLimitError(
-            f"a model of {size} parameters takes {amount} to train{beside}, and this machine or job "
-            f"has {_gb(limit)}; {remedy}{', or play fewer players in one process' * bool(others)}"
+            f"a model of {parameters / 1e6:,.0f} million parameters takes at least {needed / 1e9:,.1f} GB to train, "
+            f"including any other language models in its process, and this machine or job has {limit / 1e9:,.1f} GB; "
+            f"{remedy}"
         )
     if model is not None:
         _LIVE[model] = estimate
-
-
-def _others(model: object | None) -> list[MemoryEstimate]:
-    return [one for other, one in list(_LIVE.items()) if other is not model]
 
 
 def _saved_bytes(forward: Callable[[int], Tensor], texts: int) -> tuple[int, torch.Size]:
@@ -154,11 +148,7 @@ def _saved_bytes(forward: Callable[[int], Tensor], texts: int) -> tuple[int, tor
     return sum(tensor.untyped_storage().nbytes() for tensor in saved.values()), shape
 
 
-def _usable_memory() -> int | None:
-    """Returns the memory in bytes that this process may use, or None if the system does not report it."""
-    physical = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") if hasattr(os, "sysconf") else None
-    return min(filter(None, (physical, memory_limit())), default=None)
-
-
-def _gb(amount: int) -> str:
-    return f"{amount / 1e9:,.{int(amount < 1e11)}f} GB"
+def _usable_memory() -> float:
+    """Returns the memory in bytes that this process may use. It is infinite if the system does not report it."""
+    physical = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") if hasattr(os, "sysconf") else math.inf
+    return min(physical, memory_limit() or math.inf)

@@ -289,7 +289,7 @@ class ModuleModel:
             return self._step(x.index_select(0, rows), y.index_select(0, rows), k, steps)
 
         with self._running(seed), self._training():
-            losses = take_steps(step, steps, self._history.steps, self._parameters, has_chunks=False)
+            losses = take_steps(step, steps, self._history.steps, self._parameters)
         contract.require_same_parameters(self.network, self._parameters, by_identity=not self._trains_itself)
         if not self._history.steps:  # What cannot be stored must not surface only at the end of a run.
             self.state()

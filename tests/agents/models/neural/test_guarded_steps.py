@@ -26,7 +26,7 @@ def frozen(trainer: Trainer) -> str:
 @pytest.fixture
 def trainer() -> Trainer:
     made = Trainer(line(), 0.01)
-    made.take(lambda _: good(made), 5)
+    made.take(lambda _: [good(made)], 5)
     return made
 
 
@@ -37,16 +37,16 @@ def test_the_step_size_falls_and_begins_again_once() -> None:
 
 
 def test_steps_lower_the_loss(trainer: Trainer) -> None:
-    first = trainer.take(lambda _: good(trainer), 1)
-    trainer.take(lambda _: good(trainer), 50)
-    assert trainer.take(lambda _: good(trainer), 1) < first
+    first = good(trainer).item()
+    trainer.take(lambda _: [good(trainer)], 52)
+    assert good(trainer).item() < first
     assert trainer.steps == 57
 
 
 def test_a_loss_that_is_not_finite_leaves_the_last_good_state(trainer: Trainer) -> None:
     before = frozen(trainer)
     with pytest.raises(LossError, match="the loss is nan at step 8"):
-        trainer.take(lambda k: good(trainer) * (float("nan") if k == 2 else 1.0), 4)
+        trainer.take(lambda k: [good(trainer) * (float("nan") if k == 2 else 1.0)], 4)
     assert frozen(trainer) == before
 
 
@@ -58,7 +58,7 @@ def test_a_gradient_that_is_not_finite_at_the_last_step_is_seen(trainer: Trainer
         return trainer.module.weight.sub(trainer.module.weight.detach()).pow(2).sum().sqrt()
 
     with pytest.raises(LossError, match="a parameter became infinite or NaN by step 6"):
-        trainer.take(rooted, 1)
+        trainer.take(lambda k: [rooted(k)], 1)
     assert frozen(trainer) == before
 
 
@@ -72,7 +72,7 @@ def test_any_error_of_a_loss_leaves_the_last_good_state(error: type[Exception], 
         return good(trainer)
 
     with pytest.raises(error, match="a broken loss"):
-        trainer.take(fails, 4)
+        trainer.take(lambda k: [fails(k)], 4)
     assert frozen(trainer) == before
 
 
@@ -85,7 +85,7 @@ def test_an_error_that_follows_from_nan_is_called_by_its_cause(trainer: Trainer)
         return good(trainer) * float("nan")
 
     with pytest.raises(LossError, match="the loss is nan at step 6"):
-        trainer.take(fails, 4)
+        trainer.take(lambda k: [fails(k)], 4)
     assert frozen(trainer) == before
 
 
@@ -98,7 +98,7 @@ def test_memory_that_runs_out_says_what_to_reduce(trainer: Trainer) -> None:
         return good(trainer)
 
     with pytest.raises(MemoryLimitError, match=r"memory ran out during a gradient step; reduce .* \(model chunk"):
-        trainer.take(greedy, 3)
+        trainer.take(lambda k: [greedy(k)], 3)
     assert frozen(trainer) == before
 
 

@@ -186,9 +186,9 @@ def learn(model) -> None:
 def test_states_with_and_without_privacy_are_not_exchanged():
     plain, private = leaning(), leaning(Privacy(1.0, noise=2.0, seed=0))
     assert leaning(Privacy(math.inf)).accountant is None
-    with pytest.raises(PrivacyError, match="from a model without privacy, but this one is with"):
+    with pytest.raises(PrivacyError, match="only one of the state and this model has privacy"):
         private.load(plain.state())
-    with pytest.raises(PrivacyError, match="from a model with privacy, but this one is without"):
+    with pytest.raises(PrivacyError, match="only one of the state and this model has privacy"):
         plain.load(private.state())
 
 

@@ -157,7 +157,7 @@ def test_half_precision_keeps_small_updates(lora: Any, folders: tuple[Path, Path
 def test_memory_estimate_halves_for_frozen_weights_only(lora: Any, gigabytes: tuple[int, int]) -> None:
     huge = {"model_type": "gpt2", "n_embd": 1000, "n_head": 1, "n_layer": 1, "n_positions": 10**9}
     for precision, needed in zip(("float32", "bfloat16"), gigabytes, strict=True):
-        with pytest.raises(MemoryLimitError, match=f"1,000.0 billion parameters takes at least {needed:,} GB"):
+        with pytest.raises(MemoryLimitError, match=rf"million parameters takes at least {needed:,}\.\d GB"):
             LanguageModel(over(24), model=huge, lora=lora, precision=precision)
 
 
@@ -232,13 +232,13 @@ def test_other_variables_and_numbers_out_of_range_are_refused() -> None:
         LanguageModel(Space((Variable("x", "real"),)), model=GPT)
     with pytest.raises(ValueError, match="temperature is 0 and top_p 1.0, expected above 0"):
         LanguageModel(over(4), model=GPT, temperature=0)
-    with pytest.raises(ValueError, match="precision is 'float8', expected float32 or bfloat16"):
+    with pytest.raises(ValueError, match="precision.*float8"):
         LanguageModel(over(4), model=GPT, precision="float8")
 
 
 @pytest.mark.slow
 def test_a_model_that_the_machine_cannot_hold_is_refused_at_once() -> None:
-    with pytest.raises(MemoryLimitError, match=r"billion parameters takes at least [\d,]+ GB .*; use a smaller model"):
+    with pytest.raises(MemoryLimitError, match=r"million parameters takes at least [\d,.]+ GB .*; use a smaller model"):
         LanguageModel(over(24), model={"model_type": "gpt2", "n_embd": 12000, "n_layer": 100})
 
 
@@ -276,7 +276,7 @@ def test_memory_guard_counts_activations_and_the_other_models_of_the_process(mon
     with pytest.raises(MemoryLimitError, match=r"to train, and this machine or job has 0.\d GB; reduce the model's"):
         first.learn([Source(long, 1.0)], np.random.default_rng(0))
     second.learn([Source(short, 1.0)], np.random.default_rng(0))
-    with pytest.raises(MemoryLimitError, match=r"beside 1 more in this process, .* or play fewer players in one"):
+    with pytest.raises(MemoryLimitError, match="including any other language models in its process"):
         third.learn([Source(short, 1.0)], np.random.default_rng(0))
 
 

@@ -160,9 +160,8 @@ def test_memory_that_runs_out_names_only_options_of_a_module():
         raise torch.OutOfMemoryError("out of memory")
 
     model.network.code = exhausted
-    with pytest.raises(Exception, match="model batch") as caught:
+    with pytest.raises(Exception, match="model batch"):
         play(model, 0)
-    assert "chunk" not in str(caught.value)
 
 
 def test_an_object_with_a_view_of_a_parameter_is_refused(tmp_path, monkeypatch):

@@ -14,6 +14,7 @@ from ..games import Batch, Memory, Space
 from ..games.messages.balanced import ClassWeights
 from ..topology._support.reprs import short_repr
 from ..topology._support.values.mappings import only
+from .models.protocol import Array, State
 from .saved_rows import ByteRows, saved_rows
 from .streams import keyed_stream
 
@@ -45,7 +46,7 @@ class Received:
     sequence: int
     batch: Batch
     arrived: int
-    keys: NDArray[np.float64] | None = None
+    keys: Array | None = None
     verified: bool = False
     in_transit: int = 0
     weights: ClassWeights | None = None
@@ -63,7 +64,7 @@ class Received:
         weights = None if self.weights is None else self.weights.of_kept(self.batch, kept)
         return replace(self, batch=self.batch.select(kept), keys=keys, weights=weights, packed=None)
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the message as plain values and arrays, for a checkpoint."""
         state: dict[str, Any] = {"sequence": self.sequence, "arrived": self.arrived}
         if self.packed is None:
@@ -81,7 +82,7 @@ class Received:
         return state
 
     @staticmethod
-    def from_state(state: Mapping[str, Any], space: Space) -> Received:
+    def from_state(state: State, space: Space) -> Received:
         """Restores a message from its `state()`."""
         keys = None if state.get("keys") is None else np.array(state["keys"], np.float64)
         packed = ByteRows.restored(state["packed"], space) if "packed" in state else None
@@ -318,7 +319,7 @@ class Mailbox:
                     self._retain(sender, [one for one in messages if one.sequence <= used[sender]])
                     self._received[sender] = tuple(one for one in messages if one.sequence > used[sender])
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the state for a checkpoint. Senders are identified by their position, not by name."""
         with self._lock:
             state: dict[str, Any] = {
@@ -331,7 +332,7 @@ class Mailbox:
                 state["retained"] = [[one.state() for one in self._retained.get(j, ())] for j in self._received]
             return state
 
-    def load(self, state: Mapping[str, Any], spaces: Iterable[Space]) -> None:
+    def load(self, state: State, spaces: Iterable[Space]) -> None:
         """Restores the mailbox from a result of `state()`.
 
         `spaces` lists the variables of each sender's messages, in the order of the senders.

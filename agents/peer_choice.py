@@ -9,6 +9,7 @@ import numpy as np
 
 from ..games import Gossip
 from ..games.peer_sampling import PeerContext, PeerSampler, at_random, load_sampler, round_robin
+from .models.protocol import State
 from .plugins import Plugin
 
 type Addressees = tuple[tuple[Hashable, ...], tuple[Hashable, ...]]
@@ -78,13 +79,13 @@ class PeerChoice:
         other._turns = dict(self._turns)
         return other
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the state for a checkpoint, without the random stream."""
         state = {"turns": dict(self._turns)}
         sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
         return state if isinstance(sampler, dict) and not sampler else {"sampler": sampler, **state}
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores a result of `state()`. The number of moves is read from a further entry `moves`, if there is one."""
         self._turns = {side: index(state["turns"][side]) for side in self._turns}
         self._move = state.get("moves", 0)

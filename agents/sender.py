@@ -17,7 +17,7 @@ from ..games.space import with_groups
 from .forecast import Forecast, SizeOf, Work
 from .mailbox import Mailbox, Received
 from .messages import Message
-from .models.protocol import ModelError
+from .models.protocol import ModelError, State
 from .peer_choice import PeerChoice
 from .saved_rows import saved_rows
 
@@ -187,7 +187,7 @@ class Speaker:
         first = {} if self._first is None else {"first": saved_rows(self._first)}
         return {**first, "sequence": self.sequence, **self.peers.state()}
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the sender from a result of `state()`.
 
         The argument may be the whole state of the player. The number of moves is then read from its entry `moves`.

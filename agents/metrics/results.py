@@ -99,11 +99,6 @@ class RegretEstimate:
     gain: float
     error: float
 
-    @property
-    def interval(self) -> tuple[float, float]:
-        """The central 95 % confidence interval of the gain."""
-        return self.gain - 1.96 * self.error, self.gain + 1.96 * self.error
-
 
 @dataclass(frozen=True, eq=False)
 class BaselineResult:

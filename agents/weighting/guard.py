@@ -4,7 +4,7 @@ import math
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, final
+from typing import final
 
 import numpy as np
 
@@ -14,6 +14,7 @@ from ...games.adversaries import clipped
 from ...games.families.base import Array
 from ..mailbox import Received
 from ..models.encoding import one_hot_columns, one_hot_width
+from ..models.protocol import State
 from ..streams import stream
 from .rules import WeightContext
 
@@ -89,7 +90,7 @@ class Guard:
         """Replaces the set of neighbours. The neighbours that remain keep their trust values."""
         self._records = {sender: self._records.get(sender, _Record()) for sender in neighbours}
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         records = self._records.values()
         return {
@@ -98,7 +99,7 @@ class Guard:
             "found": [[[k, test.coefficient, test.p_value] for k, test in record.tests.items()] for record in records],
         }
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the trust values and test results from a result of `state()`."""
 
         saved = state["trust"], state["judged"], state.get("found") or [[]] * len(self._records)

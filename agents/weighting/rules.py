@@ -20,7 +20,7 @@ import numpy as np
 from ...games import Batch
 from ..deferred_calls import flush
 from ..mailbox import Received
-from ..models.protocol import GenerativeModel, accountant_of
+from ..models.protocol import GenerativeModel, State, accountant_of
 from ..plugins import Plugin, is_number
 from ..streams import stream
 
@@ -136,11 +136,11 @@ class Weighting(Protocol):
         """Sets the player's neighbours. Anything stored about a neighbour is kept if it remains a neighbour."""
         ...
 
-    def state(self) -> Mapping[str, Any]:
+    def state(self) -> State:
         """Returns everything that the next call of `weigh` depends on, as plain values and arrays."""
         ...
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the weighting from a result of `state()`."""
         ...
 
@@ -204,14 +204,14 @@ class RuleWeighting:
         if tuple(self.shares) != before:
             self._rule.notify("resize", self._player, self._moves(), tuple(self.shares))
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the last weights and the rule's state for a checkpoint.
 
         Neighbours are identified by their position, not by name.
         """
         return {"shares": list(self.shares.values()), "rule": self._rule.state(self._player, self._moves())}
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the last weights and the rule's state from a result of `state()`."""
         self.shares = dict(zip(self.shares, map(float, state["shares"]), strict=True))
         self._rule.load(state["rule"], self._player, self._moves())

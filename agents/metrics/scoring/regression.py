@@ -48,8 +48,7 @@ def squared_errors(model: GenerativeModel, parts: Sequence[Batch], label: str | 
     if not labelled or (implements(model, HasLabel) and model._label not in (None, label)):
         return None
     truth = np.concatenate([part[label] for part in labelled]).astype(np.float64)
-    inputs = [part.restrict(part.space._without(label)) for part in labelled]
-    predicted = np.concatenate([model.predict_values(rows) for rows in inputs])
+    predicted = np.concatenate([model.predict_values(part.restrict(part.space._without(label))) for part in labelled])
     if predicted.shape != truth.shape or not np.isfinite(predicted).all():
         raise ValueError(
             f"the predictions of {label} have the shape {list(predicted.shape)} and {np.isfinite(predicted).sum()} "

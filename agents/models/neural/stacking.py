@@ -31,6 +31,10 @@ type _Requests = Sequence[tuple[Any, np.random.Generator]]
 """The arguments of `learn` or `generate` for each model."""
 
 
+type Answers = list[tuple[Any] | None]
+"""The result of each model in a tuple of length one, or None if it must be called separately."""
+
+
 class _Part(NamedTuple):
     """The key by which the rows of a minibatch are grouped for stacking.
 
@@ -42,7 +46,7 @@ class _Part(NamedTuple):
     rows: int
 
 
-def run_in_stacks(method: str, models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+def run_in_stacks(method: str, models: Sequence[_Model], requests: _Requests) -> Answers:
     """Divides models of one kind into stacks, and runs these. The result is as for `run_stacked`."""
     if len(models) < _LEAST:
         return [None] * len(models)
@@ -55,7 +59,7 @@ def run_in_stacks(method: str, models: Sequence[_Model], requests: _Requests) ->
         return [answer for answers in parts for answer in answers]
 
 
-def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> Answers:
     """Calls `learn` or `generate` for several models of one kind as a single stacked network.
 
     Returns the result of each model in a tuple of length one. If the stacked call fails, it returns None for each
@@ -71,7 +75,7 @@ def run_stacked(method: str, models: Sequence[_Model], requests: _Requests) -> l
         return [None] * len(models)
 
 
-def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+def _learn_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
     """Takes the gradient steps of all models as one stacked network, each on its own minibatches.
 
     Only tensors of the same shape can be stacked. Each step is therefore taken in groups of players whose minibatches
@@ -136,7 +140,7 @@ def _loss(model: _Model, kinds: Sequence[_Part], rows: Sequence[Rows], stream: T
     return torch.stack(losses).sum()
 
 
-def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> list[tuple[Any] | None]:
+def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> Answers:
     """Samples rows for several models as a single stacked network, and returns the result of each model.
 
     All models must be asked for the same positive number of rows. Otherwise the result is None for each model.
@@ -148,7 +152,7 @@ def _generate_stacked(models: Sequence[_Model], requests: _Requests) -> list[tup
     stack = Stack(first.network, [tensors_of(model.network) for model in models], streams)
     with torch.no_grad():
         drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
-    answers: list[tuple[Any] | None] = []
+    answers: Answers = []
     for k, (model, (_, rng)) in enumerate(zip(models, requests, strict=True)):
         own = {name: values[k] for name, values in drawn.items()}
         answers.append((to_batch(model.space, model._row_encoding, own, rng),))

@@ -31,7 +31,7 @@ from .adapting.attributes import Path, Snapshot
 from .adapting.side_effects import require_no_side_channel, require_rows_apart
 from .devices import choose_device
 from .modes import TrainingMode
-from .stacking import run_in_stacks
+from .stacking import Answers, run_in_stacks
 from .steps import (
     Losses,
     MemoryLimitError,
@@ -360,9 +360,7 @@ class TorchModel[Net: nn.Module](ABC):
         return {name: value for name, value in attributes.items() if isinstance(value, _COMPARED)}
 
     @final
-    def at_once(
-        self, method: str, models: Sequence[TorchModel[Any]], requests: Sequence[tuple[Any, ...]]
-    ) -> list[tuple[Any] | None]:
+    def at_once(self, method: str, models: Sequence[TorchModel[Any]], requests: Sequence[tuple[Any, ...]]) -> Answers:
         """Calls `learn` or `generate` for several models at once, by running their networks as one batched network.
 
         See `Batchable.at_once` for the arguments and the result.

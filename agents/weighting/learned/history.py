@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from ....games.families.base import Array
 from ....topology._support.values.mappings import by_position
 from ...mailbox import Received
+from ...models.protocol import State
 from .objective import Objective
 from .statistics import Statistics
 
@@ -160,11 +161,11 @@ class History:
         for name, column in self._table.items():
             column[self._places(remaining)] = old[name][[before[sender] for sender in remaining]]
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         return {"centre": self._centre.copy(), **{name: column.copy() for name, column in self._table.items()}}
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the running statistics from a result of `state()`."""
         self._table = {name: np.array(state[name], old.dtype).reshape(old.shape) for name, old in self._table.items()}
         self._centre, self._latest = np.array(state["centre"], np.float64), {}

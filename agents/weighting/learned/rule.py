@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterable, Mapping
 from math import isqrt
-from typing import Any, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,7 +15,7 @@ from ....games.peer_sampling import PeerContext
 from ....games.space import groups_of
 from ....games.specs.classes import label_of
 from ...models.exponential_family import ExponentialFamilyModel
-from ...models.protocol import GenerativeModel
+from ...models.protocol import GenerativeModel, State
 from ..rules import WeightContext
 from .history import History
 from .moments import Moments
@@ -111,7 +111,7 @@ class CrossValidation:
         if self._history is not None:
             self._history.resize(self._asked)
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         moments = self._moments
         return {
@@ -123,7 +123,7 @@ class CrossValidation:
             "fitted": None if moments is None or moments.fitted is None else moments.fitted.copy(),
         }
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the weights, the refitting schedule and the running statistics from a result of `state()`."""
         self._weights = {j: float(w) for j, w in zip(self._asked, state["weights"], strict=True) if w > 0}
         self._asked = dict(zip(self._asked, map(int, state["asked"]), strict=True))

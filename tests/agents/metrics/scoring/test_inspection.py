@@ -46,8 +46,6 @@ def test_a_clone_that_answers_best_gains_the_regret(at: float) -> None:
     regret = 0.5 * float(((np.full(2, 0.75) - model.mean_parameters) ** 2).sum())
     found = estimate(model, sources)
     assert abs(found.gain - regret) < 4 * found.error + 1e-3  # the means of the sources have errors of their own
-    low, high = found.interval
-    assert low < found.gain < high
 
 
 def test_at_the_best_response_nothing_is_gained_however_often_one_asks() -> None:

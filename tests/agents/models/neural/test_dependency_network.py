@@ -295,8 +295,8 @@ def test_drawn_images_have_the_noise_of_their_pixels_unless_told_otherwise() -> 
     [
         ([Variable("n", "count")], {}, "variable 'n' is a count, which this model does not support"),
         ([Variable("r", "real", low=0.0)], {}, "variable 'r' has bounds, but Gaussian conditionals are unbounded"),
-        ([B], {"latents": {"z": 0}}, "latents z were given without an image"),
-        ([B], {"latents": {"b": 2}}, "latents b were given without an image"),
+        ([STROKES], {"latents": {"z": 0}}, "variable 'z' has shape .* expected positive sizes"),
+        ([B, STROKES], {"latents": {"b": 2}}, "two variables are called 'b'"),
         ([B], {"latents": {"z": 2}}, "latents z were given without an image"),
         ([STROKES, Variable("t", "binary", (4, 4))], {}, "images have sides .* expected the same for all of them"),
         ([B], {"label": "b"}, "label is 'b', expected a scalar categorical variable: none here"),

@@ -201,7 +201,8 @@ def is_number(value: Any) -> bool:
 def describe_exception(error: BaseException) -> str:
     """Returns the type and the text of an exception, and the line of the plug-in at which it was raised."""
     ours = __name__.partition(".")[0], "contextlib"
-    where, culprit = "", None
+    where = ""
+    culprit: str | None = None
     for frame, line in traceback.walk_tb(error.__traceback__):
         module = frame.f_globals.get("__name__", "")
         if module.partition(".")[0] not in ours and culprit in (None, module):

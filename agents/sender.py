@@ -85,9 +85,7 @@ class Speaker:
         self._mailbox = mailbox
         self._streams = streams
         self._spec = spec
-
         self._gossip = spec.gossip
-
         self.peers = PeerChoice(name, spec.gossip, streams, mailbox.ages)
         self.listeners: Mapping[Hashable, Space] = {}
         self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones

@@ -25,7 +25,6 @@ class Learner(ABC):
     """Trains a model on a player's private rows, and presents the model's parameters as one vector.
 
     Arguments:
-
         model: a model with `get_parameters` and `set_parameters`.
         settings: the settings of the local training.
         sources: the private rows. Those of a network must have labels.
@@ -91,7 +90,6 @@ class Learner(ABC):
             start: the merged parameters.
             move: the number of the move.
             gain: a factor of the learning rate.
-
 
         Raises:
             ModelError: the model failed.

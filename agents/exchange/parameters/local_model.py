@@ -103,7 +103,6 @@ class LocalModel:
     def _fine_tuned(self, spec: PlayerSpec, merged: Vector, trained: Vector) -> Vector:
         """Returns the parameters that the player uses until its next move."""
         share = self._plan.settings.fine_tune
-
         if share == 0:
             return merged
         if share != "auto":

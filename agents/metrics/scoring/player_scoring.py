@@ -11,6 +11,7 @@ from ...models.protocol import GenerativeModel, HasByteDensity, HasClasses
 from ...player import Player
 from .. import measures
 from ..finishing import Finishing
+from ..gains import Gains
 from ..results import Baseline, BaselineResult, TestRows
 from .baseline import compare_with_baseline
 from .comparison import own_predictor, prediction_metrics, scored_label, scored_rows
@@ -49,7 +50,8 @@ class PlayerScoring:
         spec = player.spec
         cannot_predict = spec.personal is None and spec.label is not None and spec.label not in spec.variables
         is_scored = not self.personal or keeps_generator_scores(spec) or cannot_predict
-        gains = predictor = None
+        gains: Gains | None = None
+        predictor: GenerativeModel | None = None
         with remembering():
             if is_scored and test is not None:
                 results["scores"] = score(player, test, self.label)

@@ -75,7 +75,6 @@ def gain_of_clone(
         return None
     taught, compared = [], []
     sources = _joined(sources)
-
     own = [source.batch for source in sources if source.own]
     is_grouped = groups_of(own) is not None
     folds = dict(zip(map(id, own), folds_of(own, 2), strict=True))

@@ -261,7 +261,6 @@ def _model_space(variables: Space, latents: Mapping[str, int], publish: bool) ->
             raise SpaceError(
                 f"variable {v.name!r} has bounds, but Gaussian conditionals are unbounded; declare it without them"
             )
-
     images = [v for v in variables if is_image(v)]
     if latents and not images:
         raise SpaceError(

@@ -142,7 +142,8 @@ class DiffusionModel(TorchModel["_Denoiser"]):
 
     def _denoise(self, n: int, stream: torch.Generator) -> Rows:
         rows: Rows = {}
-        classes, in_class = None, stream
+        classes: Tensor | None = None
+        in_class = stream
         if self._class is not None:
             classes = rows[self._class] = draw_classes(self.network.shares.expand(n, -1), stream)
             in_class = stratify_by(stream, classes)

@@ -201,7 +201,6 @@ def take_steps(
         taken: the number of earlier steps.
         parameters: the tensors that must stay finite.
 
-
     Returns:
         The known losses by the number of their step, which counts from 1 and includes the earlier steps.
 

@@ -533,12 +533,10 @@ def train_language_model(
         steps: the number of gradient steps, with a batch size of 32.
         seed: the seed of the initial weights and the minibatches.
 
-
     Returns:
         The folder, for `LanguageModel(space, model=folder)`.
 
     Raises:
-
         PretrainedError: transformers is not installed.
     """
     with loading("tokenizer", folder, EXTRA):

@@ -128,9 +128,9 @@ def test_a_constant_target_is_predicted_and_has_no_r2() -> None:
 @pytest.mark.parametrize(
     ("personal", "remedy"),
     [
-        (Personal(LogisticRegression(), label="price"), "use a regressor"),
+        (Personal(LogisticRegression(), label="price"), "is a classifier, but the target price is numeric"),
         (Personal(Ridge(), label="town"), "use a classifier"),
-        (Personal(Ridge(), label="cost"), "target is cost"),
+        (Personal(Ridge(), label="cost"), "target cost is not one number"),
         (Personal(Ridge(solver="lbfgs"), label="price"), "Ridge fails"),
         (Personal(Ridge(), label="price", class_weights="equal"), "class_weights"),
     ],

@@ -86,7 +86,7 @@ def test_parameters_that_were_trained_without_noise_are_not_sent_under_a_budget(
 
 def test_networks_of_different_shapes_are_refused_before_play():
     game = classifiers("d-psgd", lambda i: Personal("mlp", {"width": 8 + (i == 2)}))
-    with pytest.raises(ExchangeError, match=r"players 0 and 2 .* different shapes \(1.weight: \(8, 4\) and \(9, 4\)\)"):
+    with pytest.raises(ExchangeError, match=r"players 0 and 2 .* different shapes \(1.bias: \(8,\) and \(9,\)\)"):
         play(game, moves=1)
 
 

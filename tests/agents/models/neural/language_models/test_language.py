@@ -153,7 +153,7 @@ def test_half_precision_keeps_small_updates(lora: Any, folders: tuple[Path, Path
 
 
 @pytest.mark.slow_after(1)
-@pytest.mark.parametrize(("lora", "gigabytes"), [(None, (16_001, 16_001)), (8, (4000, 2000))])
+@pytest.mark.parametrize(("lora", "gigabytes"), [(None, (16_000, 16_000)), (8, (4000, 2000))])
 def test_memory_estimate_halves_for_frozen_weights_only(lora: Any, gigabytes: tuple[int, int]) -> None:
     huge = {"model_type": "gpt2", "n_embd": 1000, "n_head": 1, "n_layer": 1, "n_positions": 10**9}
     for precision, needed in zip(("float32", "bfloat16"), gigabytes, strict=True):

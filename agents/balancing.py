@@ -10,10 +10,9 @@ from ..games.messages.balanced import ClassWeights, balanced_counts, checked_sha
 from ..games.model_traits import class_variable_of
 from .deferred_calls import flush
 from .models.protocol import GenerativeModel, ModelError, Request
-from .sender import Generated
 
 
-def generate_balanced(request: Request) -> Generated:
+def generate_balanced(request: Request) -> tuple[Batch, ClassWeights]:
     """Answers a request for `generate` with equally many rows of each class that the model knows, and their weights.
 
     The call is not deferred, because the classes to generate depend on the trained model.

@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterable, Mapping
 from math import isqrt
-from typing import Any, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,7 +15,7 @@ from ....games.peer_sampling import PeerContext
 from ....games.space import groups_of
 from ....games.specs.classes import label_of
 from ...models.exponential_family import ExponentialFamilyModel
-from ...models.protocol import GenerativeModel
+from ...models.protocol import GenerativeModel, State
 from ..rules import WeightContext
 from .history import History
 from .moments import Moments
@@ -65,7 +65,9 @@ class CrossValidation:
     def __init__(self, settings: LearnedWeights, spec: PlayerSpec, model: GenerativeModel) -> None:
         self._settings = settings
         rows = independent_rows(spec.rows, groups_of(spec.parts))
-        self._history = None if spec.commons or rows < 2 else History(_statistics_of(spec, model), rows)
+        statistics = None if spec.commons or rows < 2 else _statistics_of(spec, model)
+        self._history = None if statistics is None else History(statistics, rows)
+        self._moments = statistics if isinstance(statistics, Moments) else None
         self._weights: dict[Hashable, float] = {}  # the positive ones, in the order of the neighbours
         self._asked: dict[Hashable, int] = {}  # the move at which each neighbour was last asked, or −1
         self._senders, self._due = 0, 0  # the number of senders at the last fit, and the move of the next one
@@ -109,7 +111,7 @@ class CrossValidation:
         if self._history is not None:
             self._history.resize(self._asked)
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         moments = self._moments
         return {
@@ -121,7 +123,7 @@ class CrossValidation:
             "fitted": None if moments is None or moments.fitted is None else moments.fitted.copy(),
         }
 
-    def load(self, state: Mapping[str, Any]) -> None:
+    def load(self, state: State) -> None:
         """Restores the weights, the refitting schedule and the running statistics from a result of `state()`."""
         self._weights = {j: float(w) for j, w in zip(self._asked, state["weights"], strict=True) if w > 0}
         self._asked = dict(zip(self._asked, map(int, state["asked"]), strict=True))
@@ -130,11 +132,6 @@ class CrossValidation:
             self._history.load(state["history"])
         if (moments := self._moments) is not None:
             moments.fitted = None if state["fitted"] is None else np.array(state["fitted"], bool)
-
-    @property
-    def _moments(self) -> Moments | None:
-        statistics = None if self._history is None else self._history.statistics
-        return statistics if isinstance(statistics, Moments) else None
 
     def _fit(self, history: History, context: WeightContext) -> None:
         if (moments := self._moments) is not None and moments.fitted is None:

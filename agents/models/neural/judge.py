@@ -11,7 +11,6 @@ from numpy.typing import ArrayLike, NDArray
 from torch import Tensor, nn
 
 from ....topology._support.cache import user_cache
-from ..protocol import Array
 from ..seeding import seeded_globals
 from .steps import use_threads
 
@@ -34,7 +33,7 @@ Increase it when the network, its name or its training changes, so that cached c
 
 
 class JudgeError(ValueError):
-    """Images are not valid for training or applying an evaluation classifier.
+    """Images or labels are not valid for training or applying an evaluation classifier.
 
     Unlike `BatchError`, this error concerns plain arrays, not the rows of a game.
     """
@@ -78,11 +77,15 @@ class Judge:
                 500 steps.
 
         Raises:
-            JudgeError: the images have the wrong shape, are not finite, or are too few.
+            JudgeError: the images or labels have the wrong shape, are not finite, are out of range, or are too few.
         """
-        pictures, targets = _check_images(images), np.array(labels, np.int64)
-        if len(pictures) < 10:
-            raise JudgeError(f"got {len(pictures)} images, expected at least 10")
+        pictures, targets = _check_images(images), _check_labels(labels, classes)
+        if len(pictures) != len(targets) or len(pictures) < 10:
+            raise JudgeError(
+                f"got {len(pictures)} images and {len(targets)} labels, expected equally many, and at least 10"
+            )
+        if epochs is not None and epochs < 1:
+            raise JudgeError(f"epochs is {epochs}, expected at least 1, or None")
         use_threads(1)
         order = np.random.default_rng(seed).permutation(len(pictures))
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
@@ -90,13 +93,13 @@ class Judge:
             network = _Network(pictures.shape[1], pictures.shape[2], classes)
         network.centre.fill_(float(pictures[kept].mean(dtype=np.float64)))
         network.spread.fill_(float(pictures[kept].std(dtype=np.float64)) or 1.0)
-        steps = math.ceil(len(kept) / _BATCH)
-        epochs = epochs or max(_EPOCHS, math.ceil(_STEPS / steps))
+        steps = -(-len(kept) // _BATCH)
+        total = steps * (epochs or max(_EPOCHS, -(-_STEPS // steps)))
         rows, row_classes = torch.as_tensor(pictures), torch.as_tensor(targets)
         optimizer = torch.optim.Adam(network.parameters(), lr=_RATE, foreach=True)
-        decay = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: 1 - step / (epochs * steps + 1))
+        decay = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: 1 - step / (total + 1))
         rng = np.random.default_rng([seed, 1])
-        for _ in range(epochs):
+        for _ in range(total // steps):
             shuffled = torch.as_tensor(rng.permutation(kept))
             for batch in torch.split(shuffled, _BATCH):
                 loss = nn.functional.cross_entropy(network(rows[batch]), row_classes[batch])
@@ -120,7 +123,7 @@ class Judge:
         The arguments are the same as those of `train`.
         """
         judge: Judge = user_cache("judges", compress=True).cache(_trained)(
-            _check_images(images), np.array(labels, np.int64), classes, seed, epochs, _VERSION
+            _check_images(images), _check_labels(labels, classes), classes, seed, epochs, _VERSION
         )
         return judge
 
@@ -132,7 +135,7 @@ class Judge:
         """Returns the most probable class of each image, `[n]`."""
         return np.asarray(self.probabilities(images).argmax(axis=1))
 
-    def shares(self, images: ArrayLike) -> Array:
+    def shares(self, images: ArrayLike) -> NDArray[np.float64]:
         """Returns the fraction of the images that is assigned to each class, `[classes]`.
 
         All fractions are 0 if there are no images.
@@ -146,6 +149,11 @@ class Judge:
 
     def _chunked(self, images: ArrayLike, network: Callable[[Tensor], Tensor]) -> NDArray[np.float32]:
         pictures = _check_images(images)
+        if pictures.shape[1:] != self._network.size:
+            raise JudgeError(
+                f"images are {pictures.shape[1]} × {pictures.shape[2]}, expected "
+                f"{self._network.size[0]} × {self._network.size[1]} as this judge was trained on; train another"
+            )
         use_threads(1)
         with torch.no_grad():
             return torch.cat([network(chunk) for chunk in torch.split(torch.as_tensor(pictures), _CHUNK)]).numpy()
@@ -164,7 +172,7 @@ class _Network(nn.Module):
 
     def __init__(self, rows: int, columns: int, classes: int) -> None:
         super().__init__()
-        self.classes = classes
+        self.size, self.classes = (rows, columns), classes
         first = 2 if min(rows, columns) >= 16 else 1  # small images are not halved twice
         kernel = 5 if first == 2 else 3
         self.convolutions = nn.Sequential(
@@ -174,7 +182,7 @@ class _Network(nn.Module):
             nn.ReLU(),
             nn.Flatten(),
         )
-        height, breadth = (math.ceil(size / (2 * first)) for size in (rows, columns))
+        height, breadth = (math.ceil(size / (2 * first)) for size in self.size)
         self.hidden = nn.Linear(32 * height * breadth, self.width)
         self.output = nn.Linear(self.width, classes)
         self.register_buffer("centre", torch.zeros(()))
@@ -200,6 +208,18 @@ def _check_images(images: ArrayLike) -> NDArray[np.float32]:
     if array.dtype.kind == "f" and not np.isfinite(array).all():
         raise JudgeError("images hold NaN or an infinity, expected finite numbers")
     return np.ascontiguousarray(array, np.float32)
+
+
+def _check_labels(labels: ArrayLike, classes: int) -> NDArray[np.int64]:
+    array = np.asarray(labels)
+    if array.ndim != 1 or array.dtype.kind not in "iu":
+        raise JudgeError(f"got labels with shape {array.shape} and dtype {array.dtype}, expected integers [n]")
+    if array.size and not (array.min() >= 0 and array.max() < classes):
+        raise JudgeError(
+            f"labels are {array.min()} to {array.max()}, expected 0 to {classes - 1}; "
+            "set `classes` to the number of classes"
+        )
+    return array.astype(np.int64)
 
 
 # --- distances between sets of features -------------------------------------------------------------------------------
@@ -246,8 +266,12 @@ def frechet_distance(real_features: ArrayLike, generated_features: ArrayLike) ->
 
     real, generated = _check_pair(real_features, generated_features)
     width = real.shape[1]
-    if (rows := min(len(real), len(generated))) <= width:
-        raise ValueError(f"a sample has {rows} rows, expected more than the {width} features; give more rows")
+    for name, rows in (("real", real), ("generated", generated)):
+        if len(rows) < width + 1:
+            raise ValueError(
+                f"got {len(rows)} {name} rows, expected at least {width + 1} for {width} features; "
+                "give more rows, or fewer features"
+            )
     metric = FrechetInceptionDistance(feature=_Identity(width))
     centre = real.mean(axis=0)  # centring avoids a loss of precision in the metric's sums of squares
     metric.update(torch.as_tensor(real - centre), real=True)
@@ -271,7 +295,7 @@ def two_sample_test(real_features: ArrayLike, generated_features: ArrayLike, rng
         rng: the random generator for the subsamples and the split.
 
     Raises:
-        ValueError: a sample has the wrong shape, or fewer than 2 rows.
+        ValueError: a sample has the wrong shape, or fewer than 4 rows.
 
     Source: Lopez-Paz & Oquab, *Revisiting Classifier Two-Sample Tests*, 2017.
 
@@ -286,6 +310,8 @@ def two_sample_test(real_features: ArrayLike, generated_features: ArrayLike, rng
 
     pair = _check_pair(real_features, generated_features)
     size = min(map(len, pair))
+    if size < 4:
+        raise ValueError(f"a sample has {size} rows, expected at least 4; generate more")
     half = size // 2
     drawn = [sample[rng.permutation(len(sample))[:size]] for sample in pair]
     labels = np.repeat([0, 1], half)
@@ -310,7 +336,7 @@ class _Identity(nn.Module):
         return features
 
 
-def _check_pair(real: ArrayLike, generated: ArrayLike) -> tuple[Array, Array]:
+def _check_pair(real: ArrayLike, generated: ArrayLike) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     first, second = np.asarray(real, np.float64), np.asarray(generated, np.float64)
     if first.ndim != 2 or second.ndim != 2 or first.shape[1] != second.shape[1]:
         raise ValueError(f"got features with shapes {first.shape} and {second.shape}, expected [n, d] and [n', d]")

@@ -195,10 +195,18 @@ def test_a_folder_that_cannot_be_written_costs_time_alone(digits: Dataset, folde
         ({"images": np.zeros((20, 5, 8))}, r"got images with shape \(20, 5, 8\) and dtype float64, expected numbers"),
         ({"images": np.zeros((20, 64))}, r"expected numbers \[n, rows, columns\] with at least 6 rows and columns"),
         ({"images": np.full((20, 8, 8), np.nan)}, "images hold NaN or an infinity, expected finite numbers"),
-        ({"images": np.zeros((9, 8, 8)), "labels": np.zeros(9, int)}, "got 9 images, expected at least 10"),
+        ({"labels": np.zeros(20)}, r"got labels with shape \(20,\) and dtype float64, expected integers \[n\]"),
+        ({"labels": np.full(20, 3)}, "labels are 3 to 3, expected 0 to 2; set `classes` to the number of classes"),
+        ({"labels": np.zeros(19, int)}, "got 20 images and 19 labels, expected equally many, and at least 10"),
+        ({"epochs": 0}, "epochs is 0, expected at least 1, or None"),
     ],
 )
 def test_what_cannot_be_learned_from_is_refused(change: dict[str, Any], expected: str) -> None:
     given: dict[str, Any] = {"images": np.zeros((20, 8, 8)), "labels": np.zeros(20, int), "epochs": 1, **change}
     with pytest.raises(JudgeError, match=expected):
         Judge.train(given["images"], given["labels"], classes=3, seed=0, epochs=given["epochs"])
+
+
+def test_images_of_another_size_are_refused(judge: Judge) -> None:
+    with pytest.raises(JudgeError, match="images are 28 × 28, expected 8 × 8 as this judge was trained on; train"):
+        judge.classes(np.zeros((3, 28, 28)))

@@ -49,8 +49,8 @@ def test_a_sample_is_at_distance_0_from_itself() -> None:
 def test_too_few_rows_for_the_features_are_refused() -> None:
     rows = np.random.default_rng(0).standard_normal((9, 8))
     assert frechet_distance(rows, rows) < 1e-6
-    for pair in ((rows[:8], rows), (rows, rows[:8])):
-        with pytest.raises(ValueError, match="a sample has 8 rows, expected more than the 8 features; give more rows"):
+    for pair, name in (((rows[:8], rows), "real"), ((rows, rows[:8]), "generated")):
+        with pytest.raises(ValueError, match=f"got 8 {name} rows, expected at least 9 for 8 features; give more rows"):
             frechet_distance(*pair)
 
 
@@ -114,3 +114,8 @@ def test_one_stream_gives_one_answer() -> None:
     first, again, other = (two_sample_test(rows[:100], rows[100:], np.random.default_rng(s)) for s in (1, 1, 2))
     assert first == again
     assert first != other
+
+
+def test_samples_too_small_to_be_halved_are_refused() -> None:
+    with pytest.raises(ValueError, match="a sample has 3 rows, expected at least 4; generate more"):
+        two_sample_test(np.zeros((3, 1)), np.zeros((9, 1)), np.random.default_rng(0))

@@ -16,7 +16,7 @@ from ...storage.atomic import write_whole
 from ...storage.paths import RunPath
 from ..pause import Wanted
 from ..published import PublishedBatches
-from .nodes import RESOLUTION, Node, Request, StartEstimate
+from .nodes import RESOLUTION, Node, Request
 from .placement import left_after
 
 _CHOICES = {"on_failure": ("fail", "skip", "restart"), "placement": ("default", "spread")}
@@ -56,7 +56,6 @@ class Persistence:
             A checkpoint between two observations also needs the keys `observed_at` and `logged` of `on_checkpoint`.
         kept: an archive for a privacy audit. The actors keep published batches. These batches are merged into the
             archive at each measurement and at the end.
-        on_start: a callback that gets the estimated cost of the start, before any actor is created.
         say: a callback that receives a message about each step that takes more than a few seconds. The default prints
             to standard error.
         on_observation: a callback that is called after the caller has processed an observation and asks for the next
@@ -74,10 +73,9 @@ class Persistence:
 
     resume: Mapping[str, Any] | None = None
     kept: PublishedBatches | None = None
-    on_start: Callable[[StartEstimate], None] | None = None
     say: Callable[[str], None] = _to_standard_error
-    on_observation: Callable[[Callable[[], None]], None] | None = None
-    on_checkpoint: Callable[[int, dict[str, Any]], None] | None = None
+    on_observation: Callable[[Callable[[], None]], None] = lambda save: None
+    on_checkpoint: Callable[[int, dict[str, Any]], None] = lambda number, progress: None
     whole_states: bool = True
     stop_requested: Callable[[], bool] = lambda: False
     _wanted: Wanted | None = field(default=None, kw_only=True, repr=False)
@@ -178,11 +176,6 @@ class Deployment:
     start_timeout: float | None = None
 
     def __post_init__(self) -> None:
-        if not isinstance(self.players, Mapping):
-            raise ValueError(
-                f"players is {self.players!r}, expected a mapping from players to `Resources`; pass the arguments "
-                "after `nodes` by keyword"
-            )
         if self.players_per_actor is not None and self.players_per_actor < 1:
             raise ValueError(f"players_per_actor is {self.players_per_actor}, expected a whole number of at least 1")
         for name, value in {"cpus": self.cpus or 0.0, "gpus": self.gpus, "restarts": self.restarts}.items():

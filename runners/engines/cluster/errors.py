@@ -4,6 +4,12 @@ from collections.abc import Hashable, Sequence
 
 from ....topology._support.phrases import abridged
 
+CHECK_CLUSTER = (
+    "on a cluster, leave CPUs free for restarts, and let all nodes reach each other on the ports that Ray uses, see "
+    "docs/explanation/limits.md#securing-a-cluster"
+)
+"""The advice for actors that are silent."""
+
 
 class LoopbackError(ValueError):
     """This version of Ray cannot be restricted to the loopback interface.

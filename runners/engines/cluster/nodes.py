@@ -6,11 +6,13 @@ from dataclasses import dataclass, field, replace
 
 from rich.filesize import decimal
 
+from ....topology._support.phrases import counted
+
 RESOLUTION = 1e-4
 """The smallest amount of a resource that Ray distinguishes."""
 
 RESOURCES = ("gpus", "memory", "cpus")
-"""The names of the numeric fields of `Request` and `Node`, in the order in which shortages are reported."""
+"""The names of the numeric fields of `Request` and `Node`."""
 
 
 @dataclass(frozen=True)
@@ -76,23 +78,20 @@ class Node:
         return True
 
     def room(self, request: Request) -> float:
-        """Returns how many processes with this request fit on the node. The result is infinite for an empty request."""
-        if not self.fits(dict(request.labels)):
-            return 0
-        return min(self.room_by(resource, request) for resource in RESOURCES)
-
-    def room_by(self, resource: str, request: Request) -> float:
-        """Returns how many processes with this request fit on the node, if only the given resource is considered.
+        """Returns how many processes with this request fit on the node. The result is infinite for an empty request.
 
         A fraction of a GPU must come from a single device. If some devices are partly in use, Ray reports only their
         total free capacity, and the result is an upper bound.
 
-        >>> Node(8.0, gpus=2.0).room_by("gpus", Request(gpus=0.4))
+        >>> Node(8.0, gpus=2.0).room(Request(gpus=0.4))
         4
         """
-        if resource == "gpus" and self.gpus % 1 == 0:
-            return _times(self.gpus, request.occupied_gpus)
-        return _times(getattr(self, resource), rounded(getattr(request, resource)))
+        if not self.fits(dict(request.labels)):
+            return 0
+        gpus = rounded(request.gpus) if self.gpus % 1 else request.occupied_gpus
+        return min(
+            _times(self.cpus, rounded(request.cpus)), _times(self.gpus, gpus), _times(self.memory, request.memory)
+        )
 
     def without(self, request: Request) -> Node:
         """Returns a copy of the node with the resources that remain after a process with this request is placed."""
@@ -133,8 +132,5 @@ class StartEstimate:
     margin: int = 0
 
     def __str__(self) -> str:
-        players, processes = (
-            f"{count} {name}{ending if count > 1 else ''}"
-            for count, name, ending in ((self.players, "player", "s"), (self.processes, "process", "es"))
-        )
-        return f"{players} in {processes}: about {decimal(self.memory)} of memory, {self.seconds:.0f} s to start"
+        where = f"{counted(self.players, 'player')} in {counted(self.processes, 'process', 'processes')}"
+        return f"{where}: about {decimal(self.memory)} of memory, {self.seconds:.0f} s to start"

@@ -16,7 +16,6 @@ predicted rate if it made less than half of the requested moves.
 
 import time
 import uuid
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
@@ -47,7 +46,7 @@ from .gpu_use import gpu_notes, require_requested_gpus
 from .idle import IdleActors, end_idle_actors
 from .nodes import Node, StartEstimate
 from .placement import find_shortage
-from .provisioning import provide, require_whole_devices
+from .provisioning import provide
 from .ray_internals import warnings_of_ray
 from .session import RAY_START_S, nodes_to_start, ray_session
 from .simulated.run import SimulatedRun, require_resumable
@@ -198,13 +197,10 @@ def _provided(
         deployment, estimate = _announced(deployment, game, moves, local, RAY_START_S)
     with ray_session(_with_needed_workers(deployment, estimate.processes, local[0]) if early else deployment):
         there = provide(needed, deployment.wanted(game.players), deployment, private=bool(local))
-        if not local:
-            require_whole_devices(deployment, game.players, there)
         if not early:
             deployment, estimate = _announced(deployment, game, moves, there)
         if not deployment.oversubscribe:
-            resources: dict[str, float] = ray.cluster_resources()
-            require_room(estimate, resources)
+            require_room(estimate, ray.cluster_resources())
         for note in gpu_notes(game, deployment, sum(node.gpus for node in there)):
             deployment.persistence.say(note)
         yield deployment
@@ -224,16 +220,10 @@ def _announced(
 
     It also reports and returns the estimated memory and time that are needed to start the actors.
     """
-    if deployment.players_per_actor is None and deployment.gpus:
-        single = Counter(deployment.requests(game.players).values())
-        if (shortage := find_shortage(single, there)) is not None and shortage.resource == "gpus":
-            deployment.persistence.say(f"players share processes, because {shortage}")
     deployment = packed(deployment, game, there)
     estimate = estimate_start(game, deployment, max(1.0, sum(node.cpus for node in there)), moves)
     estimate = replace(estimate, seconds=estimate.seconds + more_seconds)
     deployment.persistence.say(f"starting {estimate}")
-    if deployment.persistence.on_start is not None:
-        deployment.persistence.on_start(estimate)
     return deployment, estimate
 
 
@@ -241,7 +231,7 @@ def _asynchronously(
     supervisor: Supervisor, deployment: Deployment, moves: int, every: float | None
 ) -> Iterator[Observation]:
     """Plays asynchronously, and yields an observation every `every` seconds or at the default interval."""
-    on_observation = deployment.persistence.on_observation or (lambda save: None)
+    on_observation = deployment.persistence.on_observation
     players = len(supervisor.counts.moves)
     pause = every or _default_interval(players, 0.0)
 

@@ -9,19 +9,17 @@ import contextlib
 import math
 import time
 import uuid
-from collections import Counter
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any, final
 
-from ....topology._support.values.mappings import without
 from . import ray_internals
 from .capacity import wait_limit
 from .cluster_state import ClusterState, survey
 from .deployment import Deployment
 from .errors import ShortageError, StartError
 from .nodes import RESOLUTION, RESOURCES, Node, Request, rounded
-from .placement import Demand, Shortage, describe, find_shortage, total_of
+from .placement import Demand, describe, describe_supply, find_shortage, supply_of, total_of
 
 _POLL_S = 0.2
 
@@ -46,12 +44,10 @@ run to release the start lock.
 
 _LOCK = b"nashgossip/starting"
 
-_REMEDIES = {
-    "labels": "change cluster.labels or cluster.nodes, or start such a node (ray start --labels=…)",
-    "memory": "request less in cluster.players, or add nodes",
-    "cpus": "lower cluster.cpus or cluster.players, raise cluster.players_per_actor, or add nodes",
-    "gpus": "lower cluster.gpus or cluster.players, raise cluster.players_per_actor, or add nodes with GPUs",
-}
+_REMEDY = (
+    "request less (cluster.cpus, gpus, players, labels, nodes), raise cluster.players_per_actor, or add nodes; a "
+    "process cannot span nodes, and a fraction cannot span GPUs"
+)
 
 
 def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: bool = False) -> Sequence[Node]:
@@ -71,39 +67,16 @@ def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: 
     if shortage is None and (state.autoscaler is None or find_shortage(wanted, state.nodes) is None):
         return state.nodes
     if shortage is not None and private:
-        raise ShortageError(f"{shortage}; {_REMEDIES[shortage.resource]}")
+        raise ShortageError(f"{shortage}; {_REMEDY}")
     wait = _Wait(deployment)
     if shortage is not None and not deployment.oversubscribe and not state.kuberay:
         if state.autoscaler is None and any(node.cpus for node in state.nodes):
             raise ShortageError(
-                f"{shortage}; {_REMEDIES[shortage.resource]}; to wait for nodes that are about to join, set "
-                "cluster.oversubscribe: true"
+                f"{shortage}; {_REMEDY}; to wait for nodes that are about to join, set cluster.oversubscribe: true"
             )
         if state.autoscaler is not None and state.autoscaler.version == 2:
             _require_consent(needed, wait)
     return _grow(needed, wanted, wait)
-
-
-def require_whole_devices(deployment: Deployment, players: Sequence[Hashable], nodes: Sequence[Node]) -> None:
-    """Checks that fractional GPU requests can be placed on the individual devices, with one process per player.
-
-    The check fails if the sum of the fractions fits the cluster, but the fractions cannot be divided among the devices.
-    The run is then refused, because the user meant each player to get such a fraction. Making the players share
-    processes instead could put all players on one device.
-
-    Raises:
-        ShortageError: the fractions do not fit on the devices, and `players_per_actor` is not set.
-    """
-    if deployment.players_per_actor is not None or not deployment.gpus:
-        return
-    if replace(deployment, gpus=0.0).fitted(players, nodes).players_per_actor != 1:
-        return  # The players share processes because of the CPUs.
-    single = Counter(deployment.requests(players).values())
-    requested = sum(request.gpus * count for request, count in single.items())
-    if requested <= sum(node.gpus for node in nodes if node.fits(deployment.labels)) + RESOLUTION / 2:
-        shortage = find_shortage(single, nodes)
-        if shortage is not None and shortage.resource == "gpus":
-            raise ShortageError(f"{shortage}; {_REMEDIES['gpus']}")
 
 
 @contextlib.contextmanager
@@ -153,7 +126,6 @@ def _require_consent(needed: Demand, wait: _Wait) -> None:
     """
     # Processes that take an equal share of the CPUs can all run on one node.
     least = [request for request, n in needed.items() for _ in range(1 if request.is_share else n)]
-    asked = describe(without(needed, Request()) or needed)
     with _placement_groups([least]) as (group,):
         verdict, busy_at = _Verdict([group]), time.monotonic()
         while True:
@@ -169,12 +141,10 @@ def _require_consent(needed: Demand, wait: _Wait) -> None:
                 verdict = _Verdict([group])
             elif declined:
                 raise ShortageError(
-                    f"the autoscaler cannot provide {asked}: no node type has these resources and labels, "
-                    "or max_workers is too low; request less (cluster.cpus, gpus, players, labels, nodes), raise "
-                    "cluster.players_per_actor, or change the configuration of the autoscaler"
+                    f"the autoscaler cannot provide {describe(needed)}: no node type has these resources and labels, "
+                    f"or max_workers is too low; {_REMEDY}"
                 )
-            use = "" if state.free == state.nodes else "other work holds resources of the cluster, and "
-            wait.pause(f"nodes for {asked}; {use}{state.autoscaler}")
+            wait.pause(needed, state)
 
 
 def _grow(needed: Demand, wanted: Demand, wait: _Wait) -> Sequence[Node]:
@@ -188,12 +158,12 @@ def _grow(needed: Demand, wanted: Demand, wait: _Wait) -> Sequence[Node]:
         starting = first.kuberay and find_shortage(needed, first.nodes) is not None
         while True:
             state = survey()
-            autoscaler, shortage = state.autoscaler, find_shortage(needed, state.nodes)
+            autoscaler = state.autoscaler
             failing = autoscaler and first.autoscaler and autoscaler.failures != first.autoscaler.failures
             launching = bool(autoscaler and autoscaler.launching and not failing)
             if len(state.nodes) != len(known) or launching:
                 known, changed = state.nodes, time.monotonic()
-            if shortage is None:
+            if find_shortage(needed, state.nodes) is None:
                 granted = autoscaler is not None and find_shortage(wanted, state.nodes) is None
                 declined = verdict.declined(state)
                 if autoscaler is not None and autoscaler.version == 2 and not failing and not starting:
@@ -202,37 +172,21 @@ def _grow(needed: Demand, wanted: Demand, wait: _Wait) -> Sequence[Node]:
                     exhausted = time.monotonic() - changed > QUIET_S
                 if granted or exhausted or wait.expired:
                     return state.nodes
-            wait.pause(_awaited(wanted, state, shortage))
-
-
-def _awaited(wanted: Demand, state: ClusterState, shortage: Shortage | None) -> str:
-    if state.autoscaler is None or (state.kuberay and not (state.autoscaler.launching or state.autoscaler.failures)):
-        return f"workers to join; {shortage or f'the cluster has {_total(state.nodes)} so far'}"
-    return f"nodes for {describe(wanted)}; the cluster has {_total(state.nodes)}, and {state.autoscaler}"
-
-
-def _total(nodes: Sequence[Node]) -> str:
-    cpus, gpus = sum(node.cpus for node in nodes), sum(node.gpus for node in nodes)
-    return f"{cpus:g} CPU{'' if cpus == 1 else 's'}" + (f" and {gpus:g} GPU{'' if gpus == 1 else 's'}" if gpus else "")
+            wait.pause(wanted, state)
 
 
 def _await_free(demand: Demand, wait: _Wait) -> None:
     """Waits until the free resources are enough for the demand. An autoscaler is asked to add what is missing."""
     since, group = time.monotonic(), None
     with contextlib.ExitStack() as asking:
-        while (shortage := find_shortage(demand, (state := survey()).free, free=True)) is not None:
+        while find_shortage(demand, (state := survey()).free):
             if group is not None and group.wait(_POLL_S):
                 asking.close()
                 since, group = time.monotonic(), None
             elif group is None and state.autoscaler is not None and time.monotonic() - since > _LAG_S:
                 bundles = [request for request, count in demand.items() for _ in range(count)]
                 (group,) = asking.enter_context(_placement_groups([bundles]))
-            more = "" if state.autoscaler is None else f"; {state.autoscaler}"
-            if lasting := find_shortage(demand, state.nodes):
-                wait.pause(f"more nodes; {lasting}{more}")
-            else:
-                remedy = "end the other runs, or set cluster.cpus and cluster.gpus so that the runs fit side by side"
-                wait.pause(f"resources that other work on the cluster holds; {shortage}{more}", remedy)
+            wait.pause(demand, state)
 
 
 def _await_claim(demand: Demand, before: ClusterState) -> None:
@@ -240,15 +194,11 @@ def _await_claim(demand: Demand, before: ClusterState) -> None:
 
     Otherwise the next run to start would consider these resources free.
     """
-
-    def claimed(resource: str, now: ClusterState) -> bool:
-        taken = sum(getattr(node, resource) for node in before.free) - sum(getattr(node, resource) for node in now.free)
-        return bool(taken + RESOLUTION / 2 >= total_of(demand, resource))
-
+    left = {name: supply_of(before.free, name) - total_of(demand, name) for name in RESOURCES}
     until = time.monotonic() + _CLAIM_S
     while time.monotonic() < until:
-        now = survey()
-        if all(claimed(resource, now) for resource in RESOURCES):
+        free = survey().free
+        if all(supply_of(free, name) <= left[name] + RESOLUTION / 2 for name in RESOURCES):
             return
         time.sleep(_POLL_S / 4)
 
@@ -342,10 +292,18 @@ class _Wait:
         """Whether the timeout of the wait has passed."""
         return time.monotonic() - self._began > self._limit
 
-    def pause(self, awaited: str, remedy: str = "request less, or add nodes") -> None:
+    def pause(self, demand: Demand, state: ClusterState) -> None:
         """Sleeps until the cluster is next polled, or raises StartError if the timeout has passed."""
+        awaited = (
+            f"room for {describe(demand)}; the cluster has {describe_supply(state.nodes, demand)}, with "
+            f"{describe_supply(state.free, demand)} free"
+        )
+        if state.autoscaler is not None:
+            awaited += f", and {state.autoscaler}"
         if self.expired:
-            raise StartError(f"waited {self._limit:g} s for {awaited}; raise cluster.start_timeout, {remedy}")
+            raise StartError(
+                f"waited {self._limit:g} s for {awaited}; raise cluster.start_timeout, end other runs, {_REMEDY}"
+            )
         now = time.monotonic()
         if now - self._said_at > (_REMINDER_S if awaited == self._said else _NOTICE_S):
             left = self._limit - (now - self._began)

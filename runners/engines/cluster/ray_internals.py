@@ -254,14 +254,6 @@ def reference_as_bytes(reference: Any) -> Any:
     return pickled
 
 
-def actor_entry(handle: Any) -> dict[str, Any]:
-    """Returns the `State` and `Address` of an actor for a diagnosis, or an empty dictionary if they are unknown."""
-    look_up = _find(_STATE, "actors")
-    if look_up is None or not hasattr(handle, "_actor_id"):
-        return {}
-    return dict(look_up(handle._actor_id.hex()))
-
-
 # --- queries ---------------------------------------------------------------------------------------------------------
 
 

@@ -15,7 +15,6 @@ import sys
 import threading
 import time
 import uuid
-from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from importlib import import_module
 from pathlib import Path
@@ -32,7 +31,7 @@ from .amd_gpus import hip_variables
 from .capacity import wait_limit
 from .cluster_state import survey
 from .deployment import Deployment
-from .errors import LoopbackError, StartError, named
+from .errors import LoopbackError, StartError
 from .idle import end_idle_actors
 from .nodes import Node, Request
 from .provisioning import provide
@@ -253,26 +252,15 @@ _REFUSED = "AuthenticationError"
 """The name of the exception that Ray raises if a token is missing or differs from the cluster's."""
 
 
-def answers(host: str, port: int) -> bool:
-    """Returns whether a TCP connection to a Ray process can be opened."""
-    try:
-        socket.create_connection((host, port), _ANSWER_S).close()
-    except OSError:
-        return False
-    return True
-
-
 def _require_answer(address: str) -> None:
     """Raises OSError if nothing listens at `host:port`, and AuthenticationError if the cluster's token differs.
 
     Ray itself would retry for a long time, and then fail without giving the reason.
     """
-    from ray import exceptions
-
     host, _, port = address.rpartition("://")[2].rpartition(":")
     if host and port.isdecimal():
         socket.create_connection((host.strip("[]"), int(port)), _ANSWER_S).close()
-        if "://" not in address and hasattr(exceptions, _REFUSED):
+        if "://" not in address:
             ray_internals.check_token(address)
 
 
@@ -402,22 +390,18 @@ def _require_nodes(labels: Mapping[Hashable, Mapping[str, str]], deployment: Dep
     """
     import ray
 
-    places = Counter({Request(labels=tuple(sorted(selectors.items()))): 1 for selectors in labels.values()})
+    places = {Request(labels=tuple(sorted(selectors.items()))): 1 for selectors in labels.values()}
     provide(places, places, deployment)
     limit = wait_limit(deployment)
-    tasks = {_task(_nothing, labels[player]).remote(): player for player in labels}
+    tasks = [_task(_nothing, dict(place.labels)).remote() for place in places]
     with named_while("waiting for a free CPU to read the players' data", deployment.persistence.say):
-        _, waiting = ray.wait(list(tasks), num_returns=len(tasks), timeout=limit if limit < math.inf else None)
+        _, waiting = ray.wait(tasks, num_returns=len(tasks), timeout=limit if limit < math.inf else None)
     if not waiting:
         return
     for task in waiting:
         ray.cancel(task)
-    silent = [tasks[task] for task in waiting]
-    selectors = dict.fromkeys(str(labels[player]) for player in silent if labels[player])
-    who = "the players" if None in silent else named(silent)
-    where = f" with labels {', '.join(selectors)}" if selectors else ""
     raise StartError(
-        f"no node{where} had a free CPU within {limit:.0f} s to read the data of {who}; end other runs, start more "
+        f"no node had a free CPU within {limit:.0f} s to read the data of the players; end other runs, start more "
         "nodes, or raise cluster.start_timeout"
     )
 

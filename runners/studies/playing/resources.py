@@ -9,7 +9,7 @@ from ....topology._support.ignored import warn_ignored
 from ...engines.cluster.deployment import Deployment
 from ...engines.cluster.errors import ShortageError
 from ...engines.cluster.nodes import Node, Request
-from ...engines.cluster.provisioning import provide, require_whole_devices
+from ...engines.cluster.provisioning import provide
 from ...engines.cluster.session import nodes
 from ...engines.cluster.sharing import within_share
 from ...experiments.building import deployment_of
@@ -112,7 +112,6 @@ def _allocate_actors(with_actors: Mapping[int, Experiment], jobs: int | None, pl
     provided = _provide_actors(games.values(), at_once)
     needs = {}
     for point, (deployment, players) in games.items():
-        require_whole_devices(deployment, players, provided)
         total = sum(node.cpus for node in provided if node.fits(deployment.labels))
         if deployment.workers:
             share: float = deployment.workers

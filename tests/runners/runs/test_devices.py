@@ -93,13 +93,11 @@ def test_study_reports_a_gpu_without_cuda_support_once(flows, monkeypatch):
 def test_notices_of_idle_gpus_on_a_cluster(flows):
     auto, cpu = game_on(flows, "auto"), game_on(flows, "cpu")
     assert gpu_notes(auto, Deployment(), 1) == [
-        "no actor requests the GPU of the cluster; for the neural models, set cluster.gpus=0.5"
+        "no actor requests a GPU of the cluster; for the neural models, set cluster.gpus"
     ]
-    assert gpu_notes(cpu, Deployment(), 4)[0].endswith("set cluster.gpus=1 and model.options.device=cuda")
-    assert "1 of the 2 GPUs" in gpu_notes(auto, Deployment(players={"0": Resources(gpus=1)}), 2)[0]
-    assert "reserved for player 0, 1 stay idle, because the device is cpu" in gpu_notes(cpu, Deployment(gpus=1), 2)[0]
+    assert "reserved for player 0 stay idle" in gpu_notes(cpu, Deployment(players={"0": Resources(gpus=1)}), 2)[0]
     ring = build_game(load_experiment("ring"))
-    assert "exponential families use the CPU" in gpu_notes(ring, Deployment(gpus=0.1), 1)[0]
+    assert "their models use the CPU" in gpu_notes(ring, Deployment(gpus=0.1), 1)[0]
     for game, requested, gpus in ((auto, 0.5, 1), (auto, 1, 8), (auto, 0, 0), (ring, 0, 1)):
         assert gpu_notes(game, Deployment(gpus=requested), gpus) == []
 

@@ -36,12 +36,10 @@ from .....topology._support.phrases import error_text
 from ....storage.checkpoints import CheckpointError
 from ..capacity import equal_share, start_limit
 from ..cluster_state import survey
-from ..errors import StartError, StoreError, named
+from ..errors import CHECK_CLUSTER, StartError, StoreError, named
 from ..nodes import RESOLUTION
-from ..placement import describe
 from ..provisioning import turn_to_start
-from ..ray_internals import actor_entry, reference_as_bytes
-from ..session import FEW_S, answers
+from ..ray_internals import reference_as_bytes
 from .layout import Layout
 from .watchdog import PULSE_GROUP, Watchdog
 
@@ -60,20 +58,6 @@ _SET_BACK = (OutOfStepError, RayError)
 
 _LOOPING = frozenset({"begin", "play_until", "measure"})
 """The methods of an actor that loop over its players."""
-
-_DONE = {
-    "begin": "have started",
-    "connect": "have switched to the next graph",
-    "play_until": "have finished their moves",
-    "restore": "are back at the checkpoint",
-    "save": "have saved a checkpoint",
-    "halt": "have stopped",
-    "stop": "have stopped",
-}
-"""The text of the progress message for each actor method, as in "3 of 10 processes have started".
-
-Other calls, and calls that no process has finished, show no count, which would seem to fall from that of the last call.
-"""
 
 
 class Rollback(Exception):
@@ -175,7 +159,10 @@ class ActorPool:
             # A first fit also loads libraries, so it may take longer than a move.
             call("begin", patience=limit, move_limit=max(limit, self._deployment.patience))
         except Silent as error:
-            raise self._start_error(error.indices, len(indices), limit) from None
+            raise StartError(
+                f"the actors of {named(self.layout.players_of(*error.indices))} did not start within {limit:g} s; "
+                f"raise cluster.start_timeout if the nodes are slow; {CHECK_CLUSTER}"
+            ) from None
 
     @allocating_in_bulk()
     def start(self, indices: Iterable[int]) -> None:
@@ -217,26 +204,6 @@ class ActorPool:
         names = {actor["name"] for actor in actors if actor["namespace"] == self._deployment.namespace}
         return [index for index in indices if f"{self._deployment.run}/{index}" in names]
 
-    def why_silent(self, indices: Iterable[int]) -> str:
-        """Diagnoses why these actors do not answer.
-
-        If a problem of the cluster is the cause, the result is a text that names the problem and a remedy. Otherwise
-        the result is an empty string.
-        """
-        actors = [actor_entry(self.handles[index]) for index in indices]
-        ports = {actor["Address"]["IPAddress"]: actor["Address"]["Port"] for actor in actors if actor}
-        closed = [f"{node}, port {port}" for node, port in ports.items() if node and not answers(node, port)]
-        if closed:
-            return (
-                f"no connection to node {' and node '.join(closed)}; let all nodes reach each other on the ports that "
-                "Ray uses, see docs/explanation/limits.md#securing-a-cluster"
-            )
-        if any(actor.get("State") == "RESTARTING" for actor in actors):
-            return (
-                "the process died, and found no free resources to restart; leave CPUs free (cluster.cpus) or add nodes"
-            )
-        return ""
-
     def _options(self, index: int) -> dict[str, Any]:
         deployment, own = self._deployment, self._requests[index]
         options: dict[str, Any] = {
@@ -265,19 +232,6 @@ class ActorPool:
             raise StartError(f"an actor died while starting: {reason_of(error.error)}") from error.error
         return True
 
-    def _start_error(self, silent: Sequence[int], wanted: int, limit: float) -> StartError:
-        """Builds the StartError for actors that did not start within `limit` seconds.
-
-        `silent` holds the numbers of these actors, and `wanted` is the total number of actors that were to start.
-        """
-        who = f"{len(silent)} of {wanted} actors, of {named(self.layout.players_of(*silent))}, did not start"
-        if cause := self.why_silent(silent):
-            return StartError(f"{who} within {limit:.0f} s: {cause}")
-        return StartError(
-            f"{who} within {limit:g} s; they request {describe(Counter(self._requests[k] for k in silent))}; raise "
-            "cluster.start_timeout if the nodes are slow, or else request less or add nodes"
-        )
-
     def _require_storage(self, found: Mapping[int, tuple[str, bool, bool]], moves: NDArray[np.int64]) -> None:
         """Raises StartError if an actor cannot see the shared storage of the run.
 
@@ -290,11 +244,10 @@ class ActorPool:
             if not shared or (not saved and moves[self.layout.positions_of(players)].any()):
                 lacking.setdefault(node, []).extend(players)
         if lacking:
-            resumed = self._deployment.persistence.resume is not None
-            what, more = ("checkpoint", ", and hold the checkpoints of all") if resumed else ("file of this run", "")
             where = " and ".join(f"on node {node} for {named(players)}" for node, players in sorted(lacking.items()))
             raise StartError(
-                f"{self._deployment.storage} holds no {what} {where}; all nodes must share the run directory{more}"
+                f"{self._deployment.storage} lacks the files or checkpoints of this run {where}; all nodes must share "
+                "the run directory"
             )
 
     # --- calling actors -------------------------------------------------------------------------------------------
@@ -339,23 +292,16 @@ class ActorPool:
         ready: list[Any] = []
         missed: list[int] = []  # These calls are retried together, after one pause.
         answered, retry = time.monotonic(), math.inf
-        pause, announced = FEW_S, time.monotonic()
         called = {index: self.handles[index] for index in wanted}
         watchdog = Watchdog(called, patience, move_limit, shows_loops=method in _LOOPING)
         while calls or missed:
             watchdog.poll()
-            now = time.monotonic()
-            if now > announced + pause:
-                pause, announced = 2 * pause, now
-                counted = f"{len(results)} of {len(wanted)} processes {_DONE.get(method)}"
-                if results and method in _DONE:
-                    self._deployment.persistence.say(counted)
             if not ready:
                 may_expire = method == "halt" or watchdog.silent.issuperset([*calls.values(), *missed])
                 deadline = answered + patience if may_expire else math.inf
-                seconds = min(deadline, retry, announced + pause, watchdog.due) - now
+                seconds = min(deadline, retry, watchdog.due) - time.monotonic()
                 with WaitingFor(partial(self.layout.hosted_by, *calls.values())):
-                    ready = _all_ready(calls, seconds)
+                    ready = all_ready(calls, seconds)
             if ready:
                 finished = ready.pop(0)
                 index = calls.pop(finished)
@@ -423,7 +369,7 @@ def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:
     return ready
 
 
-def _all_ready(calls: Collection[Any], seconds: float) -> list[Any]:
+def all_ready(calls: Collection[Any], seconds: float) -> list[Any]:
     """Waits up to `seconds` for one of the Ray calls, and returns all that have finished.
 
     Each wait inspects every call, so taking the results one by one would need quadratic time.

@@ -127,6 +127,5 @@ class FailurePolicy:
             self.give_up(self._watchdog.silent)
 
     def give_up(self, actors: Collection[int]) -> NoReturn:
-        """Raises a StallError that names the players of these actors, and the cause if it is known."""
-        cause = self._pool.why_silent(self._pool.handles.keys() & actors)
-        raise stall_error(self._layout.players_of(*actors), self._deployment.patience, cause)
+        """Raises a StallError that names the players of these actors."""
+        raise stall_error(self._layout.players_of(*actors), self._deployment.patience)

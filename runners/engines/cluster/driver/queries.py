@@ -64,6 +64,12 @@ class Queries:
         answers = call("measure", each=arguments, patience=deployment.patience).values()
         return by_field(self._in_order(answers))
 
+    def collect_published(self, call: Call) -> None:
+        """Fetches the published batches that the actors keep for an audit, if they keep any."""
+        if (archive := self._layout.deployment.persistence.kept) is not None:
+            for batches in call("published").values():
+                archive.merge(batches)
+
     def states(self, call: Call, stored: Mapping[Hashable, State]) -> dict[Hashable, State]:
         """Returns `Observation.states`. The `stored_states` are not fetched, but loaded on demand."""
         if self._layout.deployment.persistence.whole_states:

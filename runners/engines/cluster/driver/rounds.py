@@ -98,14 +98,14 @@ class SynchronousPlay:
             self._yielded = self._played
             yield observed
             # A finished run has nothing to resume.
-            if self._persistence.on_observation is not None and not self._finished:
+            if not self._finished:
                 self._persistence.on_observation(self._save_and_stop)
         if self._played in (0, self._moves) or self._save_is_due:
             self._save()
 
     def _between_observations(self) -> None:
         """Handles a stop request or a due checkpoint, neither of which should wait for the next observation."""
-        if self._persistence.on_observation is not None and self._persistence.stop_requested():
+        if self._persistence.stop_requested():
             self._supervisor.poll(rounds=self._played)
             self._persistence.on_observation(self._save_and_stop)
         if self._deployment.storage is not None and self._save_is_due:
@@ -119,8 +119,7 @@ class SynchronousPlay:
         now = time.monotonic()
         self._saved = self._played
         self._next_save = now + max(self._deployment.checkpoint_seconds, _LEAST_SPACING * (now - began))
-        if self._persistence.on_checkpoint is not None:
-            self._persistence.on_checkpoint(self._played, self._supervisor.progress)
+        self._persistence.on_checkpoint(self._played, self._supervisor.progress)
 
     def _save_and_stop(self) -> None:
         self._save()

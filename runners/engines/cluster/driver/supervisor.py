@@ -2,7 +2,7 @@
 
 import contextlib
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
 from typing import Any, final
@@ -174,16 +174,11 @@ class Supervisor:
             self._persistence.say(f"a model is still training, so the previous checkpoint of {named(players)} is kept")
         with contextlib.suppress(Silent):
             call_resting("stop", True)
-            self.collect(call_resting)
+            self._queries.collect_published(call_resting)
 
-    def collect(self, call: Callable[[str], Mapping[int, Any]] | None = None) -> None:
-        """Fetches the published batches that the actors keep for an audit, if they keep any.
-
-        `call` is the function that calls a method on the actors. By default all actors are called.
-        """
-        if self._persistence.kept is not None:
-            for batches in (call or self.call)("published").values():
-                self._persistence.kept.merge(batches)
+    def collect(self) -> None:
+        """Fetches the published batches of all actors."""
+        self._queries.collect_published(self.call)
 
     # --- players that join and leave ------------------------------------------------------------------------------
 
@@ -215,7 +210,7 @@ class Supervisor:
             self.call("introduce", on=joining)
             self.call("start")
         leaving = before - set(self._living(graph_index))
-        self.collect(partial(self.call, on=sorted(leaving)))
+        self._queries.collect_published(partial(self.call, on=sorted(leaving)))
         self._end(leaving)
 
     def _living(self, graph_index: int) -> list[int]:

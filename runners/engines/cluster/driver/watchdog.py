@@ -15,7 +15,7 @@ from ray.exceptions import RayError
 
 from .....agents.actors.plan import Pulse
 from .....agents.player_loops import LoopProgress, merged, set_loop_progress
-from ..errors import StallError, named
+from ..errors import CHECK_CLUSTER, StallError, named
 
 PULSE_GROUP = "pulse"
 """The Ray concurrency group of `PlayerActor.pulse`. Its thread also answers if a move blocks the actor's event loop."""
@@ -111,7 +111,9 @@ class Watchdog:
             set_loop_progress(lambda: progress.aged(time.monotonic() - asked_at, self._interval))
 
 
-def stall_error(players: Sequence[Hashable], patience: float, cause: str = "") -> StallError:
-    """Returns the error that names stalled players. `cause` is a problem of the cluster, if one is known."""
-    advice = f": {cause}" if cause else "; check its model, or raise play.patience if its moves take longer"
-    return StallError(f"{named(players)} did not move or answer for {patience:g} s{advice}")
+def stall_error(players: Sequence[Hashable], patience: float) -> StallError:
+    """Returns the error that names stalled players."""
+    return StallError(
+        f"{named(players)} did not move or answer for {patience:g} s; check its model, or raise play.patience if its "
+        f"moves take longer; {CHECK_CLUSTER}"
+    )

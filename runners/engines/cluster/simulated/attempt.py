@@ -7,7 +7,7 @@ from typing import Any, final
 
 from .....agents.actors.simulated.play import SimulatedPlay
 from .....agents.models.protocol import WaitingFor
-from ..driver.actors import ActorPool, Lost, Rollback, ready_of
+from ..driver.actors import ActorPool, Lost, Rollback, all_ready
 from ..driver.failures import FailurePolicy
 from ..driver.watchdog import Watchdog
 
@@ -70,8 +70,8 @@ class Attempt:
         behind = sorted(set(calls.values()))
         while True:
             with WaitingFor(partial(self.pool.layout.hosted_by, *behind)):
-                if ready_of(calls, 1, min(_CHECK_S, self._patience / 4)):
-                    return ready_of(calls, len(calls), 0.0)
+                if ready := all_ready(calls, min(_CHECK_S, self._patience / 4)):
+                    return ready
             self.ask(SimulatedPlay.check)
             watchdog.poll()
             if watchdog.silent.issuperset(self.pool.handles) and time.monotonic() - began > patience:

@@ -151,7 +151,7 @@ class ActorExecutor:
         if first and not self._queries.measures_at_start:
             return {}
         self._dispatcher.drain()
-        self._collect_published()
+        self._queries.collect_published(self._attempt.query)
         return self._queries.measure(self._attempt.query, absent, first=first, last=last)
 
     def player_state(self, name: Hashable) -> State:
@@ -165,12 +165,6 @@ class ActorExecutor:
         """Fetches the state of each player."""
         return self._queries.states(self._attempt.query, stored)
 
-    def _collect_published(self) -> None:
-        archive = self._layout.deployment.persistence.kept
-        if archive is not None:
-            for batches in self._attempt.query("published").values():
-                archive.merge(batches)
-
     # --- checkpoints ----------------------------------------------------------------------------------------------
 
     def catch_up(self) -> None:
@@ -179,14 +173,14 @@ class ActorExecutor:
 
     def save(self, number: int, time: float) -> None:
         """Lets each actor save its players, after `catch_up`. `state` then refers to this checkpoint."""
-        self._collect_published()
+        self._queries.collect_published(self._attempt.query)
         self._attempt.ask(SimulatedPlay.save, lambda index: (number, time))
         self._checkpoint = {"number": number, "time": time, "homes": list(self._layout.homes.values())}
 
     def whole_state(self, scheduler: Callable[[], dict[str, Any]]) -> dict[str, Any]:
         """Adds all players and messages to the state of the simulation, which `scheduler` returns."""
         self.catch_up()
-        self._collect_published()
+        self._queries.collect_published(self._attempt.query)
         return gathered(scheduler(), self._attempt.ask(SimulatedPlay.state).values())
 
     def state(self) -> dict[str, Any]:

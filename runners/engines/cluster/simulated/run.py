@@ -132,8 +132,7 @@ class SimulatedRun:
             must_save = self._deployment.storage is not None and (stop.is_last or time.monotonic() >= self._next_save)
             if must_save or was_measured or persistence.stop_requested():
                 yield from self._complete(pending, simulation, leave=0)
-                if persistence.on_observation is not None:
-                    persistence.on_observation(partial(self._save, executor, simulation))
+                persistence.on_observation(partial(self._save, executor, simulation))
             was_measured = False
             if must_save:
                 self._save(executor, simulation)
@@ -181,9 +180,7 @@ class SimulatedRun:
         self._saved = copy.deepcopy(simulation.state())
         self._number += 1
         self._rollbacks = 0
-        on_checkpoint = self._deployment.persistence.on_checkpoint
-        if on_checkpoint is not None:
-            on_checkpoint(self._number, {"time": simulation.time, "simulation": self._saved})
+        self._deployment.persistence.on_checkpoint(self._number, {"time": simulation.time, "simulation": self._saved})
         self._remove_stale_checkpoints()
         now = time.monotonic()
         self._next_save = now + max(self._deployment.checkpoint_seconds, _LEAST_SPACING * (now - began))

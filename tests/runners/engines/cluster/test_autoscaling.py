@@ -31,7 +31,7 @@ def test_a_cluster_without_workers_grows_plays_and_shrinks() -> None:
     # A worker must not be removed as idle while the other one is still starting.
     with autoscaling_cluster({"small": worker}, idle_seconds=30):
         for request, settings in IMPOSSIBLE.items():
-            with pytest.raises(TooLargeError, match=re.escape(f"the autoscaler cannot provide {request}: no node")):
+            with pytest.raises(TooLargeError, match=f"the autoscaler cannot provide .*{re.escape(request)}.*: no node"):
                 play(ring_game(3), "ray", moves=2, deployment=Deployment(**settings))
         assert len(ray.nodes()) == 1, "a node was started for a run that was refused"
 
@@ -48,7 +48,7 @@ def test_a_cluster_without_workers_grows_plays_and_shrinks() -> None:
             **options,
         )
         assert sizes == {2}
-        assert any(re.search(r"^waiting up to \d+ s for nodes for 20 processes with 1 CPU each", line) for line in said)
+        assert any(re.search(r"^waiting up to \d+ s for room for 20 processes with 1 CPU each", line) for line in said)
         assert any(line.startswith("starting 100 players in 2 processes") for line in said)
         assert frozen(dict(outcome.states)) == frozen(dict(play(ring_game(100), **options).states))
         assert {group["state"] for group in ray.util.placement_group_table().values()} == {"REMOVED"}
@@ -73,13 +73,14 @@ def test_a_driver_without_gpus_waits_for_a_worker_with_gpus(
         options: dict[str, Any] = {"mode": "synchronous", "deployment": deployment, "on_record": note_gpus}
         run = threads.submit(play, ring_game(6), "ray", moves=2, **options)
         assert wait_until(lambda: said)
-        assert "for workers to join; there are too few GPUs for 1 process with 0.4 GPUs" in said[0]
+        assert "for room for 6 processes with 0.4 GPUs each; the cluster has 0 GPUs" in said[0]
         cluster.add(cpus=4, gpus=2)
         assert run.result().last.time == 2
     assert held[0]
-    assert any(line.startswith("players share processes, because there are too few GPUs for 6") for line in said)
+    assert any(line.startswith("starting 6 players in 3 processes") for line in said)
 
     each = Deployment(players={str(player): Resources(gpus=0.4) for player in range(5)})
-    for five in (each, Deployment(gpus=0.4)):
-        with pytest.raises(TooLargeError, match="2 GPUs, with room for 4, because a fraction cannot span GPUs; lower"):
-            play(ring_game(5), "ray", moves=2, deployment=five)
+    with pytest.raises(
+        TooLargeError, match="no room for 5 processes with 0.4 GPUs each .* a fraction cannot span GPUs"
+    ):
+        play(ring_game(5), "ray", moves=2, deployment=each)

@@ -98,7 +98,7 @@ def test_a_run_that_may_fit_gets_only_a_warning(caplog: pytest.LogCaptureFixture
 def test_the_estimate_says_players_processes_memory_and_time() -> None:
     assert str(StartEstimate(1, 1, 73_400_000, 1.4)) == "1 player in 1 process: about 73.4 MB of memory, 1 s to start"
     assert str(StartEstimate(50, 1000, 4_300_000_000, 18.0)) == (
-        "1000 players in 50 processes: about 4.3 GB of memory, 18 s to start"
+        "1,000 players in 50 processes: about 4.3 GB of memory, 18 s to start"
     )
 
 

@@ -47,7 +47,7 @@ def test_driver_without_a_gpu_plays_a_cuda_run(logical_gpu, tmp_path):
     }
     run = ["run", write_yaml(tmp_path / "gpu.yaml", experiment), "--trust", "on_gpu"]
     said = command(*run)
-    assert "no actor requests the GPU of the cluster; for the neural models, set cluster.gpus=1" in said
+    assert "no actor requests a GPU of the cluster; for the neural models, set cluster.gpus" in said
     assert "set cluster.gpus" in command(*run, "--set", "model.options.device=cuda", status=2)
     said = command(*run, "--set", "model.options.device=cuda", "--set", "cluster.gpus=1", "--out", "cuda")
     assert "no actor requests" not in said

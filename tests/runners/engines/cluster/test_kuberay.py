@@ -32,7 +32,7 @@ def test_run_waits_for_workers_that_are_still_starting():
         driver = ["env", f"RAY_ADDRESS={head}", sys.executable, "-c"]
         elsewhere = hosts.told(1, "env", "--unset=RAY_USAGE_STATS_KUBERAY_IN_USE", *driver, PROGRAM % 200)[1]
         assert "the autoscaler cannot provide" in elsewhere  # Ray's read-only monitor declines the request.
-        assert "waited 15 s for workers to join" in hosts.told(1, *driver, PROGRAM % 15)[1]
+        assert "waited 15 s for room for 2 processes" in hosts.told(1, *driver, PROGRAM % 15)[1]
         run = hosts.run(1, *driver, PROGRAM % 200, stdout=subprocess.PIPE)
         start(2, f"--address={head}", "--num-cpus=1")
         assert "CPUs: 1.0" in run.communicate(timeout=300)[0]

@@ -196,10 +196,6 @@ def test_names_that_only_improve_messages_may_be_missing(monkeypatch):
     with ray_internals.warnings_of_ray(print):
         assert not hasattr(worker, "print_to_stdstream")
 
-    assert ray_internals.actor_entry(SimpleNamespace()) == {}
-    remove(monkeypatch, "_private.state.actors")
-    assert ray_internals.actor_entry(SimpleNamespace(_actor_id=b"")) == {}
-
     monkeypatch.delattr(worker.global_worker, "core_worker", raising=False)
     reference = ray.ObjectRef.nil()
     assert ray_internals.reference_as_bytes(reference) is reference

@@ -39,7 +39,7 @@ def test_share_decides_packing_and_cpus_and_fits_the_nodes(deployment, players, 
 
 def test_trial_that_can_never_fit_is_refused_before_play(tmp_path):
     source = {"experiment": "ring", "set": {**SMALL, "play.runner": "ray"}, "vary": {"cluster.gpus": [0, 1]}}
-    with ray_session(), pytest.raises(TooLargeError, match="too few GPUs"):
+    with ray_session(), pytest.raises(TooLargeError, match="a total of 0 GPUs"):
         study(source, out=tmp_path)
     assert not list(tmp_path.glob("trials/*"))
 

@@ -10,11 +10,8 @@ from hypothesis import strategies as st
 from ray.core.generated.autoscaler_pb2 import GetClusterStatusReply
 
 from nashgossip.runners.engines.cluster.cluster_state import Autoscaler, read_autoscaler
-from nashgossip.runners.engines.cluster.deployment import Deployment
-from nashgossip.runners.engines.cluster.errors import TooLargeError
 from nashgossip.runners.engines.cluster.nodes import Node, Request
 from nashgossip.runners.engines.cluster.placement import find_shortage
-from nashgossip.runners.engines.cluster.provisioning import require_whole_devices
 
 NORTH = (("site", "north"),)
 TWO_GPUS = [Node(8.0, gpus=2.0)]
@@ -38,32 +35,28 @@ def test_a_demand_that_fits_has_no_shortage(demand: dict[Request, int], nodes: l
 
 
 @pytest.mark.parametrize(
-    ("demand", "nodes", "resource", "reason"),
+    ("demand", "nodes", "reason"),
     [
         (
             {Request(gpus=0.4): 5},
             TWO_GPUS,
-            "gpus",
-            "there are too few GPUs for 5 processes with 0.4 GPUs each: the cluster has 2 GPUs, with room for 4, "
-            "because a fraction cannot span GPUs",
+            "there is no room for 5 processes with 0.4 GPUs each on 1 node with a total of 2 GPUs and 8 CPUs",
         ),
-        ({Request(gpus=0.6): 2, Request(gpus=0.7): 1}, TWO_GPUS, "gpus", "1 process with 0.7 GPUs: the cluster has"),
-        ({Request(gpus=2.0): 1}, [Node(1.0, 1.0)] * 2, "gpus", "room for 0, because a process cannot span nodes"),
-        ({Request(4.0, 1.0): 1}, [Node(1.0, 1.0), Node(4.0)], "gpus", "other resources must be on the same node"),
-        ({Request(4.0): 1, Request(0.5): 3}, SITES, "cpus", "with 0.5 CPUs each: the cluster has 5 CPUs"),
-        ({Request(): 1}, [Node(0.0)], "cpus", "too few CPUs for 1 process: the cluster has 0 CPUs"),
-        ({Request(memory=1e10): 1}, SITES, "memory", "the cluster has 16.0 GB of memory, with room for 0"),
-        ({Request(1.0, labels=NORTH): 2}, SITES, "cpus", "the nodes with the labels {'site': 'north'} have 1 CPU"),
-        ({Request(labels=NORTH): 1}, TWO_GPUS, "labels", "no node has the labels {'site': 'north'}"),
+        ({Request(gpus=0.6): 2, Request(gpus=0.7): 1}, TWO_GPUS, "1 process with 0.7 GPUs on 1 node"),
+        ({Request(gpus=2.0): 1}, [Node(1.0, 1.0)] * 2, "2 GPUs on 2 nodes with a total of 2 GPUs"),
+        ({Request(4.0, 1.0): 1}, [Node(1.0, 1.0), Node(4.0)], "2 nodes with a total of 1 GPU and 5 CPUs"),
+        ({Request(4.0): 1, Request(0.5): 3}, SITES, "with 0.5 CPUs each on 2 nodes with a total of 5 CPUs"),
+        ({Request(): 1}, [Node(0.0)], "1 process on 1 node with a total of 0 CPUs"),
+        ({Request(memory=1e10): 1}, SITES, "a total of 16.0 GB of memory"),
+        ({Request(2.0, memory=1e10): 1}, [Node(1.0)], "a total of 1 CPU"),  # The memory of this node is unknown.
+        ({Request(1.0, labels=NORTH): 2}, SITES, "{'site': 'north'} on 1 node with a total of 1 CPU"),
+        ({Request(labels=NORTH): 1}, TWO_GPUS, "no node has the labels {'site': 'north'}"),
     ],
 )
-def test_a_shortage_names_its_resource(
-    demand: dict[Request, int], nodes: list[Node], resource: str, reason: str
+def test_a_shortage_names_the_requests_and_the_supply(
+    demand: dict[Request, int], nodes: list[Node], reason: str
 ) -> None:
-    shortage = find_shortage(demand, nodes)
-    assert shortage is not None
-    assert shortage.resource == resource
-    assert reason in str(shortage)
+    assert reason in str(find_shortage(demand, nodes))
 
 
 @settings(max_examples=60, deadline=None, derandomize=True)
@@ -114,10 +107,3 @@ def test_version_2_reports_launches_failures_and_declined_groups() -> None:
     assert found is not None
     assert found.declined == {"ab12"}
     assert str(found) == "the autoscaler is starting 3 × gpu (last failure: big: quota exceeded)"
-
-
-def test_fractions_that_add_up_but_do_not_fit_the_devices_are_refused() -> None:
-    with pytest.raises(TooLargeError, match=r"too few GPUs for 5 processes .* a fraction cannot span GPUs; lower"):
-        require_whole_devices(Deployment(gpus=0.4), range(5), TWO_GPUS)
-    for players, options in [(4, {}), (6, {}), (5, {"players_per_actor": 2}), (5, {"cpus": TWO_GPUS[0].cpus})]:
-        require_whole_devices(Deployment(gpus=0.4, **options), range(players), TWO_GPUS)

@@ -30,7 +30,7 @@ def test_a_run_whose_folder_is_not_shared_does_not_begin(hosts: ThreeHosts) -> N
     status, said = hosts.told(1, *RING, *THERE, f"--out={hosts.disk}/run")
     assert status == 1
     said = " ".join(said.split())
-    assert f"{hosts.disk}/run holds no file of this run on node {ADDRESSES[2]} for player" in said
+    assert f"{hosts.disk}/run lacks the files or checkpoints of this run on node {ADDRESSES[2]} for player" in said
     assert f"on node {ADDRESSES[3]} for player" in said
     assert said.endswith("all nodes must share the run directory")
 

@@ -127,8 +127,8 @@ def test_an_actor_without_its_files_is_named_before_it_saves_anything(tmp_path: 
         with pytest.raises(StartError) as caught:
             pool.admit([0], np.array([0, 0]))
         assert str(caught.value) == (
-            f"{tmp_path} holds no file of this run on node 127.0.0.1 for player 0, 1; all nodes must share the "
-            "run directory"
+            f"{tmp_path} lacks the files or checkpoints of this run on node 127.0.0.1 for player 0, 1; all nodes must "
+            "share the run directory"
         )
         (tmp_path / PACKING).touch()
         with pytest.raises(StartError, match="on node 127.0.0.1 for player 0, 1; all nodes must share the run"):
@@ -136,20 +136,6 @@ def test_an_actor_without_its_files_is_named_before_it_saves_anything(tmp_path: 
         assert not (tmp_path / "checkpoints").exists()
         pool.admit([0], np.array([0, 0]))
         pool.admit([0], np.array([0, 7]))
-
-
-@pytest.mark.slow
-@pytest.mark.kills
-def test_an_actor_that_cannot_be_reached_is_told_from_one_that_is_slow() -> None:
-    with pool_of(Deployment(run="closed", players_per_actor=2, cpus=0.25)) as pool:
-        pool.start([0])
-        begun(pool)
-        assert pool.why_silent([0]) == ""
-        ray.kill(pool.handles[0])  # nobody listens at its port any more
-        assert wait_until(lambda: pool.why_silent([0]))
-        assert re.match(
-            r"no connection to node 127.0.0.1, port \d+; let all nodes reach each other", pool.why_silent([0])
-        )
 
 
 @pytest.mark.parametrize(
@@ -184,10 +170,10 @@ def test_a_lost_call_is_made_again_unless_the_process_has_died(
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"labels": {"site": "north"}}, "no node has the labels {'site': 'north'}; change cluster.labels"),
-        ({"cpus": 1.0, "players_per_actor": 1}, "too few CPUs for 3 processes with 1 CPU each: the cluster has 2 CPUs"),
-        ({"gpus": 0.4}, "too few GPUs for 1 process with 0.4 GPUs: the cluster has 0 GPUs, with room for 0; lower"),
-        ({"players": {"1": Resources(memory=1e15)}}, "too little memory for 1 process with 1.0 PB of memory"),
+        ({"labels": {"site": "north"}}, "no node has the labels {'site': 'north'}; request less"),
+        ({"cpus": 1.0, "players_per_actor": 1}, "3 processes with 1 CPU each on 1 node with a total of 2 CPUs"),
+        ({"gpus": 0.4}, "no room for 1 process with 0.4 GPUs on 1 node with a total of 0 GPUs"),
+        ({"players": {"1": Resources(memory=1e15)}}, "1 process with 1.0 PB of memory"),
     ],
 )
 def test_a_request_that_no_node_can_meet_is_refused(settings: dict[str, Any], message: str) -> None:
@@ -200,9 +186,8 @@ def test_oversubscribe_waits_for_nodes_until_the_timeout() -> None:
     deployment = Deployment(labels={"site": "north"}, oversubscribe=True, start_timeout=0.3)
     with pytest.raises(StartError) as caught:
         play(ring_game(2), "ray", moves=5, deployment=deployment)
-    assert str(caught.value) == (
-        "waited 0.3 s for workers to join; no node has the labels {'site': 'north'}; raise cluster.start_timeout, "
-        "request less, or add nodes"
+    assert str(caught.value).startswith(
+        "waited 0.3 s for room for 1 process with 1 CPU on a node with {'site': 'north'}; the cluster has 2 CPUs"
     )
     assert {group["state"] for group in ray.util.placement_group_table().values()} == {"REMOVED"}
 
@@ -212,9 +197,8 @@ def test_actors_that_start_too_slowly_name_the_timeout() -> None:
     deployment = Deployment(players_per_actor=3, cpus=0.5, start_timeout=0.5, settled=partial(time.sleep, 300))
     with pytest.raises(StartError) as caught:
         play(ring_game(3), "ray", moves=5, deployment=deployment)
-    assert str(caught.value) == (
-        "1 of 1 actors, of player 0, 1, 2, did not start within 0.5 s; they request 1 process with 0.5 CPUs; raise "
-        "cluster.start_timeout if the nodes are slow, or else request less or add nodes"
+    assert str(caught.value).startswith(
+        "the actors of player 0, 1, 2 did not start within 0.5 s; raise cluster.start_timeout"
     )
 
 
@@ -224,17 +208,14 @@ def test_runs_wait_for_busy_cpus_without_holding_any_and_then_take_turns() -> No
     holder = ray.remote(Holder).options(num_cpus=1).remote()
     ray.get(holder.there.remote(), timeout=300)
     assert wait_until(lambda: free_cpus() == 1.0)
-    busy = (
-        "for resources that other work on the cluster holds; there are too few CPUs for 2 processes with 1 CPU each: "
-        "the cluster has 1 CPU free, with room for 1"
-    )
+    busy = "for room for 2 processes with 1 CPU each; the cluster has 2 CPUs, with 1 CPU free"
     said: list[str] = []
 
     def run(seconds: float) -> Any:
         deployment = Deployment(cpus=1.0, start_timeout=seconds, persistence=Persistence(say=said.append))
         return play(ring_game(2), "ray", moves=2, mode="synchronous", deployment=deployment)
 
-    with pytest.raises(StartError, match=f"^waited 0.3 s {busy}; raise cluster.start_timeout, end the other runs"):
+    with pytest.raises(StartError, match=f"^waited 0.3 s {busy}; raise cluster.start_timeout, end other runs"):
         run(0.3)
     with ThreadPoolExecutor(2) as threads:
         runs = [threads.submit(run, 300.0) for _ in "ab"]
@@ -262,7 +243,7 @@ def test_data_on_nodes_that_are_not_there_is_not_waited_for(tmp_path: Path) -> N
 
     text = dump_experiment(load_experiment("ring", lean))
     with asking("cluster.nodes={'1': {site: north}, '2': {site: north}}") as ask:
-        with pytest.raises(TooLargeError, match="^no node has the labels {'site': 'north'}; change cluster.labels"):
+        with pytest.raises(TooLargeError, match="^no node has the labels {'site': 'north'}; request less"):
             ask(text, [1, 2])
         (spec,) = ask(text, [0])
         assert spec.data is None

@@ -111,7 +111,7 @@ def job_cluster(
                 start_head(stack, None, options, joinable=count > 1)
         except (Exception, SystemExit) as error:
             remedy = "if the job is short of memory or CPUs, request more with --memory or --cpus"
-            raise StartError(why_not("local", error, remedy=remedy)) from error
+            raise StartError(f"{why_not('local', error)}; {remedy}") from error
         # Ray's warnings are dropped here, because the command that connects to this cluster also receives them.
         stack.enter_context(warnings_of_ray(lambda warning: None))
         stack.callback(ray.shutdown)

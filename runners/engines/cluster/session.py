@@ -4,7 +4,6 @@ Ray is imported when a session is opened, so that experiments can be loaded and 
 """
 
 import contextlib
-import errno
 import logging
 import math
 import os
@@ -264,16 +263,17 @@ def _require_answer(address: str) -> None:
             ray_internals.check_token(address)
 
 
-def why_not(address: str, error: BaseException, *, remedy: str | None = None) -> str:
-    """Returns one line that explains why Ray is unavailable, and what to do.
-
-    `remedy` replaces the default advice for a failed start on this machine.
-    """
+def why_not(address: str, error: BaseException) -> str:
+    """Returns one line that explains why Ray is unavailable, and what to do."""
     reason = on_one_line(error) or type(error).__name__
     if isinstance(error, ray_internals.UnsupportedRayError):
         return reason
-    concerns_token = type(error).__name__ == _REFUSED
-    if concerns_token and address != _LOCAL:
+    if address == _LOCAL:
+        return (
+            f"Ray did not start on this machine ({reason}); it needs free CPUs and memory, a readable token if "
+            "RAY_AUTH_TOKEN_PATH is set, and space in a folder RAY_TMPDIR with a short path, such as /tmp"
+        )
+    if type(error).__name__ == _REFUSED:
         return (
             f"the Ray cluster at {address} refuses this process, whose token is missing or different; set "
             "RAY_AUTH_MODE as on the head node, usually to token, and put the head's token into ~/.ray/auth_token, or "
@@ -281,20 +281,10 @@ def why_not(address: str, error: BaseException, *, remedy: str | None = None) ->
         )
     if "Version mismatch" in reason:
         return f"the Ray cluster at {address} refuses this process; install its versions here ({reason})"
-    if address != _LOCAL:
-        return (
-            f"no Ray cluster answers at {address} ({reason}); start one there with `ray start --head`, give another "
-            "address or RAY_ADDRESS, or play on this machine with the address `local`"
-        )
-    if remedy is None:
-        remedy = "end other programs if CPUs or memory are short, and read the logs in /tmp/ray/session_latest/logs"
-    if "AF_UNIX" in reason:
-        remedy = "set RAY_TMPDIR to a folder with a short path, such as /tmp"
-    elif concerns_token:
-        remedy = "set RAY_AUTH_TOKEN_PATH to a file with a token, or unset it"
-    elif isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT):
-        remedy = "free some space there, or set RAY_TMPDIR to a folder on another disk"
-    return f"Ray did not start on this machine ({reason}); {remedy}"
+    return (
+        f"no Ray cluster answers at {address} ({reason}); start one there with `ray start --head`, give another "
+        "address or RAY_ADDRESS, or play on this machine with the address `local`"
+    )
 
 
 @contextlib.contextmanager

@@ -156,48 +156,16 @@ class Playthrough:
         history: Iterable[Record] = (),
         earlier_measurements: Iterable[Measurement] = (),
         cares_about: CaresAbout | None = None,
+        _is_checked: bool = False,  # Whether the caller has checked the game against its engine, as `prepare` does.
+        _origin: Origin | None = None,
         **options: Any,
     ) -> None:
         engine, game = engine_and_game(runner, options, game)
-        engine.require(game, measurements)
-        parts.require_metric_names(game)
-        if isinstance(game, Game) and (problem := unused_sampling(game)):
-            raise ValueError(problem)
-        self._set_up(
-            game,
-            engine,
-            seed=seed,
-            moves=moves,
-            measurements=measurements,
-            examiner=examiner,
-            keep_states=keep_states,
-            history=history,
-            earlier_measurements=earlier_measurements,
-            cares_about=cares_about,
-        )
-
-    @classmethod
-    def _of_checked(cls, game: Game | FleetGame, engine: BaseEngine, **arguments: Any) -> Playthrough:
-        """Returns the playthrough of a game that the caller has checked against its engine, as `prepare` does."""
-        steps = cls.__new__(cls)
-        steps._set_up(game, engine, **arguments)
-        return steps
-
-    def _set_up(
-        self,
-        game: Game | FleetGame,
-        engine: BaseEngine,
-        *,
-        seed: int,
-        moves: int,
-        measurements: Measurements | None,
-        examiner: "parts.Examiner | None",
-        keep_states: bool = False,
-        history: Iterable[Record] = (),
-        earlier_measurements: Iterable[Measurement] = (),
-        cares_about: CaresAbout | None,
-        origin: Origin | None = None,
-    ) -> None:
+        if not _is_checked:
+            engine.require(game, measurements)
+            parts.require_metric_names(game)
+            if isinstance(game, Game) and (problem := unused_sampling(game)):
+                raise ValueError(problem)
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
         if cares_about not in (None, *get_args(CaresAbout)):
@@ -212,24 +180,23 @@ class Playthrough:
         self._outages = outages_of(engine)
         self._examiner = examiner or (parts.DefaultEvaluator(game) if isinstance(game, Game) else None)
         _require_graphs_until_end(engine.traits, moves)
-        self._monitor = monitor_of(engine, game, self._examiner, origin)
-        if isinstance(game, Game):
-            warn_of_rounding(game.specs.values())
-            warn_of_privacy(game.specs)
-            engine._draw_releases(game)
+        self._monitor = monitor_of(engine, game, self._examiner, _origin)
         _require_changes_before_end(self._monitor.reference.phases, moves)
         for record in history:
             self._monitor.remember(record)
         self._monitor.measurements.extend(earlier_measurements)
         self._measurements = measurements or Measurements()
         if isinstance(game, Game):
+            warn_of_rounding(game.specs.values())
+            warn_of_privacy(game.specs)
+            engine._draw_releases(game)
             finishing = replace(
                 self._measurements._finishing,
                 columns=searched_columns(game) if self._measurements.rows else (),
                 unchecked=unchecked_players(game, self._measurements.checked_players, seed),
             )
             self._measurements = replace(self._measurements, _finishing=finishing)
-        self._engine = engine if origin is None else origin.engine(engine)
+        self._engine = engine if _origin is None else _origin.engine(engine)
         self._keep_states = keep_states
         self._before: Mapping[Hashable, Batch | None] = {}  # the rows generated before the first move
         self._first_searches: Searches = {}

@@ -1,8 +1,8 @@
 """Engines play a game and yield observations of it.
 
-`base.py` defines the interface of engines. The engines `Rounds` and `Virtual` are in `local.py`, and share the
-simulation loop in `loop.py`. The Ray engine `Cluster` is in `cluster/`. The vectorised engine `Fleet` is in
-`fleet_engine.py`, and its simulation is in `fleet.py`. `registry.py` builds an engine from a name and options.
+`base.py` defines the interface of engines. The engines `Rounds` and `Virtual` are in `local/`, the Ray engine
+`Cluster` is in `cluster/`, and the vectorised engine `Fleet` is in `fleet/`. `registry.py` builds an engine from a name
+and options.
 """
 
 import lazy_loader as _lazy

@@ -98,16 +98,8 @@ class BaseEngine(ABC):
         return self._observe(game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states)
 
     @abstractmethod
-    def _observe(
-        self,
-        game: Game | FleetGame,
-        *,
-        seed: int,
-        moves: int,
-        measurements: Measurements | None = None,
-        keep_states: bool = False,
-    ) -> Iterator[Observation]:
-        """Plays a game that the caller has checked, and yields its observations."""
+    def _observe(self, game: Game | FleetGame, **arguments: Any) -> Iterator[Observation]:
+        """Plays a game that the caller has checked, given the keyword arguments of `__call__`."""
 
     @property
     @abstractmethod
@@ -152,7 +144,7 @@ class BaseEngine(ABC):
 
     @abstractmethod
     def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine] | None:
-        """Returns the object that saves and restores a run, or None if the engine saves no checkpoints."""
+        """Returns the object that saves and restores a run, or None if the engine itself saves no checkpoints."""
 
     @abstractmethod
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
@@ -208,18 +200,8 @@ class BuiltInEngine(BaseEngine):
     if TYPE_CHECKING:
         __dataclass_fields__: ClassVar[dict[str, Field[Any]]]
 
-    def _observe(
-        self,
-        game: Game | FleetGame,
-        *,
-        seed: int,
-        moves: int,
-        measurements: Measurements | None = None,
-        keep_states: bool = False,
-    ) -> Iterator[Observation]:
-        return unchecked(self.traits.name)(
-            game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states, **self.options
-        )
+    def _observe(self, game: Game | FleetGame, **arguments: Any) -> Iterator[Observation]:
+        return unchecked(self.traits.name)(game, **arguments, **self.options)
 
     def _usage(self, game: Game | FleetGame, measurements: Measurements | None = None) -> Usage:
         return usage_of(self.traits.name, game, measurements=measurements, **self.options)

@@ -32,13 +32,6 @@ Only a slow checkpoint can lengthen the interval until the next checkpoint.
 type Flush = Callable[[], dict[str, int]]
 """A function that writes all buffered records and returns the number of rows of each table."""
 
-type Save = Callable[[Callable[[], dict[str, Any]], int, float, float], None]
-"""A function that saves a checkpoint if one is due.
-
-It takes a function that returns the state, the number of the checkpoint, the time of the run, and a later time. If that
-later time is the end of the run, the checkpoint is always saved, so that the run can be extended from it.
-"""
-
 
 class Interrupted(Exception):
     """A run was asked to stop, and has saved a checkpoint from which it can be resumed.
@@ -114,29 +107,16 @@ class Checkpointing[Resumable: Configurable](Protocol):
 class LocalCheckpointing[Resumable: Configurable]:
     """Saves the whole state of a run from this process.
 
-    A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved at or shortly
-    before the end, so that a finished run can be extended with more moves.
+    A checkpoint is saved at regular intervals, and when a stop is requested.
 
     Arguments:
         storage: the settings and storage locations of the run.
-        engine: an engine that has the option `resume`.
-        hooks: a function that returns the options with which the engine calls a `Save` wherever it can be saved. An
-            engine that can pause needs none, because the caller saves the states of its pauses.
-        lazy_resume: whether the option `resume` accepts a function that returns the state.
+        engine: the engine of the run. If it can pause, the caller saves the states of its pauses with `save`.
     """
 
-    def __init__(
-        self,
-        storage: RunStorage,
-        engine: Resumable,
-        *,
-        hooks: Callable[[Save], dict[str, Any]] = lambda save: {},
-        lazy_resume: bool = True,
-    ) -> None:
+    def __init__(self, storage: RunStorage, engine: Resumable) -> None:
         self._storage = storage
         self._engine = engine
-        self._hooks = hooks
-        self._lazy_resume = lazy_resume
         self._store = whole_checkpoints(storage.folder)
         self._saved: Any = None
         self._due = time.monotonic() + storage.interval
@@ -177,26 +157,25 @@ class LocalCheckpointing[Resumable: Configurable]:
         self._due = self._storage.upload_and_schedule(max(interval, _REST * took) if took > _SLOW else interval)
 
     def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> Resumable:
-        """Returns an engine that saves checkpoints through its hooks, as `Checkpointing.engine` specifies."""
-        moves = self._storage.moves
-        self._due = time.monotonic() + self._storage.interval
+        """Returns an engine that saves through its option `on_pause`, as `Checkpointing.engine` specifies."""
 
-        def save(state_of: Callable[[], dict[str, Any]], number: int, now: float, next_time: float) -> None:
+        def on_pause(run: Any) -> None:
             def content() -> dict[str, Any]:
-                return {"play": state_of(), "time": now, "rows": flush(), "evaluation": self._storage.evaluation()}
+                return {
+                    "play": run.state(),
+                    "time": run.time,
+                    "rows": flush(),
+                    "evaluation": self._storage.evaluation(),
+                }
 
-            if now >= moves:
-                return  # A finished run has nothing to resume.
-            stop = stop_requested()
-            if stop or next_time >= moves or self.is_due:
-                self.save(content, number)
-            if stop:
+            must_stop = stop_requested()
+            if must_stop or self.is_due:
+                self.save(content, int(run.time))
+            if must_stop:
                 raise Interrupted
 
-        engine = self._engine
-        if (take := self.resume) is not None:
-            engine = engine.with_options(resume=take if self._lazy_resume else take())
-        return engine.with_options(**self._hooks(save))
+        self._due = time.monotonic() + self._storage.interval
+        return self._engine.with_options(resume=self.resume, on_pause=on_pause)
 
 
 def whole_checkpoints(run: RunPath) -> CheckpointStore:
@@ -213,21 +192,6 @@ def remove_older_checkpoints(run: RunPath) -> None:
         for number in numbers[:-1]:
             if number < common:
                 store.file(number).unlink(missing_ok=True)
-
-
-def at_observations(save: Save) -> dict[str, Any]:
-    """Returns the option that saves a `Simulation` after an observation."""
-    return {"on_observation": lambda sim: save(sim.state, _number(sim), sim.time, sim.next_observation)}
-
-
-def at_pauses(save: Save) -> dict[str, Any]:
-    """Returns the option that saves a `FleetRun` between observations."""
-    return {"on_pause": lambda sim: save(sim.state, int(sim.time), sim.time, sim.time)}
-
-
-def _number(simulation: Any) -> int:
-    """Returns a checkpoint number that grows with observations and with pauses, whichever are more frequent."""
-    return int(max(simulation.observations, simulation.time))
 
 
 def newest_intact(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:

@@ -21,17 +21,9 @@ def _import_cluster() -> Engine:
 
 
 ENGINES = cast("dict[str, Engine]", {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual})
-"""The functions that implement the engines, by engine name.
-
-The built-in engine objects call these functions. If a user adds an entry, `play` can also select that entry by name.
-"""
+"""The functions that implement the engines, by engine name. The built-in engine objects call them."""
 
 
 def unchecked(name: str) -> Engine:
-    """Returns the function of an engine without its support check, or the user's function that has replaced it."""
-    function = ENGINES[name]
-    if function is _ray:
-        function = unwrap(_import_cluster())
-    elif function in (fleet, rounds, virtual):
-        function = unwrap(function)
-    return function
+    """Returns the function of an engine without its support check."""
+    return cast("Engine", unwrap(_import_cluster() if name == "ray" else ENGINES[name]))

@@ -103,7 +103,6 @@ class Measurements:
         *,
         first: bool,
         last: bool,
-        streamed: bool = True,
         states: bool = True,
     ) -> MeasurePlayer:
         """Returns the function that measures each player of a game at one moment.
@@ -111,7 +110,7 @@ class Measurements:
         Arguments:
             absent: the players whose held-out rows are not pooled.
             first, last: whether this is the first or the last measurement of the run.
-            streamed, states: as for `PlayerScoring`.
+            states: as for `PlayerScoring`.
         """
         from ...agents.metrics.measuring import PlayerMeasurement
 
@@ -129,7 +128,7 @@ class Measurements:
                 last=last,
                 states=states,
                 finishing=self._finishing,
-                streamed=streamed,
+                streamed=True,
                 personal=has_personal(game),
                 pool=pooled_held_out(game, absent) if needs_pool else (),
             )

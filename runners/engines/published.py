@@ -49,6 +49,7 @@ class PublishedBatch:
 
 
 @final
+@dataclass(eq=False, repr=False)
 class PublishedBatches:
     """An archive of the newest delivered batches of every sender. Its memory use does not grow with time.
 
@@ -61,22 +62,15 @@ class PublishedBatches:
         senders: the players whose sent batches are kept, or None for all.
     """
 
-    def __init__(
-        self,
-        spaces: Mapping[Hashable, Space],
-        limit: int,
-        stride: int = 1,
-        keep_first: bool = False,
-        receivers: Container[Hashable] | None = None,
-        senders: Container[Hashable] | None = None,
-    ) -> None:
-        self.limit = limit
-        self._spaces = dict(spaces)
-        self._stride = stride
-        self._keep_first = keep_first
-        self._receivers = receivers
-        self._senders = senders
-        self._order = by_position(self._spaces)
+    spaces: Mapping[Hashable, Space]
+    limit: int
+    stride: int = 1
+    keep_first: bool = False
+    receivers: Container[Hashable] | None = None
+    senders: Container[Hashable] | None = None
+
+    def __post_init__(self) -> None:
+        self._order = by_position(self.spaces)
         # sender → (sequence, variables) → rows and receivers. Receivers may get different variables of one batch.
         self._held: dict[Hashable, dict[tuple[int, tuple[str, ...]], tuple[PublishedBatch, set[Hashable]]]] = {}
         self._saved: tuple[RunPath, list[Any]] | None = None  # the directory and the contents of the last `save`
@@ -97,30 +91,27 @@ class PublishedBatches:
 
     def among(self, players: Iterable[Hashable]) -> Callable[[], PublishedBatches]:
         """Returns a function that creates an empty archive with this archive's settings, but for `players` only."""
-        spaces = {p: self._spaces[p] for p in sorted(self._spaces.keys() & players, key=self._order.__getitem__)}
-        return partial(
-            PublishedBatches, spaces, self.limit, self._stride, self._keep_first, self._receivers, self._senders
-        )
+        spaces = {p: self.spaces[p] for p in sorted(self.spaces.keys() & players, key=self._order.__getitem__)}
+        return partial(replace, replace(self, spaces=spaces))
 
     def covers(self, receiver: Hashable) -> bool:
         """Returns whether the archive keeps what a player receives."""
-        return self._receivers is None or receiver in self._receivers
+        return self.receivers is None or receiver in self.receivers
 
     def limit_of(self, sender: Hashable) -> int:
         """Returns the number of a sender's publications that the archive keeps."""
-        return self.limit if self._senders is None or sender in self._senders else 0
+        return self.limit if self.senders is None or sender in self.senders else 0
 
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Records a delivery. Engines call this method as their `on_delivery` callback."""
-        if not self.covers(listener) or message.sequence % self._stride:
-            return
-        if self._senders is not None and sender not in self._senders:
+        if message.sequence % self.stride or not self.covers(listener) or not self.limit_of(sender):
             return
         if isinstance(message.content, Batch):
             kept = PublishedBatch(sender, message.sequence, (listener,), message.content, message.packed)
         else:  # A message restored from a checkpoint holds plain arrays.
-            batch = _as_batch(self._spaces[sender], message.content)
-            kept = PublishedBatch(sender, message.sequence, (listener,), batch)
+            kept = PublishedBatch(
+                sender, message.sequence, (listener,), _as_batch(self.spaces[sender], message.content)
+            )
         self.merge([kept])
 
     __call__ = add
@@ -133,7 +124,7 @@ class PublishedBatches:
             listeners.update(kept.listeners)
             numbers = {number for number, _ in held}
             if len(numbers) > self.limit:
-                oldest = sorted(numbers)[1 if self._keep_first else 0]
+                oldest = sorted(numbers)[1 if self.keep_first else 0]
                 for key in [key for key in held if key[0] == oldest]:
                     del held[key]
 
@@ -169,7 +160,7 @@ class PublishedBatches:
         """
         self._held = {}
         self._saved = None
-        self.merge(_restored(self._spaces, state))
+        self.merge(_restored(self.spaces, state))
 
     def save(self, directory: RunPath) -> None:
         """Writes the archive to `directory/published` in the checkpoint format, atomically and without pickle.

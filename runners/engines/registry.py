@@ -35,19 +35,21 @@ def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None
     options = options or {}
     if isinstance(runner, BaseEngine):
         if options:
-            kind, option = type(runner), next(iter(options))
-            if kind in _CLASSES.values():
-                _require_options(runner.traits.name, options)
+            option = next(iter(options))
             raise TypeError(
-                f"got the option {option!r} together with an engine object, which holds all of its options; write "
-                f"{kind.__name__}({option}=...)"
+                f"got the unknown argument {option!r} together with an engine object, which holds all of its options; "
+                f"correct it, or write {type(runner).__name__}({option}=...)"
             )
         return runner
     if not isinstance(runner, str):
         raise TypeError(f"the engine is {runner!r}, expected an object such as Virtual(), or a name such as 'virtual'")
     if runner not in _CLASSES:
         return UserEngine(runner, named("runner", runner, ENGINES), dict(options))
-    _require_options(runner, options)
+    taken = [one.name for one in fields(_CLASSES[runner])]
+    for option in options:
+        if option not in taken:
+            hint = did_you_mean(option, [*taken, *_OF_PLAY]) or f"its options are: {', '.join(taken)}"
+            raise TypeError(f"the engine {runner!r} has no option {option!r}; {hint}")
     return _CLASSES[runner](**options)
 
 
@@ -60,16 +62,3 @@ def engine_and_game(
         game = with_exchange(game, options.pop("exchange", None))
     engine = engine_of(runner, options)
     return engine, engine._played(game) if isinstance(engine, Rounds) else game
-
-
-def _require_options(name: str, options: Mapping[str, Any]) -> None:
-    """Raises a TypeError with a suggestion if a built-in engine does not take one of the options."""
-    taken = {engine: [one.name for one in fields(kind)] for engine, kind in _CLASSES.items()}
-    for option in options:
-        if option in taken[name]:
-            continue
-        if others := [_CLASSES[engine].__name__ for engine, names in taken.items() if option in names]:
-            hint = f"it is an option of {' and '.join(others)}"
-        else:
-            hint = did_you_mean(option, [*taken[name], *_OF_PLAY]) or f"its options are: {', '.join(taken[name])}"
-        raise TypeError(f"the engine {name!r} has no option {option!r}; {hint}")

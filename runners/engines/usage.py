@@ -237,20 +237,17 @@ def is_simulated(clock: str, mode: str, network: object, deadline: object, time_
 
 
 def checked[**P, T](runner: str) -> Callable[[Callable[P, Iterator[T]]], Callable[P, Iterator[T]]]:
-    """Returns a decorator with which an engine's generator function checks its game when the iteration begins.
+    """Returns a decorator with which an engine's generator function checks its game when it is called.
 
     `inspect.unwrap` returns the function without the check.
     """
 
     def decorate(function: Callable[P, Iterator[T]]) -> Callable[P, Iterator[T]]:
-        def check_and_play(observations: Iterator[T], *arguments: Any, **options: Any) -> Iterator[T]:
-            usage_of(runner, *arguments, **options).check()
-            yield from observations
-
         @wraps(function)
         def call(*arguments: P.args, **options: P.kwargs) -> Iterator[T]:
             observations = function(*arguments, **options)  # An unknown argument raises at once.
-            return check_and_play(observations, *arguments, **options)
+            usage_of(runner, *arguments, **options).check()
+            return observations
 
         return call
 

@@ -6,12 +6,10 @@ from typing import Any, Self, final
 
 from ...games import FleetGame, Game
 from ...games.checks.personal_scope import has_personal
-from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
 from ..network.settings import Network
 from .base import BaseEngine, Traits
-from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_observations
-from .fleet.simulation import fleet
+from .checkpointing import RunStorage
 from .measurements import Measurements
 from .observation import Engine, Observation
 from .published import PublishedBatches
@@ -25,8 +23,8 @@ class UserEngine(BaseEngine):
 
     The object also holds the options that are passed to the function.
 
-    The timing of a user's engine is unknown. The options `graphs`, `network`, `resume`, `on_observation` and
-    `on_delivery` are assumed to have the same meaning as for the engine `virtual`.
+    The timing of a user's engine is unknown. The options `graphs`, `network` and `on_delivery` are assumed to have
+    the same meaning as for the engine `virtual`.
 
     Arguments:
         name: the name by which the function was found, such as `my_module:engine`.
@@ -38,19 +36,8 @@ class UserEngine(BaseEngine):
     function: Engine
     arguments: Mapping[str, Any]
 
-    def _observe(
-        self,
-        game: Game | FleetGame,
-        *,
-        seed: int,
-        moves: int,
-        measurements: Measurements | None = None,
-        keep_states: bool = False,
-    ) -> Iterator[Observation]:
-        """Plays a game by calling the user's function with its options."""
-        return self.function(
-            game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states, **self.arguments
-        )
+    def _observe(self, game: Game | FleetGame, **arguments: Any) -> Iterator[Observation]:
+        return self.function(game, **arguments, **self.arguments)
 
     @property
     def traits(self) -> Traits:
@@ -61,7 +48,6 @@ class UserEngine(BaseEngine):
             graphs=option("graphs"),
             time_unit=(option("network") or Network()).compute.average,
             wall_clock=False,
-            array_schedule=(option("schedule") or FleetSchedule()) if self.function is fleet else None,
         )
 
     @property
@@ -86,12 +72,8 @@ class UserEngine(BaseEngine):
     def stand_in(self, game: Game) -> None:
         """Returns None, because the timing of a user's engine is unknown and cannot be simulated."""
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
-        """Returns the object that saves and restores a run.
-
-        That object works by passing the options `on_observation` and `resume` to the user's engine function.
-        """
-        return LocalCheckpointing(storage, self, hooks=at_observations, lazy_resume=False)
+    def checkpointing(self, storage: RunStorage) -> None:
+        """Returns None, because `Engine` has no way to save a state. A stopped run is played again from its start."""
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that adds every delivered batch to `published`, unless `published` is None.

@@ -100,7 +100,7 @@ class Prepared:
             "cares_about": self.experiment.cares_about,
         }
         if more.keys() <= parameters_of(Playthrough).keys():
-            return Playthrough._of_checked(self.game, self.engine, **{**own, **more})
+            return Playthrough(self.game, self.engine, _is_checked=True, **{**own, **more})
         return Playthrough(self.game, self.engine.traits.name, **{**own, **self.options, **more})
 
 

@@ -505,7 +505,7 @@ class Session:
             with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
                 yield from read_trace(tables, [str(player) for player in self._game.players])
 
-        return Playthrough._of_checked(
+        return Playthrough(
             self._game,
             engine,
             seed=self._experiment.seed,
@@ -516,7 +516,8 @@ class Session:
             history=() if "trace" in self._saved_evaluation else history(),
             earlier_measurements=read_measurements(tables),
             cares_about=self._experiment.cares_about,
-            origin=self.lineage.origin,
+            _is_checked=True,
+            _origin=self.lineage.origin,
         )
 
     # --- the end ------------------------------------------------------------------------------------------------------

@@ -52,7 +52,7 @@ def test_a_reported_estimate_counts_down_and_expires():
 
 
 def test_a_deferred_move_counts_when_it_has_run(game):
-    executor = LocalExecutor(game, 0, edges=0, each=map, alone=False)
+    executor = LocalExecutor(game, 0, edges=0, each=map)
     names = list(game.players)
     list(executor.move(names, first=True))
     with DeferredCalls():

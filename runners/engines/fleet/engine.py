@@ -10,7 +10,7 @@ from ....games.theory.schedule import Schedule
 from ...network.durations import Duration
 from ...network.settings import Link, Network
 from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
-from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage, at_pauses
+from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
 from ..local.engine import Virtual
 from ..pause import Resume
 from ..published import PublishedBatches
@@ -61,7 +61,7 @@ class Fleet(BuiltInEngine):
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
         """Returns the object that saves and restores a run. A run shorter than the interval saves no checkpoint."""
-        return LocalCheckpointing(storage, self, hooks=at_pauses)
+        return LocalCheckpointing(storage, self)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns the engine unchanged, because a fleet has no batches to archive and reports no slow steps.

@@ -19,7 +19,7 @@ from ...storage.checkpoints import CheckpointError
 from ..capabilities import MOST_MEASURED
 from ..measurements import Measurements
 from ..observation import Observation, PlayerArrays
-from ..pause import Resume
+from ..pause import Resume, saved_state
 from ..usage import checked
 from .clocks import ROUNDING, Clocks
 from .rounds import Rounds
@@ -95,7 +95,7 @@ def fleet(
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(MEASURE,)))
         run, last = FleetRun(state, rng), False
         if resume is not None:
-            run.load(resume() if callable(resume) else resume)
+            run.load(saved_state(resume))
         while not last:
             while state.time < min(run.due, moves) - ROUNDING:
                 if on_pause is not None:

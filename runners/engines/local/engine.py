@@ -1,28 +1,39 @@
 """The engines whose players run in the calling process: synchronous rounds and discrete-event simulation."""
 
 import math
-from collections.abc import Callable, Hashable
+from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any, Self, cast, final
 
-from ....agents import Message
 from ....games import FleetGame, Game
 from ....games.game import with_exchange
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of, training_lengthens_moves
-from ..base import BaseEngine, BuiltInEngine, StandIn, Traits
-from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from ..base import BuiltInEngine, StandIn, Traits
+from ..checkpointing import RunStorage
 from ..pause import Resume, Timing, Wanted
 from ..published import PublishedBatches
+from .executor import OnDelivery
 from .simulation import Simulation
 from .waiting import Mode, require_mode
 
 
+class _InProcess(BuiltInEngine):
+    """The base class of the engines whose players are objects in the calling process."""
+
+    def checkpointing(self, storage: RunStorage) -> None:
+        """Returns None, because the caller saves the states of this engine's pauses."""
+
+    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
+        """Returns a copy of the engine that adds every delivered batch to `published`."""
+        return self if published is None else self.with_options(on_delivery=published)
+
+
 @final
 @dataclass(frozen=True)
-class Rounds(BuiltInEngine):
+class Rounds(_InProcess):
     """Synchronous rounds in this process: every message of a round is delivered before any player moves.
 
     Arguments:
@@ -46,7 +57,7 @@ class Rounds(BuiltInEngine):
     _: KW_ONLY
     resume: Resume | None = field(default=None, repr=False)
     on_round: Callable[[Simulation], None] | None = field(default=None, repr=False)
-    on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
+    on_delivery: OnDelivery | None = field(default=None, repr=False)
     _wanted: Wanted | None = field(default=None, repr=False)
 
     @property
@@ -67,18 +78,10 @@ class Rounds(BuiltInEngine):
         """Returns a plain `Rounds` engine with the same timing, or None if players exchange parameters."""
         return StandIn(Rounds()) if self.exchange == "data" else None
 
-    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
-        """Returns the object that saves and restores a run. It saves checkpoints at pauses."""
-        return LocalCheckpointing(storage, self)
-
-    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns a copy of the engine that adds every delivered batch to `published`."""
-        return self if published is None else replace(self, on_delivery=published)
-
 
 @final
 @dataclass(frozen=True)
-class Virtual(BuiltInEngine):
+class Virtual(_InProcess):
     """A reproducible discrete-event simulation, which plays in simulated (virtual) time in this process.
 
     The length of an asynchronous run is counted in mean compute times. One mean compute time is the average time that a
@@ -128,7 +131,7 @@ class Virtual(BuiltInEngine):
     resume: Resume | None = field(default=None, repr=False)
     on_observation: Callable[[Simulation], None] | None = field(default=None, repr=False)
     on_pause: Callable[[Simulation], None] | None = field(default=None, repr=False)
-    on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
+    on_delivery: OnDelivery | None = field(default=None, repr=False)
     _wanted: Wanted | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
@@ -180,14 +183,6 @@ class Virtual(BuiltInEngine):
             network = replace(network, read_at="end")
         engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)
         return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
-
-    def checkpointing(self, storage: RunStorage) -> Checkpointing[BaseEngine]:
-        """Returns the object that saves and restores a run. It saves checkpoints at pauses."""
-        return LocalCheckpointing(storage, self)
-
-    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns a copy of the engine that adds every delivered batch to `published`."""
-        return self if published is None else replace(self, on_delivery=published)
 
 
 def _mean_outage(network: Network) -> float:

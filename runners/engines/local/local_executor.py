@@ -29,13 +29,12 @@ class LocalExecutor:
     """The `Executor` whose players are in this process. Calls to similar models are computed in batches.
 
     Arguments:
-        game, seed, each, alone: as for `Simulation`.
+        game, seed, each: as for `Simulation`.
         edges: the number of edges along which messages can travel.
     """
 
-    def __init__(self, game: Game, seed: int, edges: int, *, each: Callable[..., Iterable[Any]], alone: bool) -> None:
+    def __init__(self, game: Game, seed: int, edges: int, *, each: Callable[..., Iterable[Any]]) -> None:
         self._each = each
-        self._alone = alone
         self._allocating: Callable[[], AbstractContextManager[None]]
         self._of_families = all(spec.model is None for spec in game.specs.values())
         if self._of_families:
@@ -111,7 +110,7 @@ class LocalExecutor:
     ) -> dict[str, Any]:
         """Measures the players that are not absent. Each is measured completely, so that it predicts the others."""
         present = without(self._players, *absent)
-        measure = measurements._function(self._game, absent, first=first, last=last, streamed=not self._alone)
+        measure = measurements._function(self._game, absent, first=first, last=last)
         loop = begin_evaluation(max((player.moves for player in present.values()), default=0), len(present))
         answers = {}
         for name, player in present.items():
@@ -172,7 +171,7 @@ class LocalExecutor:
         return [(player.name, moves[player.name]) for player in players]
 
     def _learn(self, first: bool, loop: PlayerLoop | None, player: Player) -> None:
-        player.learn(0 if first else player.moves + 1, alone=self._alone)
+        player.learn(0 if first else player.moves + 1)
         if loop is not None:
             loop.finish_with(player.model, "training")
 

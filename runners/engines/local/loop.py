@@ -1,14 +1,14 @@
 """The loops of `virtual` and `rounds`, which advance a `Simulation` from one observation to the next."""
 
 import math
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 
-from ....agents import Message, Player
+from ....agents import Player
 from ....agents.models.protocol import limited_threads
 from ....agents.models.seeding import mark_game_thread
 from ....games import Game
@@ -19,6 +19,7 @@ from ..measurements import Measurements
 from ..observation import Observation, require_whole
 from ..pause import Pause, Resume, Wanted, saved_state
 from ..usage import checked
+from .executor import OnDelivery
 from .simulation import Simulation
 from .waiting import Mode
 
@@ -40,7 +41,7 @@ def virtual(
     resume: Resume | None = None,
     on_observation: Callable[[Simulation], None] | None = None,
     on_pause: Callable[[Simulation], None] | None = None,
-    on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
+    on_delivery: OnDelivery | None = None,
     _wanted: Wanted | None = None,
 ) -> Iterator[Observation | Pause]:
     """Plays a game as a discrete-event simulation. `Virtual` calls this function, and documents the modes.
@@ -106,7 +107,7 @@ def rounds(
     exchange: Any = "data",
     resume: Resume | None = None,
     on_round: Callable[[Simulation], None] | None = None,
-    on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
+    on_delivery: OnDelivery | None = None,
     _wanted: Wanted | None = None,
 ) -> Iterator[Observation | Pause]:
     """Plays in rounds, in which all messages are delivered before any player moves. `Rounds` calls this function.

@@ -51,7 +51,6 @@ class Simulation:
         graphs: a sequence of graphs that replace each other, or None.
         each: a function like `map`. It applies a function to all players that move at one moment. The `map` of a thread
             pool runs these calls in parallel.
-        alone: whether players train on their private rows only.
         timed: whether observations report the simulated time.
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
         executor: where the moves are computed. By default the players are built in this process, as `players`.
@@ -80,7 +79,6 @@ class Simulation:
         graphs: GraphSequence | None = None,
         *,
         each: Callable[..., Iterable[Any]] = map,
-        alone: bool = False,
         timed: bool = False,
         mode: Mode = "asynchronous",
         deadline: float | None = None,
@@ -89,7 +87,7 @@ class Simulation:
         require_mode(mode, deadline, changing=graphs is not None)
         require_parts(game)
         edges = len(_possible_edges(game, network, graphs))
-        self._executor: Executor = executor or LocalExecutor(game, seed, edges, each=each, alone=alone)
+        self._executor: Executor = executor or LocalExecutor(game, seed, edges, each=each)
         self._nodes = self._executor.nodes
         self.players = {name: player for name, player in self._nodes.items() if not player.serves}
         self._world = world_of(game, seed, Timing(network, graphs, mode, deadline, timed), self._executor)
@@ -289,22 +287,19 @@ class Simulation:
             CheckpointError: the state does not belong to such a simulation.
         """
         try:
-            self._restore(state)
+            self.observed = state.get("observed", state["progress"])
+            self.is_new_branch = state.get("is_new_branch", False)
+            self._sendings = array("d", state.get("sendings", ()))
+            self.began = wall.perf_counter() - state["seconds"]
+            self._observed_at = state["observed_at"]
+            self._world.load(state, self._executor.restore_payload)
+            self._connect()
+            self._executor.load(state)
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             raise CheckpointError(
                 f"the state does not belong to this game ({error_text(error):.200}); remove the "
                 "checkpoint to resume from the previous one"
             ) from error
-
-    def _restore(self, state: Mapping[str, Any]) -> None:
-        self.observed = state.get("observed", state["progress"])
-        self.is_new_branch = state.get("is_new_branch", False)
-        self._sendings = array("d", state.get("sendings", ()))
-        self.began = wall.perf_counter() - state["seconds"]
-        self._observed_at = state["observed_at"]
-        self._world.load(state, self._executor.restore_payload)
-        self._connect()
-        self._executor.load(state)
 
 
 def world_of(game: Game, seed: int, timing: Timing, executor: Executor | None = None) -> World:

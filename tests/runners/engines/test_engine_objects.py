@@ -14,7 +14,7 @@ from nashgossip.games import FleetGame
 from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.specs.lean import without_rows
 from nashgossip.games.theory import Schedule
-from nashgossip.runners import Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual, virtual
+from nashgossip.runners import Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual
 from nashgossip.runners.convergence.reference.prediction import simulate_run
 from nashgossip.runners.engines.functions import ENGINES
 from nashgossip.runners.engines.published import PublishedBatches
@@ -76,8 +76,8 @@ def test_an_engine_resumes_from_a_state_that_its_hook_saved(kind, hook):
         (Virtual(), {"network": LOSSY}, r"'network' together with an engine object.*write Virtual\(network=\.\.\.\)"),
         ("virtual", {"netwrok": LOSSY}, "'virtual' has no option 'netwrok'; did you mean 'network'"),
         ("ray", {"deploymnet": None}, "did you mean 'deployment'"),
-        (Rounds(), {"move": 5}, "did you mean 'moves'"),
-        ("rounds", {"graphs": None}, "it is an option of Cluster and Virtual"),
+        ("rounds", {"move": 5}, "did you mean 'moves'"),
+        ("rounds", {"graphs": None}, "'rounds' has no option 'graphs'"),
         ("fleet", {"xyz": 1}, "its options are: schedule, every, precision, threads"),
         (Virtual, {}, r"expected an object such as Virtual\(\)"),
     ],
@@ -129,23 +129,18 @@ def test_the_expected_errors_need_only_summaries_of_the_rows():
 
 
 @pytest.mark.slow
-def test_a_users_engine_gets_its_options_and_is_checkpointed(tmp_path, monkeypatch):
+def test_a_users_engine_gets_only_its_options_and_the_documented_arguments(tmp_path, monkeypatch):
     (tmp_path / "own_engine.py").write_text(
         "from nashgossip.runners import virtual\n"
-        "def engine(game, spacing=1.0, **options):\n"
-        "    return virtual(game, every=spacing, **options)\n"
+        "def engine(game, *, seed, moves, measurements, keep_states, spacing=1.0):\n"
+        "    return virtual(game, seed=seed, moves=moves, every=spacing, measurements=measurements)\n"
     )
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(names, "_TRUSTED", ["own_engine"])
     outcome = play(GAME, "own_engine:engine", moves=6, spacing=3.0)
     assert (outcome.runner, [record.time for record in outcome.trace]) == ("own_engine:engine", [0, 3, 6])
     assert not outcome.prediction.schedule.known
-    run_experiment("ring", ["play.runner=own_engine:engine", "play.moves=3"], out=str(tmp_path / "run"), progress=False)
-    assert any((tmp_path / "run" / "checkpoints").iterdir())
-
-
-def test_a_replaced_entry_of_engines_is_called(monkeypatch):
-    seeds = []
-    monkeypatch.setitem(ENGINES, "virtual", lambda game, **more: seeds.append(more["seed"]) or virtual(game, **more))
-    assert play(GAME, "virtual", seed=7, moves=2).prediction.schedule.known
-    assert seeds == [7]
+    run = run_experiment(
+        "ring", ["play.runner=own_engine:engine", "play.moves=3"], out=tmp_path / "run", progress=False
+    )
+    assert run.times.tolist() == [0, 1, 2, 3]

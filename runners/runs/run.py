@@ -1,24 +1,18 @@
-"""Reading a run: its experiment, records and results."""
+"""Opening a run, and reading its results, its frames and its models."""
 
-import logging
-from collections.abc import Hashable, Sequence
-from contextlib import suppress
+from collections.abc import Hashable
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
 from typing import Any, cast
 
-import numpy as np
 import pyarrow as pa
-from numpy.typing import NDArray
 
 from ...games.data.spec import OWN_FILES
 from ...games.game import Game, titles_of, with_titles
 from ...games.model_hooks import users_model
-from ...topology import read_graph
 from ...topology._support.user_code.identity import accepting_side_effects
-from ...topology.graph import DiGraph
 from ..answers.building import counted_scores, final_answer
 from ..answers.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS
 from ..answers.content import Answer
@@ -29,8 +23,7 @@ from ..answers.wording import outcome_label
 from ..convergence.measurement import Measurement
 from ..engines.clocks import ROUNDS, Clock
 from ..evaluation.player_outcome import titles_in
-from ..experiments.experiment import Experiment, bound_to_run
-from ..experiments.files.loading import as_written, load_experiment, load_stored
+from ..experiments.files.loading import load_stored
 from ..scoring.honest_scores import without_scores
 from ..scoring.player_scores import PlayerScore, with_population_columns
 from ..scoring.resemblance import Resemblance
@@ -38,27 +31,20 @@ from ..scoring.table_quality import TableQuality
 from ..storage.file_names import readable
 from ..storage.formats import status_in, with_caveats
 from ..storage.growing_table import RecordsError, read_table
-from ..storage.journal import read_journal
-from ..storage.paths import RunPath, listing, new_folder, run_path
-from ..storage.releases import RELEASES
+from ..storage.paths import RunPath, new_folder, run_path
 from ..storage.stored import Stored, directory_of
-from .directory import DRIVER_SCORES, INCOMPLETE, QUALITY, RESEMBLANCE, UNFULFILLED, WRITTEN, RunDirectory
+from .directory import DRIVER_SCORES, QUALITY, RESEMBLANCE, RunDirectory
 from .directory import RunDirectoryError as RunDirectoryError
 from .frames import RECORD_FRAMES, record_frame
 from .length import position_of
-from .provenance import FINDINGS, IGNORED, fork_line
-from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, RUN_SCHEMA, SCHEMAS, SOURCE_SCHEMA
-from .record_tables.records import WholeRows, read_measurements, read_whole_rows
+from .provenance import fork_line
+from .record_tables.record_schemas import DISTANCE_SCHEMA, EXPECTED_SCHEMA, SOURCE_SCHEMA
+from .record_tables.records import read_measurements
+from .run_files import RunFiles
 from .trained.names import stored_models
 
-_OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
-"""The files that every finished run has."""
 
-_LARGEST_LOADED = 32_000_000
-"""The size on disk, in bytes, up to which `read_run` loads the player records immediately."""
-
-
-class Run:
+class Run(RunFiles):
     """A run in its directory, which may be new, in progress, killed or finished.
 
     `read_run` and `run_experiment` return a run that has loaded its data, and remains usable if its directory is
@@ -75,9 +61,6 @@ class Run:
         RunDirectoryError: the directory is not empty, or cannot be created. Its contents are not modified.
         StorageError: the storage of the URL cannot be reached with the installed packages.
     """
-
-    _most: int | None = None
-    _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
 
     def __init__(self, path: RunPath | str) -> None:
         self._directory = RunDirectory.create(run_path(path))
@@ -139,12 +122,6 @@ class Run:
         return with_caveats(summary["privacy"], has_own_files=not self.experiment.data.sources.isdisjoint(OWN_FILES))
 
     @cached_property
-    def _undelivered(self) -> int | None:
-        """The number of messages that never arrived. `Run.run` has it too, but reads the records of all players."""
-        table = read_table(self.records, "run", RUN_SCHEMA)
-        return table["undelivered"][-1].as_py() if table else None
-
-    @cached_property
     def _driver_scores(self) -> list[PlayerScore]:
         """The scores that the driver computed after play. Most runs have none."""
         try:
@@ -156,137 +133,9 @@ class Run:
         return {} if self.players is None else stored_models(self.experiment, self.players)
 
     @property
-    def path(self) -> RunPath:
-        """The run directory, or its URL.
-
-        A relative path is returned as an absolute path if the working directory has changed.
-        """
-        return self._directory.path
-
-    @property
-    def folder(self) -> Path:
-        """The run directory, or its local copy if the run is at a URL."""
-        return self._directory.folder
-
-    @property
-    def records(self) -> Path:
-        """The subfolder of the run directory that holds the record tables."""
-        return self.folder / "records"
-
-    def refresh(self) -> None:
-        """Clears the cache, so that each part of the run is read again on its next use.
-
-        Raises:
-            RunDirectoryError: the directory is gone. The cache is kept then.
-        """
-        self._directory.fetch()
-        self._clear_cache()
-
-    @property
-    def ended(self) -> bool:
-        """Whether the run has ended and its results are written."""
-        if self._ended_when_loaded is None:
-            self._directory.require_folder()
-        elif self._ended_when_loaded:
-            return True
-        ended = all((self.folder / name).is_file() for name in _OF_EVERY_END)
-        if ended and self._ended_when_loaded is False:
-            self._load()  # the cache was filled before the run ended
-        return ended
-
-    @property
-    def has_records(self) -> bool:
-        """Whether a record has been written."""
-        if self._ended_when_loaded is not None and not self.folder.exists():
-            return len(self.run) > 0
-        self._directory.require_folder()
-        return read_table(self.records, "run", RUN_SCHEMA) is not None
-
-    @property
-    def resumable(self) -> bool:
-        """Whether the run has something to continue from: a record, or releases with secret noise."""
-        return self.has_records or (self.folder / RELEASES).exists()
-
-    @property
-    def _incomplete(self) -> bool:
-        """Whether play has begun and not everything is stored. The summary may exist nevertheless; see `ended`."""
-        return (self.folder / INCOMPLETE).exists()
-
-    @property
-    def _unfulfilled(self) -> bool:
-        """Whether a step that was requested to follow play has yet to end."""
-        return (self.folder / UNFULFILLED).exists()
-
-    @cached_property
-    def experiment(self) -> Experiment:
-        """The experiment, with all defaults filled in."""
-        folder = self._directory.require_folder()
-        return bound_to_run(as_written(load_experiment(folder / "experiment.yaml", to_play=False)), folder)
-
-    @cached_property
-    def about(self) -> dict[str, Any]:
-        """The start time, seed, command and package versions of the run.
-
-        The dictionary is empty if they were not stored.
-        """
-        return self._directory.read_json("about.json") or {}
-
-    @cached_property
-    def clock(self) -> Clock:
-        """The units of `time` and of `simulated_time` in the records."""
-        if "time_unit" in self.about:
-            return Clock.stored_in(self.about)
-        play = self.experiment.play
-        network = self.experiment.network
-        return Clock.of_runner(play.runner, waits=play.mode != "asynchronous", in_seconds=network.in_seconds)
-
-    @cached_property
-    def graph(self) -> DiGraph | None:
-        """The graph with its weights α, or None if the directory holds no graph of individual players."""
-        file = self._directory.require_folder() / "graph.graphml"
-        return read_graph(str(file), labels=False) if file.is_file() else None  # type: ignore[return-value]
-
-    @property
-    def run(self) -> pa.Table:
-        """A table with one row per record.
-
-        Its columns are `time`, wall-clock `seconds`, `messages`, `bytes`, `undelivered`, `nash_gap` in nats,
-        `error_rms`, `amplitude`, `simulated_time`, the mean number of `moves` per player, and `consensus_distance`.
-        `Run.clock` gives the units of `time` and `simulated_time`.
-        """
-        return self._rows.run
-
-    @property
-    def detailed(self) -> NDArray[np.int64]:
-        """The indices of the records for which the metrics of individual players were read.
-
-        These are all records, unless `read_run` was called with `most`.
-        """
-        return self._rows.detailed
-
-    @property
-    def player_rows(self) -> pa.Table:
-        """A table of player metrics, with one row for each player at each record that was read in detail.
-
-        `detailed` lists these records. Within a record, the players are in the order of `names`. The table is empty if
-        individual players are not recorded.
-        """
-        return self._rows.player_rows
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        """The nodes of the recorded players, as strings. `frame` has the names of their sites instead."""
-        return self._rows.names or (() if self.graph is None else tuple(str(player) for player in self.graph))
-
-    @property
     def _titles(self) -> dict[str, str]:
         """The title of each player by its node. The graph of a game that was built by hand does not hold the sites."""
         return titles_of(self.graph) | titles_in(self.players or ())
-
-    @property
-    def notes(self) -> tuple[str, ...]:
-        """Warnings about the run, on ignored settings, findings in its data and unusable parts of the records."""
-        return (*self.about.get(IGNORED, ()), *self.about.get(FINDINGS, ()), *self._rows.notes)
 
     @cached_property
     def measurements(self) -> tuple[Measurement, ...]:
@@ -383,27 +232,6 @@ class Run:
         stored = self._directory.read_json(QUALITY)
         return None if stored is None else TableQuality.from_json(stored)
 
-    @cached_property
-    def written(self) -> dict[float, dict[str, list[str]]]:
-        """The generated texts, keyed by `time` and then by player; empty if there are none."""
-        lines = sorted(read_journal(self._directory.require_folder() / WRITTEN), key=lambda line: float(line["time"]))
-        return {line["time"]: line["players"] for line in lines}
-
-    @cached_property
-    def events(self) -> tuple[dict[str, Any], ...]:
-        """The events in the journals of the run's folder `logs/`, oldest first.
-
-        Only runs on Ray have journals. `Supervisor` lists the events of the driver and their fields, and
-        `HostPlan.tell` lists the events of the actors.
-        """
-        logs = [log for log in listing(self._directory.require_folder() / "logs") if log.suffix == ".jsonl"]
-        return tuple(sorted((e for log in logs for e in read_journal(log)), key=lambda event: str(event.get("time"))))
-
-    @property
-    def troubles(self) -> tuple[dict[str, Any], ...]:
-        """The journal events of level `warning` or `error`, such as lost actors and failures of models."""
-        return tuple(event for event in self.events if event.get("level") in ("warning", "error"))
-
     @property
     def outcome(self) -> str | None:
         """How the run ended, as one of `diagnosis.OUTCOMES`, or None before it has ended."""
@@ -429,27 +257,6 @@ class Run:
     def _reference(self) -> str:
         """The name of the point from which the run's distances are measured."""
         return reference_name((self.prediction or {}).get("long_run"))
-
-    @cached_property
-    def times(self) -> NDArray[np.float64]:
-        """The `time` of each of the T records, as an array of shape `[T]`. `Run.clock` gives the unit."""
-        return self.column("time")
-
-    def column(self, name: str) -> NDArray[np.float64]:
-        """Returns a column of the table `Run.run` as an array with one value per record. Unknown values are NaN."""
-        return _float_array(self.run.column(name))
-
-    def figures(self, name: str, at: Sequence[int] | NDArray[np.int64]) -> NDArray[np.float64]:
-        """Returns one metric of each player at the selected records.
-
-        The result has the shape `[len(at), len(names)]`, with one column per player. Unknown values are NaN.
-
-        Arguments:
-            name: a column of `player_rows`, such as `regret` (nats) or `error`.
-            at: indices of records, which must be in `detailed`.
-        """
-        rows = _float_array(self.player_rows.column(name)).reshape(-1, len(self.names) or 1)
-        return rows[np.searchsorted(self.detailed, at)] if len(rows) else np.empty((0, len(self.names)))
 
     def frame(self, name: str = "run") -> Any:
         """Returns one table of the run as a pandas frame. Players have the names of their sites, if they have sites.
@@ -533,57 +340,6 @@ class Run:
             raise ValueError(f"player {player.title} has learned nothing; choose another one")
         return users_model(player.model())
 
-    def _table(self, name: str) -> pa.Table | None:
-        """Returns a record table, or None if it has no rows."""
-        if name == "run":
-            return self.run
-        if name == "players":
-            return self.player_rows
-        if name == "measurements":
-            return self._measurement_rows
-        return read_table(self._directory.require_folder() / "records", name, SCHEMAS[name])
-
-    @cached_property
-    def _measurement_rows(self) -> pa.Table | None:
-        return read_table(self._directory.require_folder() / "records", "measurements", SCHEMAS["measurements"])
-
-    @cached_property
-    def _rows(self) -> WholeRows:
-        """The run's records, up to the last complete record.
-
-        A warning is logged if a finished run has incomplete records.
-        """
-        ended = self.ended
-        rows = read_whole_rows(self._directory.require_folder() / "records", self._most, ended=ended)
-        if ended:
-            for note in rows.notes:
-                logging.getLogger(__name__).warning("%s is damaged: %s", self.path, note)
-        return rows
-
-    def _load(self) -> Run:
-        """Reads all parts of the run into the cache, so that the run no longer depends on its directory.
-
-        Player records of more than 32 MB are read on first use.
-        """
-        self._clear_cache()
-        ended = self.ended  # read first, so that the cached parts are at least as recent
-        size = sum(file.stat().st_size for file in listing(self.records) if file.name.startswith("players"))
-        large = self._most is None and size > _LARGEST_LOADED
-        for name in _CACHED:
-            if not (large and name in ("_rows", "times")):
-                with suppress(ValueError, OSError):  # a damaged part raises when it is used; the others stay readable
-                    getattr(self, name)
-        self._ended_when_loaded = ended
-        return self
-
-    def _clear_cache(self) -> None:
-        self._ended_when_loaded = None
-        for name in _CACHED:
-            vars(self).pop(name, None)
-
-
-_CACHED = tuple(name for name, member in vars(Run).items() if isinstance(member, cached_property))
-
 
 def read_run(path: Stored, most: int | None = None) -> Run:
     """Reads a run directory. A run in progress is read up to its last complete record.
@@ -608,8 +364,3 @@ def read_run(path: Stored, most: int | None = None) -> Run:
 def as_run(source: Stored, most: int | None = None) -> Run:
     """Returns a `Run` as it is, with the data that it has loaded, and opens anything else with `Run.existing`."""
     return source if isinstance(source, Run) else Run.existing(source, most)
-
-
-def _float_array(column: Any) -> NDArray[np.float64]:
-    values: NDArray[np.float64] = column.cast(pa.float64()).to_numpy()
-    return values

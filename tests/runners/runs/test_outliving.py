@@ -94,7 +94,7 @@ def test_a_failed_refresh_keeps_the_data(folder):
 
 
 def test_large_records_stay_on_disk_until_they_are_used(played, folder, monkeypatch):
-    monkeypatch.setattr("nashgossip.runners.runs.run._LARGEST_LOADED", 0)
+    monkeypatch.setattr("nashgossip.runners.runs.run_files._LARGEST_LOADED", 0)
     run = read_run(folder)
     assert "_rows" not in vars(run)
     assert content(run) == content(Run.existing(played))

@@ -86,5 +86,5 @@ def _measure_leak(ready: Prepared, run: Run, optional: OptionalSteps) -> dict[st
         leak = unmeasured(f"the attack failed ({error_text(error)})")
     if leak is not None:
         with optional.attempt("summary.json cannot be written"):
-            RunWriter(run).write_leak(leak)
+            RunWriter(run).add_to_summary(leak=leak)
     return leak

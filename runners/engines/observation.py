@@ -237,8 +237,3 @@ def total_moves(players: Sequence[PlayerView]) -> int:
     if isinstance(players, PlayerArrays | ViewTable):
         return int(players.moves.sum())
     return sum(p.moves for p in players)
-
-
-def total_rejected(players: Sequence[PlayerView]) -> int:
-    """Returns the total number of messages that the players rejected."""
-    return int(PlayerArrays.of(players).rejected.sum())

@@ -5,6 +5,7 @@ import math
 import weakref
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import replace
+from functools import cached_property
 from numbers import Real
 from typing import Any, Self, cast, final
 
@@ -78,7 +79,6 @@ class LiveGame:
         self._has_begun = snapshot is not None
         self._run = None if out is None else self._open(out)
         self._result: Run | None = None
-        self._stored: Snapshot | None = None
         with optional_display(wanted=False) as display:  # Each call brings its own.
             self._session = Session(self._ready, self._run, display, requests=planned.requests, start=snapshot)
         stack.callback(self._session.close)
@@ -203,7 +203,7 @@ class LiveGame:
         """
         require_forkable(self._ready)
         self._pause()
-        snapshot = self._session.snapshot() if self._result is None else self._stored_snapshot()
+        snapshot = self._session.snapshot() if self._result is None else self._stored_snapshot
         changes = [*({} if graph is None else graph_settings(graph)).items(), *overrides_of(settings)]
         with accepting_side_effects() as identified:
             branch = branch_of(self._ready, self._code, changes)
@@ -289,17 +289,16 @@ class LiveGame:
         """Returns where the game waits. A game that has not begun first trains each player on its own rows."""
         players = self._game.players
         if self._result is not None:
-            return self._stored_snapshot().pause(players)
+            return self._stored_snapshot.pause(players)
         self._require_intact()
         if self._session.pause is None:
             with self._advancing() as play_until:
                 play_until(lambda pause: True)
         return cast("Pause", self._session.pause)
 
+    @cached_property
     def _stored_snapshot(self) -> Snapshot:
-        if self._stored is None:
-            self._stored = stored_snapshot(cast("Run", self._result), self._ready, self._session.progress)
-        return self._stored
+        return stored_snapshot(cast("Run", self._result), self._ready, self._session.progress)
 
     def _require_intact(self) -> None:
         if self._has_begun and self._session.pause is None:

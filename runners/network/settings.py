@@ -3,7 +3,7 @@
 import math
 from collections import Counter
 from collections.abc import Hashable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 import numpy as np
@@ -37,11 +37,11 @@ class Link:
         ValueError: a probability is outside [0, 1], or the bandwidth is not positive.
     """
 
-    latency: Duration = field(default_factory=lambda: Duration("constant", 0.0))
-    bandwidth: float | None = None
-    loss: float = 0.0
-    duplication: float = 0.0
-    ordered: bool = False
+    latency: Duration
+    bandwidth: float | None
+    loss: float
+    duplication: float
+    ordered: bool
 
     def __init__(
         self,
@@ -176,21 +176,21 @@ class Network:
         ValueError: a speed, bandwidth or size is not positive, or an event is unknown or has a negative time.
     """
 
-    compute: Duration = field(default_factory=Duration)
-    speed: Mapping[Any, float] = field(default_factory=dict)
-    link: Link = field(default_factory=Link)
-    links: Mapping[tuple[Any, Any], Link] = field(default_factory=dict)
-    churn: Churn | None = None
-    link_churn: Churn | None = None
-    events: tuple[tuple[float, Any, str], ...] = ()
-    partitions: tuple[Partition, ...] = ()
-    routes: PhysicalNetwork | None = None
-    uplink: float | Mapping[Any, float] | None = None
-    downlink: float | Mapping[Any, float] | None = None
-    message_size: float | None = None
-    read_at: Literal["end", "start"] = "end"
-    in_seconds: bool = False
-    example_time: float | None = None
+    compute: Duration
+    speed: Mapping[Any, float]
+    link: Link
+    links: Mapping[tuple[Any, Any], Link]
+    churn: Churn | None
+    link_churn: Churn | None
+    events: tuple[tuple[float, Any, str], ...]
+    partitions: tuple[Partition, ...]
+    routes: PhysicalNetwork | None
+    uplink: float | Mapping[Any, float] | None
+    downlink: float | Mapping[Any, float] | None
+    message_size: float | None
+    read_at: Literal["end", "start"]
+    in_seconds: bool
+    example_time: float | None
 
     def __init__(
         self,
@@ -244,7 +244,7 @@ class Network:
     def _has_unit_of_time(self) -> bool:
         numbers = [
             self.example_time,
-            *(link.bandwidth for link in (self.link, *self.links.values())),
+            *(link.bandwidth for link in self._all_links),
             *(time for churn in (self.churn, self.link_churn) if churn for time in (churn.up, churn.down)),
             *(time for time, _, _ in self.events),
             *(time for part in self.partitions for time in (part.start, part.end)),
@@ -257,6 +257,10 @@ class Network:
             or (self.routes is not None and self.routes.in_seconds)
         )
 
+    @property
+    def _all_links(self) -> list[Link]:
+        return [self.link, *self.links.values()]
+
     def durations(self) -> list[tuple[str, Duration]]:
         """Returns all durations of the network: the compute time, and the latency of each `Link`.
 
@@ -264,16 +268,14 @@ class Network:
         """
         return [
             ("compute time", self.compute),
-            *(("latency", one.latency) for one in (self.link, *self.links.values())),
+            *(("latency", one.latency) for one in self._all_links),
         ]
 
     @property
     def has_bandwidth(self) -> bool:
         """Whether the size of a message affects when it arrives."""
         routed = self.routes is not None and self.routes.bandwidth is not None
-        return bool(
-            routed or self.uplink or self.downlink or any(one.bandwidth for one in (self.link, *self.links.values()))
-        )
+        return bool(routed or self.uplink or self.downlink or any(one.bandwidth for one in self._all_links))
 
     def require_players(self, players: list[Hashable], edges: set[tuple[Hashable, Hashable]]) -> None:
         """Checks that every player and edge that the network names is in the game.

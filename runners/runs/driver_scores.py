@@ -42,7 +42,7 @@ def keep_pooled_scores(run: Run, ready: Prepared, outcome: Outcome) -> None:
     with inputs_of(ready.experiment).naming_places():
         _write(run, [*others, *pooled_scores(ready.game, train, ready.measurements)])
         if outcome.pooled is not None and (distance := pooled_distance(ready.game, train)) is not None:
-            RunWriter(run)._add_to_summary(pooled={**outcome.pooled, "model": distance})
+            RunWriter(run).add_to_summary(pooled={**outcome.pooled, "model": distance})
     RunWriter(run).save()
 
 

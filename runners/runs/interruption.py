@@ -9,7 +9,7 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import Any, final
 
-STOPPING = tuple(getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name))
+STOPPING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 """The signals that stop a run: Ctrl-C, the end of a job's time limit, and the closing of the terminal."""
 
 PATIENCE_S = 8.0
@@ -56,16 +56,14 @@ def interruptible(
         yield lambda: False
         return
     patience = _patience() if saves else None
-    before = {number: signal.getsignal(number) for number in STOPPING}
-    before = {number: handler for number, handler in before.items() if handler != signal.SIG_IGN}
     receiver, sender = socket.socketpair()
     sender.setblocking(False)
     watch = _Watch(receiver, say, patience=patience, abandon=abandon)
     thread = threading.Thread(target=watch.listen, name="interruption", daemon=True)
     # The signal's number is written to this socket even while the main thread is in native code.
     other = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
-    for number in before:
-        signal.signal(number, watch.handle)
+    handled = [number for number in STOPPING if signal.getsignal(number) != signal.SIG_IGN]
+    before = {number: signal.signal(number, watch.handle) for number in handled}
     thread.start()
     try:
         yield watch.stop_requested
@@ -142,7 +140,8 @@ class _Watch:
                 self._say(f"stopping: {_waiting_for()}; interrupt again to end at once")
                 if self._next(self._patience - _SAY_S) is None and not (self._saving and self._next()):
                     self._raise_at_once = True
-                    _signal_main_thread(number or signal.SIGINT)
+                    # A signal to the main thread itself also interrupts a blocking system call.
+                    signal.pthread_kill(threading.main_thread().ident or 0, number or signal.SIGINT)
             if not self.left.wait(_UNHEARD_S) and self._abandon is not None:
                 self._abandon()
 
@@ -155,18 +154,6 @@ class _Watch:
                     return heard[0]
             raise _Over
         return None
-
-
-def _signal_main_thread(number: int) -> None:
-    """Triggers the handler of a signal again in the main thread.
-
-    Where possible, the signal is sent directly to the main thread, which also interrupts a blocking system call.
-    Windows does not support this, so there the signal is only raised in the process.
-    """
-    if hasattr(signal, "pthread_kill"):
-        signal.pthread_kill(threading.main_thread().ident or 0, number)
-    else:
-        signal.raise_signal(number)
 
 
 def _waiting_for() -> str:

@@ -3,11 +3,10 @@
 import os
 from collections.abc import Iterable, Iterator
 
-from ...games import Game
+from ...games import FleetGame, Game
 from ...games.checks.privacy_caveats import privacy_caveats
-from ...games.data.errors import abridged
 from ...topology import self_weights
-from ...topology._support.phrases import Detail
+from ...topology._support.phrases import Detail, first_names
 from ..answers.label_flow import label_flow
 from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, inputs_of
@@ -35,31 +34,28 @@ def introduce(ready: Prepared, path: RunPath, progress: Progress, *, measures_le
     privacy caveats there.
     """
     experiment = ready.experiment
-    description = experiment.description or f"players: {len(ready.game.players):,}"
+    game = ready.game
+    description = experiment.description or f"players: {len(game.players):,}"
     title = f"{experiment.name}: {description}"
     files = _file_notes(experiment)
     progress.say(Detail(title) if files else title)
     for note in (*files, *input_notes(ready, f"nashgossip data {path}")):
         progress.say(note)
-    for warning in device_notes(experiment, in_process=ready.engine.traits.in_process):
+    devices = device_notes(experiment, in_process=ready.engine.traits.in_process)
+    for warning in (*devices, *_privacy_warnings(game, prints_answer=prints_answer)):
         progress.say(warning, warning=True)
-    if isinstance(ready.game, Game) and not prints_answer and (caveats := privacy_caveats(ready.game)):
-        progress.say(" ".join(caveats), warning=True)
-    for note in _sharing_notes(ready):
-        progress.say(note, warning=True)
-    method = {**planned_models(experiment, ready.game), "messages": message_content(experiment)}
+    method = {**planned_models(experiment, game), "messages": message_content(experiment)}
     progress.say("; ".join(f"{title}: {name}" for title, name in method.items()))
-    for note in ready.derived.notes():
-        progress.say(note)
-    for note in (*recipe_notes(experiment), *class_notes(experiment, ready.preprocessors)):
+    for note in (*ready.derived.notes(), *recipe_notes(experiment), *class_notes(experiment, ready.preprocessors)):
         progress.say(note)
     if ready.schema_draft is not None:
         progress.say(schema_note(str(ready.schema_draft.copy or path / SCHEMA_DRAFT)))
-    if isinstance(ready.game, Game) and not measures_leak:
-        for note in leak_notes(experiment, ready.game):
-            progress.say(note, warning=True)
-    for warning in _label_warnings(ready):
-        progress.say(warning, warning=True)
+    if isinstance(game, Game):
+        warnings = [] if measures_leak else leak_notes(experiment, game)
+        if (flow := label_flow(game)) is not None:
+            warnings += flow.warnings()
+        for warning in warnings:
+            progress.say(warning, warning=True)
 
 
 def input_notes(ready: Prepared, more: str) -> list[str]:
@@ -73,10 +69,13 @@ def write_assumptions(folder: RunPath, notes: Iterable[str]) -> None:
         write_note(folder, ASSUMPTIONS, [short_paths(without_credentials(text)) for text in texts])
 
 
-def _sharing_notes(ready: Prepared) -> Iterator[str]:
-    """Yields the line that completes the privacy caveats. A run cannot always see that rows belong to one person."""
-    specs = ready.game.specs.values() if isinstance(ready.game, Game) else ()
-    if any(spec.private is not None and spec.personal is not None for spec in specs):
+def _privacy_warnings(game: Game | FleetGame, *, prints_answer: bool) -> Iterator[str]:
+    """Yields the privacy caveats, and a line that completes them. A run cannot always see the rows of one person."""
+    if not isinstance(game, Game):
+        return
+    if not prints_answer and (caveats := privacy_caveats(game)):
+        yield " ".join(caveats)
+    if any(spec.private is not None and spec.personal is not None for spec in game.specs.values()):
         yield (
             "ε protects each row, and a person with several rows less. Share only the output of `nashgossip generate`, "
             "releases.safetensors and graph.graphml."
@@ -88,10 +87,7 @@ def _file_notes(experiment: Experiment) -> list[str]:
     inputs = [one for one in inputs_of(experiment).entries if one.role == "file" and one.key.startswith("data.")]
     files = [one.path for one in inputs if not is_saved_object(one.path)]
     names = list(dict.fromkeys(map(_shortest, files)))
-    if not names:
-        return []
-    count = f" ({len(names):,} in all)" if len(names) > _MOST_NAMED else ""
-    return [f"data read from: {abridged(names, _MOST_NAMED)}{count}"]
+    return [f"data read from: {first_names(names, _MOST_NAMED)}"] if names else []
 
 
 def _shortest(path: str) -> str:
@@ -107,8 +103,3 @@ def _graph_notes(ready: Prepared) -> Iterator[str]:
     elif self_weights(ready.game.graph).max() == 1:  # A generated graph has notes only on isolated players.
         yield from graph_notes(ready.game.graph, ready.experiment, own=False)
     yield from published_weights_notes(ready.experiment)
-
-
-def _label_warnings(ready: Prepared) -> Iterator[str]:
-    if isinstance(ready.game, Game) and (flow := label_flow(ready.game)) is not None:
-        yield from flow.warnings()

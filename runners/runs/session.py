@@ -188,17 +188,16 @@ class Session:
             self.progress.say(warning, warning=True)
         if self._resume is None or damage or not self.run.about.get(_STOPPED):
             self._require_repeatable_moves()
-        if self._resume is None and self.lineage.origin is not None:
-            raise CheckpointError(f"{self.run.path} is a branch without an intact checkpoint; fork its game again")
         if self._resume is None:
+            if self.lineage.origin is not None:
+                raise CheckpointError(f"{self.run.path} is a branch without an intact checkpoint; fork its game again")
             self.progress.say("there is no checkpoint to resume from, so the run starts from the beginning")
         write_format(folder)
         if ROWS_HASH not in self.run.about:
             write_note(folder, ROWS_HASH, rows_hash(self._game))
         if changed:
-            RunWriter(
-                self.run
-            ).mark_incomplete()  # Otherwise a stop here would leave the old results for the new length.
+            # Otherwise a stop here would leave the old results for the new length.
+            RunWriter(self.run).mark_incomplete()
             write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._experiment)).encode())
         write_consent(folder)
         record_input_files(self.run, self._experiment)

@@ -23,7 +23,7 @@ from ...agents.metrics.recorded import COUNTERS
 from ...topology._support.extras import install_command
 from ...topology._support.phrases import error_text
 from ..convergence.trace import Record
-from ..engines.observation import PlayerArrays, total_rejected
+from ..engines.observation import PlayerArrays
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import as_written
@@ -433,7 +433,8 @@ class PlayerMetrics:
                 "bytes": view.bytes,
             }
             self._set("nashgossip_", figures, run=self._run, player=str(player))
-        totals = {**_run_figures(record), "time_moves": record.time, "rejected": total_rejected(record.players)}
+        rejected = PlayerArrays.of(record.players).rejected.sum()
+        totals = {**_run_figures(record), "time_moves": record.time, "rejected": rejected}
         self._set("nashgossip_run_", totals, run=self._run)
 
     def _set(self, prefix: str, figures: Mapping[str, float | None], **tags: str) -> None:

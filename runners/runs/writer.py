@@ -162,8 +162,7 @@ class RunWriter:
             written.
         """
         self._run._clear_cache()  # The generated texts have grown.
-        files = dict(RESULTS)
-        files[_WORDS] = lambda outcome: word_sheet(self._run.written)
+        files = {**RESULTS, _WORDS: lambda outcome: word_sheet(self._run.written)}
         failures = {}
         for name, make in files.items():
             try:
@@ -175,11 +174,8 @@ class RunWriter:
             remove_folder(self._run.folder / _BEFORE)
         return failures
 
-    def write_leak(self, leak: Mapping[str, Any]) -> None:
-        """Adds the result of the quick membership inference attack to the stored summary, if there is one."""
-        self._add_to_summary(leak=leak)
-
-    def _add_to_summary(self, **sections: Mapping[str, Any]) -> None:
+    def add_to_summary(self, **sections: Mapping[str, Any]) -> None:
+        """Adds or replaces sections of the stored summary, if there is one."""
         if (summary := self._directory.read_json("summary.json")) is not None:
             self.write("summary.json", summary | sections)
 

@@ -6,6 +6,7 @@ import secrets
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import IO
 
@@ -27,22 +28,10 @@ def write_json(path: RunPath, content: object) -> None:
 
 
 @contextmanager
-def private_file(path: Path) -> Iterator[IO[bytes]]:
-    """Like `whole_file`, for a local file that only the user can read. Its folder is created if necessary."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=path.parent) as folder:
-        draft = Path(folder, path.name)
-        draft.touch(mode=0o600)
-        with draft.open("wb") as file:
-            yield file
-        draft.replace(path)
-
-
-@contextmanager
-def whole_file(path: RunPath, *, syncs_folder: bool = True) -> Iterator[IO[bytes]]:
+def whole_file(path: RunPath, *, syncs_folder: bool = True, mode: int = 0o666) -> Iterator[IO[bytes]]:
     """Opens a temporary file for writing. The file atomically replaces `path` if the block ends without an error.
 
-    The folder of `path` must exist.
+    The folder of `path` must exist. A local file is created with the permissions `mode`, less the umask.
 
     The temporary file is synchronised to disk and renamed. Then the folder is synchronised, unless the caller does
     that once for many files. For a URL, the temporary file is local and is uploaded at the end. Object stores (S3, GCS,
@@ -57,7 +46,7 @@ def whole_file(path: RunPath, *, syncs_folder: bool = True) -> Iterator[IO[bytes
         return
     draft = path.with_name(_draft_name(path))
     try:
-        with draft.open("xb") as file:
+        with open(draft, "xb", opener=partial(os.open, mode=mode)) as file:
             yield file
             file.flush()
             os.fsync(file.fileno())

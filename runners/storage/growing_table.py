@@ -47,33 +47,34 @@ class GrowingTable:
         directory: an existing local folder for the files.
         name: the name of the table.
         schema: the schema of its rows.
-        rows: the number of existing rows to keep; later rows are removed. None keeps all complete rows.
+        rows: the number of existing rows to keep; later rows are removed.
 
     Raises:
         RecordsError: the existing rows are damaged, or there are fewer than `rows`.
         StorageError: the directory is on a remote storage, which does not support appending.
     """
 
-    def __init__(self, directory: RunPath, name: str, schema: pa.Schema, rows: int | None = None) -> None:
+    def __init__(self, directory: RunPath, name: str, schema: pa.Schema, rows: int) -> None:
         if not isinstance(directory, Path):
             raise StorageError(f"{directory} cannot be appended to; write to a local folder, and copy that")
         self._path, self._schema, self.rows = directory / (name + _STREAM), schema, 0
         for draft in directory.glob(f".{name}.*{DRAFT}"):  # left behind by a killed process
             draft.unlink()
-        if rows != 0 and _files(directory, name):
+        if rows and _files(directory, name):
             with whole_file(self._path) as file:
                 file.write(schema.serialize())
                 for table in table_parts(directory, name, schema):
-                    kept = table if rows is None else table.slice(0, rows - self.rows)
+                    kept = table.slice(0, rows - self.rows)
                     for batch in kept.select(schema.names).combine_chunks().to_batches():
                         file.write(batch.serialize())
                         self.rows += len(batch)
-        if rows is not None and self.rows < rows:
+        if self.rows < rows:
             raise RecordsError(
                 f"records {name!r} in {directory} have {self.rows} rows, expected {rows}; restore the original files"
             )
-        for path in (directory / (name + _PARQUET), *([self._path] if rows == 0 else [])):
-            path.unlink(missing_ok=True)
+        self._path.with_suffix(_PARQUET).unlink(missing_ok=True)
+        if not rows:
+            self._path.unlink(missing_ok=True)
         self._file: IO[bytes] | None = None
 
     def add(self, columns: Mapping[str, Any]) -> None:

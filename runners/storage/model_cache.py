@@ -25,7 +25,7 @@ from ...topology._support.phrases import error_text
 from ...topology._support.user_code.identity import identify
 from ...topology._support.user_code.ownership import is_users
 from ...topology._support.user_code.pickling import allow_pickling_torch_code, quote_undefined_annotations
-from .atomic import private_file
+from .atomic import whole_file
 
 _NAME = re.compile(r"[^:@]+@[0-9a-f]{12}")
 
@@ -80,7 +80,8 @@ def cache_model(model: Any, title: str) -> str:
     trust(*(one.__module__ for one in imported), at_once=False)
 
     name = f"{title}@{identify(model).digest[:12]}"
-    with private_file(_path(name)) as file:
+    _path(name).parent.mkdir(parents=True, exist_ok=True)
+    with whole_file(_path(name), mode=0o600) as file:
         file.write(json.dumps([f"{one.__module__}:{one.__qualname__}" for one in imported]).encode() + b"\n")
         pickle.dump(sys.implementation.cache_tag.encode() + b"\n" + definitions, file)
         file.write(body.getvalue())

@@ -165,7 +165,7 @@ class Virtual(_InProcess):
         network, changing = self.network or Network(), self.graphs is not None
         if self.mode == "asynchronous":
             return schedule_of(network, game, changing=changing)
-        losses = {one.loss for one in (network.link, *network.links.values())}
+        losses = {one.loss for one in network._all_links}
         fails = any((network.churn, network.link_churn, network.events, network.partitions)) or len(losses) > 1
         if self.mode == "neighbours" or self.deadline is not None or fails:
             return Schedule("rounds", known=False)
@@ -187,6 +187,6 @@ class Virtual(_InProcess):
 
 def _mean_outage(network: Network) -> float:
     """Returns the mean duration of a failure of a player or a link, or infinity if a failure may be permanent."""
-    if network.events or network.partitions or any(link.loss == 1 for link in (network.link, *network.links.values())):
+    if network.events or network.partitions or any(link.loss == 1 for link in network._all_links):
         return math.inf
     return max((churn.down for churn in (network.churn, network.link_churn) if churn is not None), default=0.0)

@@ -1,6 +1,6 @@
 """Storing the trained personal models of a run, and loading them."""
 
-from collections.abc import Callable, Hashable
+from collections.abc import Callable, Collection, Hashable, Mapping
 from dataclasses import asdict
 from functools import cache, partial
 from pathlib import Path
@@ -11,7 +11,7 @@ import numpy as np
 from ....agents.metrics.scoring.own_population import class_counts
 from ....agents.models.protocol import Array, lift_budget
 from ....agents.personal.building import build_personal, personal_model_of
-from ....games import FleetGame, Game, Space, Variable
+from ....games import FleetGame, Game, PlayerSpec, Space, Variable
 from ....games.checks.personal_scope import personal_variables
 from ....games.game import site_titles
 from ....games.model_traits import building_on_cpu
@@ -61,14 +61,13 @@ def personal_at(run: Stored | Outcome, node: Hashable) -> Any:
     player = str(node)
     if isinstance(run, Outcome):
         trained = {str(name): name for name in run.personal_states}
-        specs = {} if run.examiner is None else run.examiner.game.specs
-        _require_trained(player, list(trained), run)
-        spec, state = specs[trained[player]], run.personal_states[trained[player]]
-        new_model: Callable[[], Any] = partial(personal_model_of, spec, 0)
+        _require_trained(player, trained, run)
+        state = run.personal_states[trained[player]]
+        new_model: Callable[[], Any] = partial(personal_model_of, _specs(run)[trained[player]], 0)
     else:
         stored = Run.existing(run)
         index = _index(stored)
-        _require_trained(player, list(index["players"]), stored)
+        _require_trained(player, index["players"], stored)
         names = index["names"]
         position = names.index(player)
         entry = index["players"][player]
@@ -97,8 +96,7 @@ def personal_owners(run: Stored | Outcome) -> list[str]:
 def has_default_predictor(run: Stored | Outcome) -> bool:
     """Returns whether the personal model is `ensemble`, which a run can have without asking for it."""
     if isinstance(run, Outcome):
-        specs = () if run.examiner is None else run.examiner.game.specs.values()
-        return all(spec.personal.name == ENSEMBLE for spec in specs if spec.personal is not None)
+        return all(spec.personal.name == ENSEMBLE for spec in _specs(run).values() if spec.personal is not None)
     return Run.existing(run).experiment.model.personal.kind == ENSEMBLE
 
 
@@ -133,8 +131,7 @@ def sites_of(run: Stored | Outcome) -> dict[str, str | None]:
     """Returns the site of each player, by the name of its node."""
     if not isinstance(run, Outcome):
         return {one["player"]: one.get("owner") or one["player"] for one in Run.existing(run).players or ()}
-    specs = {} if run.examiner is None else run.examiner.game.specs
-    return {str(player): spec.owner for player, spec in specs.items()}
+    return {str(player): spec.owner for player, spec in _specs(run).items()}
 
 
 def _index(run: Run) -> Any:
@@ -142,7 +139,7 @@ def _index(run: Run) -> Any:
     return store.load(0) if store.numbers() else {"players": {}}
 
 
-def _require_trained(player: str, trained: list[str], run: Run | Outcome) -> None:
+def _require_trained(player: str, trained: Collection[str], run: Run | Outcome) -> None:
     where = "this outcome" if isinstance(run, Outcome) else run.path
     if not trained:
         raise ValueError(
@@ -155,3 +152,7 @@ def _require_trained(player: str, trained: list[str], run: Run | Outcome) -> Non
         raise ValueError(
             f"{where} holds no personal model of player {titles.get(player, player)}; choose one of {others}"
         )
+
+
+def _specs(outcome: Outcome) -> Mapping[Hashable, PlayerSpec]:
+    return {} if outcome.examiner is None else outcome.examiner.game.specs

@@ -11,7 +11,7 @@ RUN_FILES = frozenset(
     (
         *_COMMON_FILES,
         *("experiment.yaml", "encoders.json", "columns.json", "graph.graphml", "listening.npz", "releases.safetensors"),
-        *("code.json", "preprocessor.json", "schema-draft.yaml"),
+        *("code.json", "preprocessor.json", "schema-draft.yaml", "fork.safetensors"),
         *("incomplete", "cluster.json", "placement.json", "prediction.json", "foretold.parquet", "first-words.json"),
         *("summary.json", "diagnosis.json", "players.json", "scores.json", "quality.json", "resemblance.json"),
         *("expected.parquet", "surprises.parquet", "sources.parquet"),

@@ -12,7 +12,8 @@ def holm(ps: Sequence[float]) -> list[float]:
     [0.03, 0.5, 0.04]
     """
     order = sorted(range(len(ps)), key=lambda k: ps[k])
-    corrected, largest = [1.0] * len(ps), 0.0
+    corrected = [1.0] * len(ps)
+    largest = 0.0
     for rank, k in enumerate(order):
         largest = max(largest, min(1.0, ps[k] * (len(ps) - rank)))
         corrected[k] = largest

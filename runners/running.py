@@ -71,7 +71,8 @@ def run_experiment(
     with accepting_side_effects(), contextlib.ExitStack() as stack:
         with parsing_once():  # The default model may depend on the columns of a table.
             planned = plan_run(stack, load_experiment(source, settings), out)
-        ready, run = planned.ready, open_run(stack, planned, out)
+        ready = planned.ready
+        run = open_run(stack, planned, out)
         with optional_display(wanted=progress) as display:
             if progress and not isinstance(display, ProgressDisplay):  # A display shows them with the other notes.
                 tell_caller([*target_notice(ready.preprocessors), *ready.derived.notes()])
@@ -106,9 +107,11 @@ def plan_run(
     Its requests are the steps of the experiment's `after_play`, with those that a command has `added`.
     """
     if isinstance(source, Draft):
-        draft, experiment = source, source.experiment()
+        draft = source
+        experiment = source.experiment()
     else:
-        draft, experiment = None, source
+        draft = None
+        experiment = source
     code = code_identities(experiment)
     require_game(experiment)
     require_play(experiment)

@@ -116,7 +116,8 @@ class PlayerActor:
             ModelError: a model failed.
         """
         async with self._starting:
-            begun, self._begun = self._begun, True
+            begun = self._begun
+            self._begun = True
             if not begun:
                 self._rounds.held = await self._thread.run(lambda: self._host.move(first=True))
                 self._failures.raise_if_ended()

@@ -47,8 +47,12 @@ class AsynchronousPlay:
         outbox: Outbox,
         thread: SideThread,
     ) -> None:
-        self._plan, self._host, self._failures, self._checkpointer = plan, host, failures, checkpointer
-        self._outbox, self._thread = outbox, thread
+        self._plan = plan
+        self._host = host
+        self._failures = failures
+        self._checkpointer = checkpointer
+        self._outbox = outbox
+        self._thread = thread
         self._clocks = WallClocks(plan.rate, self._pause)
         self._playing: asyncio.Task[None] | None = None
         self._stopping = asyncio.Event()
@@ -93,7 +97,8 @@ class AsynchronousPlay:
         previous moves were faster than the hand-over to the thread and the thread is idle, it runs in the event loop.
         """
         envelopes: list[Envelope] = []
-        began, turns = time.monotonic(), 0
+        began = time.monotonic()
+        turns = 0
         until = began + seconds
         while (now := time.monotonic()) < until and (players := self._next(now)):
             spent = [spending(self._host.players[player]) for player in players]

@@ -35,9 +35,14 @@ class Checkpointer:
     """
 
     def __init__(self, plan: HostPlan, host: Host, rounds: SynchronousPlay, failures: ModelFailures) -> None:
-        self._plan, self._host, self._rounds, self._failures = plan, host, rounds, failures
+        self._plan = plan
+        self._host = host
+        self._rounds = rounds
+        self._failures = failures
         self.number = self.incarnation = 0
-        self._tried, self._spacing, self._refused = time.monotonic(), plan.checkpoint_seconds, 0
+        self._tried = time.monotonic()
+        self._spacing = plan.checkpoint_seconds
+        self._refused = 0
 
     @sharing_rows()
     @allocating_in_bulk()
@@ -65,7 +70,8 @@ class Checkpointer:
         finally:
             self._tried = time.monotonic()
             self._spacing = max(self._plan.checkpoint_seconds, _LEAST_SPACING * (self._tried - began))
-        self.number, self._refused = number, 0
+        self.number = number
+        self._refused = 0
 
     def reset_timer(self) -> None:
         """Restarts the timer for the next periodic checkpoint.
@@ -187,7 +193,8 @@ class ModelFailures:
     """
 
     def __init__(self, plan: HostPlan, restart: Callable[[Hashable], None]) -> None:
-        self._plan, self._restart = plan, restart
+        self._plan = plan
+        self._restart = restart
         self.aside: dict[Hashable, Failure] = {}
         self._unsaved: dict[Hashable, Failure] = {}
         self.silent = ChainMap(self.aside, self._unsaved)
@@ -212,7 +219,8 @@ class ModelFailures:
             ModelError: the given error is raised again in synchronous play, unless the policy is `skip`. A restart
                 would not help in synchronous play, because the same rows would cause the error again.
         """
-        failure, policy = Failure.of(error), "fail" if isinstance(error, PluginError) else self._plan.policy
+        failure = Failure.of(error)
+        policy = "fail" if isinstance(error, PluginError) else self._plan.policy
         self._plan.tell(
             "failed", player, level="error", move=error.move, cause=error.cause, trace=failure.trace, policy=policy
         )

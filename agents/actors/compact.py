@@ -30,7 +30,8 @@ class Compact:
         class Pickler(base):  # type: ignore[misc]  # Ray adds to the table of its base class when it starts.
             dispatch_table: ClassVar = {**base.dispatch_table, Batch: _reduce_batch}
 
-        file, self._large = io.BytesIO(), list[NDArray[np.uint8]]()
+        file = io.BytesIO()
+        self._large = list[NDArray[np.uint8]]()
         Pickler(file, protocol=5, buffer_callback=self._stays_in_pickle).dump(value)
         self._pickle = np.frombuffer(file.getbuffer(), np.uint8)
 

@@ -53,10 +53,13 @@ class Host:
         failed: Callable[[Hashable, ModelError], None] = _raised,
         archive: Archive | None = None,
     ) -> None:
-        self._silent, self._failed, self._archive = silent, failed, archive
+        self._silent = silent
+        self._failed = failed
+        self._archive = archive
         self._blueprints = [{blueprint.name: blueprint for blueprint in row} for row in blueprints_by_graph]
         self._placements = Placements(blueprints_by_graph.__getitem__, absent)
-        self._absent, self._positions = absent, positions
+        self._absent = absent
+        self._positions = positions
         self._names = {position: name for name, position in positions.items()}
         self._reader: Player | None = None  # Any player can read the messages for the archive.
         self.graph_index = graph_index
@@ -205,7 +208,8 @@ class Host:
     def state(self) -> dict[str, Any]:
         """Returns everything that the next moves depend on, as nested containers for a checkpoint."""
         with self._counting:
-            sent, sizes = dict(self.sent), dict(self.bytes)
+            sent = dict(self.sent)
+            sizes = dict(self.bytes)
             kept = {} if self._archive is None else {"published": self._archive.state()}
         return {
             **kept,
@@ -219,15 +223,19 @@ class Host:
 
     def load(self, state: State) -> None:
         """Restores the host from a result of `state()`. The saved host must have had the same blueprints."""
-        names, self.graph_index = self._names, state["graph_index"]
-        blueprints, built = self._blueprints[self.graph_index], self.players | self._away
-        present, away = dict[Hashable, Player](), dict[Hashable, Player]()
+        names = self._names
+        self.graph_index = state["graph_index"]
+        blueprints = self._blueprints[self.graph_index]
+        built = self.players | self._away
+        present = dict[Hashable, Player]()
+        away = dict[Hashable, Player]()
         for players, states in ((present, state["players"]), (away, state["away"])):
             for position, saved in states:
                 name = names[position]
                 players[name] = self._place(built.get(name) or blueprints[name].build(), self.graph_index)
                 players[name].load(saved)
-        self.players, self._away = present, away
+        self.players = present
+        self._away = away
         for position, heard in state["heard"]:
             self.players[names[position]].logged = heard
         self.sent = Counter({names[position]: count for position, count in state["sent"]})
@@ -249,7 +257,8 @@ class Host:
         saved = dict([*state["players"], *state["away"]]).get(self._positions[player])  # it may have rejoined since
         if saved is None:
             raise LookupError(f"the checkpoint has no player {player}")
-        taken_back, then = self.players[player], state["graph_index"]
+        taken_back = self.players[player]
+        then = state["graph_index"]
         self._place(taken_back, then)  # the saved messages are from its neighbours at that time
         take_back(taken_back, saved)
         self._place(taken_back, self.graph_index)

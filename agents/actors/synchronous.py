@@ -35,7 +35,9 @@ class SynchronousPlay:
     """
 
     def __init__(self, plan: HostPlan, host: Host, thread: SideThread) -> None:
-        self._plan, self._host, self._thread = plan, host, thread
+        self._plan = plan
+        self._host = host
+        self._thread = thread
         self.number = 0
         self.held: list[Envelope] = []
         self._answers: list[Envelope] = []
@@ -113,7 +115,8 @@ class SynchronousPlay:
             self.require_round(number)
             await self._hear(self._answers if self._plan.pulls else self.held, packets)
             self.held = await self._thread.run(self._host.move)
-            self.number, self._answers = number + 1, []
+            self.number = number + 1
+            self._answers = []
 
     def require_round(self, number: int) -> None:
         """Raises OutOfStepError unless the players are at this round."""

@@ -105,7 +105,8 @@ class Outbox:
     """
 
     def __init__(self, send: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]) -> None:
-        self._send_batch, self._home = send, home
+        self._send_batch = send
+        self._home = home
         self._waiting: dict[int, dict[_Key, Envelope]] = {}
         self._sending: dict[int, asyncio.Task[None]] = {}
         self.superseded = self.unreachable = 0
@@ -141,7 +142,8 @@ class Outbox:
 
     async def _send(self, home: int) -> None:
         while (waiting := self._waiting.get(home)) and self.failure is None:
-            batch, size = list[Envelope](), 0
+            batch = list[Envelope]()
+            size = 0
             for key in list(waiting):
                 size += 0 if (message := waiting[key].message) is None else message.nbytes
                 if batch and size > _BATCH_BYTES:

@@ -142,7 +142,8 @@ class Timeline:
         axis = require_name("axis", shared_axis([clock], axis), get_args(Axis))
         if None in records[axis]:
             raise AxisError(f"the axis is {axis}, which this run did not record; use simulated_time, moves or bytes")
-        times, positions = np.array(records["time"], float), np.array(records[axis], float)
+        times = np.array(records["time"], float)
+        positions = np.array(records[axis], float)
         if not len(times):
             return Timeline(times, positions, clock.label(axis))
 

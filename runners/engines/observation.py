@@ -132,7 +132,8 @@ class LazySequence[Element](Sequence[Element]):
     """
 
     def __init__(self, n: int, make: Callable[[int], Element]) -> None:
-        self._n, self._make = n, make
+        self._n = n
+        self._make = make
 
     def __len__(self) -> int:
         return self._n
@@ -174,7 +175,10 @@ class PlayerArrays(Sequence[PlayerView]):
         heard: Sequence[NDArray[np.int32] | None] | None = None,
         staleness_since_sent: NDArray[np.float64] | float = math.nan,
     ) -> None:
-        self.moves, self.mean, self.received, self.heard = moves, mean, received, heard
+        self.moves = moves
+        self.mean = mean
+        self.received = received
+        self.heard = heard
         self.staleness = np.broadcast_to(np.float64(staleness), moves.shape)
         self.staleness_since_sent = np.broadcast_to(np.float64(staleness_since_sent), moves.shape)
         self.rejected = np.broadcast_to(np.int64(0), moves.shape) if rejected is None else rejected
@@ -192,7 +196,8 @@ class PlayerArrays(Sequence[PlayerView]):
         """
         if isinstance(views, PlayerArrays):
             return views
-        table, here = ViewTable.of(views), np.ones(len(views), bool) if present is None else present
+        table = ViewTable.of(views)
+        here = np.ones(len(views), bool) if present is None else present
         mean: NDArray[Any] | None = None
         if (means := table.mean.take(here).stacked()) is not None:
             mean = np.full((len(table), *means.shape[1:]), np.nan)

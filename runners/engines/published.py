@@ -207,7 +207,8 @@ def read_published(directory: RunPath, game: Game) -> list[PublishedBatch]:
 def _restored(spaces: Mapping[Hashable, Space], state: Iterable[Mapping[str, Any]]) -> Iterator[PublishedBatch]:
     players = list(spaces)
     for item in state:
-        sender, listeners = players[item["sender"]], tuple(players[k] for k in item["listeners"])
+        sender = players[item["sender"]]
+        listeners = tuple(players[k] for k in item["listeners"])
         sequence = int(item["sequence"])
         if "arrays" in item:
             yield PublishedBatch(sender, sequence, listeners, _as_batch(spaces[sender], item["arrays"]))

@@ -95,7 +95,8 @@ def branch_of(ready: Prepared, code: Code, settings: Sequence[Override]) -> Bran
         ExperimentError: a key cannot change in a fork or has no effect, or the graph has other players.
         PrivacyError: a new setting would use private rows outside their budget.
     """
-    old, game = ready.experiment, cast("Game", ready.game)
+    old = ready.experiment
+    game = cast("Game", ready.game)
     traits = ready.engine.traits
     written = written_content(old)
     if traits.in_process and not traits.simulated and needs_simulation(given_by(settings, written)):

@@ -84,7 +84,8 @@ class LiveGame:
         stack.callback(self._session.close)
 
     def __repr__(self) -> str:
-        experiment, clock = self._ready.experiment, Clock.of(self._ready.engine)
+        experiment = self._ready.experiment
+        clock = Clock.of(self._ready.engine)
         pause = self._session.pause
         if self._result is not None:
             state = f"finished in {self._result.path}"
@@ -227,7 +228,8 @@ class LiveGame:
     def generate(self, site: Hashable, rows: int = 1000, *, seed: int = 0) -> Rows:
         """Returns rows from a player's generator in your names and units. The same seed gives the same rows."""
         require_whole(rows=rows)
-        player, game = self._player(site), self._game
+        player = self._player(site)
+        game = self._game
         stored = players_of(game, [None] * len(game.players))[game.players.index(player)]
         batch = replace(stored, state=self._model(player).state()).generate(rows, seed)
         return game.specs[player].codebook.rows(batch)
@@ -237,7 +239,9 @@ class LiveGame:
 
         Messages that are in transit are not included. In rounds, these are the rows that its last move trained on.
         """
-        player, game, pause = self._player(site), self._game, self._pause()
+        player = self._player(site)
+        game = self._game
+        pause = self._pause()
         if game.exchange is not None:
             raise ValueError("the players of this play.exchange send no generated rows; inspect their models instead")
         stage = stage_of(self._ready, self._session.lineage.origin)
@@ -256,7 +260,8 @@ class LiveGame:
             )
         if not self._has_begun:
             self._pause()
-        game, session = self._game, self._session
+        game = self._game
+        session = self._session
         if name != "messages":
             attackers = [str(player) for player, spec in game.specs.items() if spec.conduct is not None]
             return record_frame(name, session.table, titles_of(game.graph), attackers)

@@ -75,7 +75,8 @@ def held_messages(stage: Stage, seed: int, graph_at: float, player: Hashable, sa
 
 
 def _require_continuation(snapshot: Snapshot, old: Stage, after: Prepared, *, changes_play: bool) -> None:
-    checkpoint, play = snapshot.checkpoint, after.experiment.play
+    checkpoint = snapshot.checkpoint
+    play = after.experiment.play
     timing = cast("Timing", after.engine.traits.timing)
     clock = Clock.of(after.engine)
     limits: dict[str, tuple[float, float]] = {"play.moves": (play.moves, checkpoint["time"])}
@@ -109,8 +110,10 @@ def _require_continuation(snapshot: Snapshot, old: Stage, after: Prepared, *, ch
 
 def _with_new_play(snapshot: Snapshot, before: Prepared, branch: Branch) -> Snapshot:
     """Returns a snapshot on the graph and the network of the branch, from which theory predicts anew."""
-    checkpoint, lineage = snapshot.checkpoint, snapshot.lineage
-    state, seed = checkpoint["play"], before.experiment.seed
+    checkpoint = snapshot.checkpoint
+    lineage = snapshot.lineage
+    state = checkpoint["play"]
+    seed = before.experiment.seed
     old = stage_of(before, lineage.origin)
     origin = _origin(state, old, seed, cast("Game", branch.ready.game))
 
@@ -135,7 +138,8 @@ def _with_new_play(snapshot: Snapshot, before: Prepared, branch: Branch) -> Snap
 
 def _origin(state: Mapping[str, Any], old: Stage, seed: int, game: Game) -> Origin:
     """Returns the means of the players and of their messages, in the form in which `game` is compared with theory."""
-    players, specs = state["players"], specs_of(game)
+    players = state["players"]
+    specs = specs_of(game)
     features = feature_map_of(game) if needs_embedding(game) else None
     if features is not None:
         means = [saved.get("embedding", {}).get("newest") for saved in players]

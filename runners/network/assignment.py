@@ -22,7 +22,8 @@ def assign_sites(
     Raises:
         ValueError: a player or a site is unknown, a player has no site, or there are too few or too many sites.
     """
-    n, count = len(players), len(sites.latency)
+    n = len(players)
+    count = len(sites.latency)
     names = [plain_name(str(player)) for player in players]
     own = [plain_name(name) for name in sites.names or ()]
     spellings = {name.casefold(): name for name in own} | {name: name for name in own}
@@ -30,13 +31,17 @@ def assign_sites(
     if assignment == "name" or (assignment == "auto" and not set(own).isdisjoint(matches.values())):
         assignment = matches
     if isinstance(assignment, Mapping):
-        indices, how = _mapped(sites, names, assignment), "by name"
+        indices = _mapped(sites, names, assignment)
+        how = "by name"
     elif assignment == "even":
-        indices, how = [k * count // n for k in range(n)], "evenly, in order"
+        indices = [k * count // n for k in range(n)]
+        how = "evenly, in order"
     elif assignment == "sample" and n <= count:
-        indices, how = np.random.default_rng(seed).permutation(count)[:n].tolist(), f"at random (seed {seed})"
+        indices = np.random.default_rng(seed).permutation(count)[:n].tolist()
+        how = f"at random (seed {seed})"
     elif (assignment == "order" and n <= count) or (assignment == "auto" and n == count):
-        indices, how = list(range(n)), "in order"
+        indices = list(range(n))
+        how = "in order"
     else:
         raise ValueError(
             f"{sites.source} has {count} sites for {n} players, and the assignment is {assignment!r}; set it to even "
@@ -61,7 +66,8 @@ def _mapped(sites: Sites, players: Sequence[str], assignment: Mapping[Any, Any])
     known = {*players, "default"}
     positions: dict[str, int] = {}
     for given, site in assigned_pairs(assignment):
-        player, position = plain_name(given), index.get(plain_name(site))
+        player = plain_name(given)
+        position = index.get(plain_name(site))
         if position is None:
             raise ValueError(f"{sites.source} has no site {site!r}; its sites are {name_some(index)}")
         if player not in known or positions.setdefault(player, position) != position:

@@ -191,7 +191,9 @@ class CheckedDuration:
     """
 
     def __init__(self, role: str, duration: Duration, moves_of: Callable[[Hashable], int]) -> None:
-        self.plugin, self._moves_of, self._computes = Plugin(role, duration.load(role)), moves_of, role != "latency"
+        self.plugin = Plugin(role, duration.load(role))
+        self._moves_of = moves_of
+        self._computes = role != "latency"
         parameters = parameters_of(self.plugin.function)
         self._optional = [name for name in ("rng", "turn") if name in parameters]
 
@@ -201,7 +203,8 @@ class CheckedDuration:
         Raises:
             PluginError: the function raised an exception or returned an invalid time.
         """
-        move, given = self._moves_of(sender), {"rng": rng, "turn": turn}
+        move = self._moves_of(sender)
+        given = {"rng": rng, "turn": turn}
         takes = self.plugin.call(sender, move, sender, receiver, time, **{key: given[key] for key in self._optional})
         if is_number(takes) and 0 <= takes < math.inf and not (self._computes and time + takes == time):
             return float(takes)

@@ -72,7 +72,8 @@ def public_file(name: str) -> Path:
     """
     from ...games.data.sets.downloads import locate
 
-    network, remedy = PUBLIC_NETWORKS[name], f"use {GENERATED}{name} instead, "
+    network = PUBLIC_NETWORKS[name]
+    remedy = f"use {GENERATED}{name} instead, "
     return locate(network.folder, {network.file: f"sha256:{_SHA256[network.file]}"}, network.url, remedy=remedy)[0]
 
 

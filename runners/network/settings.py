@@ -361,7 +361,8 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
         changing: whether the graph changes during the run.
     """
     clock: Literal["rounds", "poisson"] = "rounds" if network.compute.kind == "constant" else "poisson"
-    unknown, link = Schedule(clock, known=False), network.link
+    unknown = Schedule(clock, known=False)
+    link = network.link
     gossip, *others = {spec.gossip for spec in specs_of(game)}
     if (
         others

@@ -63,7 +63,8 @@ def read_sites(source: str | Path | Mapping[str, Mapping[str, Any]], options: Si
 
 
 def _read(source: str | Path | Mapping[str, Mapping[str, Any]], options: SiteOptions) -> Sites:
-    name, roles = str(source), options.roles
+    name = str(source)
+    roles = options.roles
     is_public = isinstance(source, str) and source.removeprefix(GENERATED) in PUBLIC_NETWORKS
     if roles.columns and (is_public or isinstance(source, Mapping)):
         raise ValueError(f"{roles.key} applies to a file of your own, not to regions or a public network; remove it")

@@ -57,7 +57,8 @@ def parse_times(column: Column, roles: Roles, plain_until: float = 0.0) -> Times
         return Times(_dates(column), "dates")
     unit = roles.long_form("time").get("unit")
     times = parse_durations(column, "d" if unit == _SPREADSHEET else unit)
-    values, first = times.values, times.values.min()
+    values = times.values
+    first = times.values.min()
     for k in np.flatnonzero(~(np.abs(values) < 1e19)).tolist():
         raise column.error(k, _EXPECTED)
     if unit == _SPREADSHEET:

@@ -109,7 +109,8 @@ def read_contacts(file: InputFile, directed: bool | None, roles: Roles) -> tuple
 def _intervals(columns: dict[str, Column], roles: Roles) -> Times:
     """Returns the start of each line, followed by the end of each line. An interval may lack either bound."""
     starts = columns["time"]
-    n, cells = len(starts.cells), [*starts.cells, *columns.get("end", starts).cells]
+    n = len(starts.cells)
+    cells = [*starts.cells, *columns.get("end", starts).cells]
     bounded = [k for k, cell in enumerate(cells) if cell or "end" not in columns]
     both = Column(starts.name, [cells[k] for k in bounded], lambda k: starts.place(bounded[k] % n), starts.title)
     times = parse_times(both, roles)
@@ -131,7 +132,9 @@ def _uptimes(links: list[Any], times: NDArray[np.float64], ups: list[bool]) -> d
     A link whose first event is `down` has been up since the beginning of the trace. An event that repeats the state of
     its link has no effect.
     """
-    spans, latest, begin = dict[int, list[float]](), dict[Any, list[float]](), float(times.min())
+    spans = dict[int, list[float]]()
+    latest = dict[Any, list[float]]()
+    begin = float(times.min())
     for k in np.argsort(times, kind="stable").tolist():
         span = latest.get(links[k])
         if span is None or (ups[k] and span[1] < np.inf):

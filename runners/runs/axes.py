@@ -38,7 +38,8 @@ def records_with_axes(run: Run) -> pa.Table:
 
     If the run did not record these columns, they are derived from the other records and the experiment.
     """
-    table, derived = run.run, {}
+    table = run.run
+    derived = {}
     if table["simulated_time"].null_count and run.clock.simulated_time_unit is not None:
         derived["simulated_time"] = run.times * run.experiment.network.compute.average
     if table["moves"].null_count and len(run.player_rows):

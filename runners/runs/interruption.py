@@ -107,14 +107,18 @@ class _Watch:
         patience: float | None,
         abandon: Callable[[], None] | None,
     ) -> None:
-        self._receiver, self._say, self._patience, self._abandon = receiver, say, patience, abandon
+        self._receiver = receiver
+        self._say = say
+        self._patience = patience
+        self._abandon = abandon
         self._signalled = self._saving = False
         self._raise_at_once = patience is None
         self.left = threading.Event()  # set when the main thread leaves the run
 
     def handle(self, number: int, frame: Any) -> None:
         """Records a signal for the engine, or raises KeyboardInterrupt if the run should not wait for a checkpoint."""
-        again, self._signalled = self._signalled or self._raise_at_once, True
+        again = self._signalled or self._raise_at_once
+        self._signalled = True
         if again:
             self.left.set()
             raise KeyboardInterrupt

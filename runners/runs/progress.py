@@ -85,7 +85,9 @@ class ProgressDisplay:
         transient: bool = False,
     ) -> None:
         self._wording = str if details else brief
-        self._console, self._clock, self._last = console, clock, clock()
+        self._console = console
+        self._clock = clock
+        self._last = clock()
         self._drawn = console.is_terminal or (console.is_jupyter and find_spec("ipywidgets") is not None)
         self._logged: tuple[float, float] | None = None  # The units in the last line of the log.
         self._bar = progress.Progress(

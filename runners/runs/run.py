@@ -308,7 +308,9 @@ class Run(RunFiles):
         from .recording.message_log import logged_moves, messages_frame, used_messages
         from .recording.snapshot import Lineage
 
-        experiment, graph, table = self.experiment, self.graph, self._table("moves")
+        experiment = self.experiment
+        graph = self.graph
+        table = self._table("moves")
         if graph is None or table is None or experiment.play.exchange != "data":
             raise ValueError("messages are logged only if players exchange generated rows, and not on fleet")
         lineage = Lineage.read(self.folder, self.about)

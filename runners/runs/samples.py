@@ -218,7 +218,8 @@ def plan_sheet(
     coloured = [name for player, name in images.items() if batches[player][name].ndim > 3]
     image = (coloured or list(images.values()))[0]
     players = tuple(player for player in images if image in batches[player].space)[:MOST_SHOWN]
-    first, label = batches[players[0]], None if examiner is None else examiner.label
+    first = batches[players[0]]
+    label = None if examiner is None else examiner.label
     others = [first.space[name] for name in first.space.labels if name != label]
     few = label is not None and len(others) == 1 and (others[0].categories or 0) <= _PER_LINE
     style = others[0] if few else None

@@ -93,7 +93,8 @@ def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | Non
     rng = np.random.default_rng(round(1000 * observed.time))
     samples: dict[Hashable, Batch | None] = dict.fromkeys(game.players)
     for player, view in zip(game.players, observed.players, strict=True):
-        family, mean = game.specs[player].family, view.mean
+        family = game.specs[player].family
+        mean = view.mean
         if family is not None and mean is not None and mean.shape == (family.size,) and np.isfinite(mean).all():
             samples[player] = family.sample(mean, _ROWS, rng)
     return samples
@@ -104,7 +105,8 @@ def _player_picture(batch: Batch | None, examiner: Examiner) -> tuple[Pixels, st
     if batch is None or (space := batch.space.publishable()) is None:
         return None
     batch = batch.restrict(space)
-    shares, image = examiner.class_shares.of(batch), image_variable(batch)
+    shares = examiner.class_shares.of(batch)
+    image = image_variable(batch)
     if shares is None or not 1 < len(shares) <= _MOST_CLASSES:
         return None
     if image is None:
@@ -125,7 +127,9 @@ def _class_grid(
     full_scale = full_scale_of(images)
     thin = -(-max(images.shape[-2:]) // _LARGEST)
     images = images[..., ::thin, ::thin]
-    height, width, count = images.shape[-2] + 1, images.shape[-1] + 1, len(shares)
+    height = images.shape[-2] + 1
+    width = images.shape[-1] + 1
+    count = len(shares)
     lines = max(1, round(math.sqrt(count / 2)))
     across = -(-count // lines)
     shown = np.ones((lines * height, across * width, 3))
@@ -134,7 +138,8 @@ def _class_grid(
         of_class = np.flatnonzero(classes == k)
         if len(of_class):
             drawn = _colours(images[of_class if averaged else of_class[:1]], full_scale).mean(axis=0)
-            top, left = k // across * height, k % across * width
+            top = k // across * height
+            left = k % across * width
             strength = min(1.0, math.sqrt(count * shares[k]))
             shown[top : top + height - 1, left : left + width - 1] = 1 - strength * (1 - drawn)
     return (255 * shown).round().astype(np.uint8), _MEANS if averaged else _EXAMPLES
@@ -151,7 +156,8 @@ def _ring(shares: NDArray[np.float64]) -> Pixels:
     from PIL import Image, ImageDraw  # Few runs need PIL.
 
     image = Image.new("RGB", (_RING, _RING), "white")
-    draw, turn = ImageDraw.Draw(image), -90.0
+    draw = ImageDraw.Draw(image)
+    turn = -90.0
     for k, share in enumerate(shares / shares.sum()):
         if share > 0:
             draw.pieslice((1, 1, _RING - 2, _RING - 2), turn, turn + 360 * share, COLOURS[k % len(COLOURS)], "white")

@@ -155,7 +155,8 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
     nats for the first `most` players. At a measurement they also include each player metric, averaged over the players
     that have it. Missing and non-finite values are left out.
     """
-    record, measurement = step.record, step.measurement
+    record = step.record
+    measurement = step.measurement
     figures: dict[str, float | None] = {
         **_run_figures(record),
         "regret_mean_nats": record.regret_mean,

@@ -56,7 +56,8 @@ class Work:
         """Creates a `Work` from the command-line arguments that the method `arguments` produces."""
         if arguments[:1] != ["--directory"] or not {"--first", "--later"} <= set(arguments):
             raise ValueError("expected --directory, --first and --later; write the script with `nashgossip slurm`")
-        first, later = arguments.index("--first"), arguments.index("--later")
+        first = arguments.index("--first")
+        later = arguments.index("--later")
         return Work(arguments[1], "--ray" in arguments[2:first], arguments[first + 1 : later], arguments[later + 1 :])
 
 
@@ -106,7 +107,8 @@ def _supervise(work: Work, received: set[int]) -> int:
         if work.ray:
             join = [sys.executable, "-m", __package__, "--join"]
             variables["RAY_ADDRESS"] = stack.enter_context(job_cluster(join, lambda: bool(received), head_address))
-            cpus, gpus = sum(node.cpus for node in nodes()), sum(node.gpus for node in nodes())
+            cpus = sum(node.cpus for node in nodes())
+            gpus = sum(node.gpus for node in nodes())
             _say(f"Ray at {variables['RAY_ADDRESS']}: nodes {len(nodes())}, CPUs {cpus:g}, GPUs {gpus:g}")
         command = work.first if before is None else work.later
         status = _INTERRUPTED if received else _run(command, os.environ | variables, lambda: bool(received))

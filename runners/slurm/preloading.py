@@ -21,7 +21,8 @@ def preload(experiments: Iterable[Experiment], say: Callable[[str], None]) -> No
     Raises:
         ValueError: no experiment can be loaded.
     """
-    seen, failures = set[str](), list[ValueError]()
+    seen = set[str]()
+    failures = list[ValueError]()
     for experiment in experiments:
         models = [one.path for one in inputs_of(experiment).entries if one.role == "model"]
         key = repr(

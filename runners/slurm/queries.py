@@ -16,7 +16,8 @@ class QueryError(OSError):
 
 def job_fields() -> dict[str, str]:
     """Returns the fields of Slurm's record of this job, or raises `QueryError`."""
-    job, task = os.environ["SLURM_JOB_ID"], os.environ.get("SLURM_ARRAY_TASK_ID")
+    job = os.environ["SLURM_JOB_ID"]
+    task = os.environ.get("SLURM_ARRAY_TASK_ID")
     if task and job == os.environ.get("SLURM_ARRAY_JOB_ID"):  # This ID alone would name the whole array.
         job = f"{job}_{task}"
     return fields("job", job)

@@ -175,7 +175,8 @@ def _leased(lock: UPath) -> Iterator[None]:
     The lease is renewed until the `with` block ends.
     """
     storage: Any = lock.fs
-    token, ended = secrets.token_hex(8), threading.Event()
+    token = secrets.token_hex(8)
+    ended = threading.Event()
 
     def renew(**options: Any) -> None:
         storage.pipe_file(lock.path, f"{token} {time.time()}".encode(), **options)
@@ -224,7 +225,8 @@ def _is_renewed(lock: UPath) -> bool:
 
     The holder rewrites the lock file regularly. This function waits up to 30 seconds for the file to change.
     """
-    content, until = _lease(lock), time.monotonic() + _SILENT_S
+    content = _lease(lock)
+    until = time.monotonic() + _SILENT_S
     while content is not None and time.monotonic() < until:
         time.sleep(_RENEWED_S / 10)
         if (current := _lease(lock)) != content:

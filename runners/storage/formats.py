@@ -68,7 +68,9 @@ def current_experiment(content: dict[str, Any], run: RunPath | None = None, *, s
     model = without(content["model"], "all_variables", *_RULE_KEYS)
     if "module_training" not in rules:
         model = _without_clusters(model)
-    gossip, cluster, changes = dict(content["gossip"]), without(content["cluster"], "lease"), dict(content["changes"])
+    gossip = dict(content["gossip"])
+    cluster = without(content["cluster"], "lease")
+    changes = dict(content["changes"])
     if not rules:  # No settings were derived, so the keys that did not exist yet have their general defaults.
         model["personal"] = {"kind": None, "curve": False, **model.get("personal", {})}
         gossip = {"balanced": False, "encoding": "plain", **gossip}
@@ -160,7 +162,9 @@ def version_of(folder: RunPath) -> str | None:
 
 
 def _from_format_1(content: dict[str, Any]) -> dict[str, Any]:
-    play, gossip, changes = dict(content["play"]), dict(content["gossip"]), dict(content["changes"])
+    play = dict(content["play"])
+    gossip = dict(content["gossip"])
+    changes = dict(content["changes"])
     play["measurements"] = play.pop("looks")
     keep = gossip.pop("keep")
     gossip["memory"] = None if keep == 1 else keep
@@ -481,6 +485,7 @@ def _has_own_graph(experiment: Mapping[str, Any]) -> bool:
 
 def _reads_network(experiment: Mapping[str, Any]) -> bool:
     """Returns whether an experiment has a graph that may hold weights, or a file of events or latencies."""
-    network, changes = experiment["network"], experiment["changes"]
+    network = experiment["network"]
+    changes = experiment["changes"]
     files = [network["events_file"], changes["events_file"], changes["files"], changes["graphs"]]
     return _has_own_graph(experiment) or network["sites"]["file"] is not None or any(files)

@@ -57,7 +57,9 @@ class GrowingTable:
     def __init__(self, directory: RunPath, name: str, schema: pa.Schema, rows: int) -> None:
         if not isinstance(directory, Path):
             raise StorageError(f"{directory} cannot be appended to; write to a local folder, and copy that")
-        self._path, self._schema, self.rows = directory / (name + _STREAM), schema, 0
+        self._path = directory / (name + _STREAM)
+        self._schema = schema
+        self.rows = 0
         for draft in directory.glob(f".{name}.*{DRAFT}"):  # left behind by a killed process
             draft.unlink()
         if rows and _files(directory, name):
@@ -176,7 +178,8 @@ def _files(directory: RunPath, name: str) -> list[RunPath]:
     Otherwise numbered parts hold later rows.
     """
     there = {path.name: path for path in listing(directory)}
-    whole, parts = there.get(name + _STREAM) or there.get(name + _PARQUET), numbered_parts(there.values(), name)
+    whole = there.get(name + _STREAM) or there.get(name + _PARQUET)
+    parts = numbered_parts(there.values(), name)
     if whole is None:
         return list(parts.values())
     return [whole] if 0 in parts else [whole, *parts.values()]

@@ -27,7 +27,9 @@ class Mirror:
 
     def __init__(self, url: UPath) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="nashgossip-"))
-        self._url, self._storage, self._root = url, url.fs, url.path.rstrip("/")
+        self._url = url
+        self._storage = url.fs
+        self._root = url.path.rstrip("/")
         # File name → its version on each side when it was last copied.
         self._remote: dict[str, str] = {}
         self._local: dict[str, tuple[int, int]] = {}

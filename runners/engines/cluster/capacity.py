@@ -37,7 +37,8 @@ def equal_share(requests: Iterable[Request], nodes: Sequence[Node], *, reserve: 
     >>> equal_share([Request()] * 10, three_hosts)
     0.2
     """
-    free, sharing = list(nodes), [0] * len(nodes)
+    free = list(nodes)
+    sharing = [0] * len(nodes)
     largest = max(range(len(nodes)), key=lambda k: nodes[k].cpus, default=0) if reserve else None
     # Place the actors with an explicit CPU request first. Within each group, larger GPU and memory requests go first,
     # because they fit on fewer nodes.

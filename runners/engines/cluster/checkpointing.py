@@ -30,7 +30,10 @@ class ClusterCheckpointing:
     """
 
     def __init__(self, storage: RunStorage, engine: BaseEngine, deployment: Deployment, *, in_rounds: bool) -> None:
-        self._storage, self._engine, self._deployment, self._in_rounds = storage, engine, deployment, in_rounds
+        self._storage = storage
+        self._engine = engine
+        self._deployment = deployment
+        self._in_rounds = in_rounds
         self._store = CheckpointStore(storage.folder / "checkpoints", COMMON)
         self._saved: Any = None
         self._name = ""  # The name of the run on the cluster, which only a resumed run has at first.
@@ -57,7 +60,8 @@ class ClusterCheckpointing:
 
     def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
         """Returns an engine whose actors save checkpoints, as `Checkpointing.engine` specifies."""
-        storage, interval = self._storage, self._deployment.checkpoint_seconds
+        storage = self._storage
+        interval = self._deployment.checkpoint_seconds
         resume = self._totals() if self._name else None
         if resume is None:
             remove_folder(storage.folder / "checkpoints")  # A run may be killed before its first common checkpoint.

@@ -112,7 +112,8 @@ def read_autoscaler(status: Any, report: bytes | None) -> Autoscaler | None:
             return None
         booting = Counter(node_type for _, node_type, _ in summary["pending_nodes"])
         return Autoscaler(1, booting + Counter(summary["pending_launches"]))
-    cluster, decided = status.cluster_resource_state, status.autoscaling_state
+    cluster = status.cluster_resource_state
+    decided = status.autoscaling_state
     if not any(node.instance_id for node in cluster.node_states):  # Only nodes of an autoscaler have such an ID.
         return None
     launching = Counter(instance.ray_node_type_name for instance in decided.pending_instances)

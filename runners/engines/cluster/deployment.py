@@ -199,7 +199,8 @@ class Deployment:
         if self.players_per_actor is not None:
             return self
         alone = [self.request_of(player) for player in players if self._alone(player)]
-        left, common = left_after(alone, nodes), self.request_of(None)
+        left = left_after(alone, nodes)
+        common = self.request_of(None)
 
         def room(cpus: float) -> float:
             """Returns the number of processes that fit if each takes this many CPUs."""
@@ -264,13 +265,16 @@ class Deployment:
         process. A run has these processes, but may permute the players that share them; see `partition.homes_of`.
         """
         homes: dict[Hashable, int] = {}
-        numbers, shared, room = itertools.count(), 0, 0
+        numbers = itertools.count()
+        shared = 0
+        room = 0
         for player in players:
             if self._alone(player):
                 homes[player] = next(numbers)
                 continue
             if room <= 0:
-                shared, room = next(numbers), self.players_per_actor or 1
+                shared = next(numbers)
+                room = self.players_per_actor or 1
             homes[player], room = shared, room - 1
         return homes
 
@@ -301,7 +305,8 @@ def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deploym
 
     The number is also stored beside the checkpoints. The argument `there` lists the nodes of the cluster.
     """
-    storage, key = deployment.storage, "players_per_actor"
+    storage = deployment.storage
+    key = "players_per_actor"
     deployment = as_saved(deployment).fitted(game.players, there)
     if storage is not None:
         storage.mkdir(parents=True, exist_ok=True)

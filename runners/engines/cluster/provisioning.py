@@ -175,12 +175,14 @@ def _grow(needed: Demand, wanted: Demand, wait: _Wait) -> Sequence[Node]:
 
 def _await_free(demand: Demand, wait: _Wait) -> None:
     """Waits until the free resources are enough for the demand. An autoscaler is asked to add what is missing."""
-    since, group = time.monotonic(), None
+    since = time.monotonic()
+    group = None
     with contextlib.ExitStack() as asking:
         while find_shortage(demand, (state := survey()).free):
             if group is not None and group.wait(_POLL_S):
                 asking.close()
-                since, group = time.monotonic(), None
+                since = time.monotonic()
+                group = None
             elif group is None and state.autoscaler is not None and time.monotonic() - since > _LAG_S:
                 bundles = [request for request, count in demand.items() for _ in range(count)]
                 (group,) = asking.enter_context(_placement_groups([bundles]))
@@ -255,7 +257,8 @@ class _Wait:
     """A wait for cluster resources that has a timeout, and regularly reports what it is waiting for."""
 
     def __init__(self, deployment: Deployment) -> None:
-        self._limit, self._say = wait_limit(deployment), deployment.persistence.say
+        self._limit = wait_limit(deployment)
+        self._say = deployment.persistence.say
         self._began = self._said_at = time.monotonic()
         self._said = ""
 
@@ -280,5 +283,6 @@ class _Wait:
         if now - self._said_at > (_REMINDER_S if awaited == self._said else _NOTICE_S):
             left = self._limit - (now - self._began)
             self._say(f"waiting {f'up to {left:.0f} s ' if left < math.inf else ''}for {awaited}")
-            self._said, self._said_at = awaited, now
+            self._said = awaited
+            self._said_at = now
         time.sleep(_POLL_S)

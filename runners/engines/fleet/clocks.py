@@ -124,7 +124,10 @@ class Clocks:
     """
 
     def __init__(self, game: FleetGame, seed: int, dtype: Any, blocks: Blocks, schedule: FleetSchedule) -> None:
-        self._game, self._dtype, self._blocks, self._schedule = game, dtype, blocks, schedule
+        self._game = game
+        self._dtype = dtype
+        self._blocks = blocks
+        self._schedule = schedule
         self._lag = int(np.ceil(schedule.delay / _SLICE))  # the delay, in slices
         self._length = schedule.delay / self._lag if self._lag else _SLICE
         self._slices = 0
@@ -134,7 +137,9 @@ class Clocks:
         self.mean = aligned((game.size, game.family.size), dtype)
         self.mean[...] = game.start
         w = game.listening
-        self._weights, self._speakers, self._in_starts = w.data.astype(dtype), w.indices, w.indptr.astype(np.int64)
+        self._weights = w.data.astype(dtype)
+        self._speakers = w.indices
+        self._in_starts = w.indptr.astype(np.int64)
         self._law = law_of(game.family, dtype, stratified=game.stratified)
         self._streams = BlockStreams(seed, CLOCK_NOISE)
         self._rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(EVENTS,)))
@@ -231,7 +236,9 @@ class Clocks:
 
         The contents of the messages, `values`, are allocated but not filled in yet.
         """
-        move, channel, schedule = np.arange(len(player)), player, self._schedule
+        move = np.arange(len(player))
+        channel = player
+        schedule = self._schedule
         if self._by_edge:
             places, ends = _ranges(self._out_starts[player], self._out_starts[player + 1])
             counts = np.diff(ends)
@@ -242,11 +249,13 @@ class Clocks:
                 shuffled = np.argsort(move + self._rng.random(len(move)))
                 rank = np.arange(len(move)) - np.repeat(ends[:-1], counts)
                 kept = np.sort(shuffled[rank < schedule.fan_out])  # back in the order of publication
-                places, move = places[kept], move[kept]
+                places = places[kept]
+                move = move[kept]
             channel = self._out_edges[places]
             if schedule.loss:
                 through = self._rng.random(len(move)) >= schedule.loss
-                channel, move = channel[through], move[through]
+                channel = channel[through]
+                move = move[through]
         row = np.arange(len(move)) if schedule.fresh else move
         values = aligned((len(move) if schedule.fresh else len(player), self.mean.shape[1]), self._dtype)
         return Deliveries(channel, moment[move], move, row, values)
@@ -319,7 +328,8 @@ class Clocks:
         game = self._game
 
         def step(_: int, rows: slice) -> None:
-            movers, response = players[rows], mean[rows]
+            movers = players[rows]
+            response = mean[rows]
             response += own[rows, None] * game.anchors[movers].astype(self._dtype, copy=False)
             eta = np.asarray(game.step(self._steps[movers], movers), self._dtype)
             if total is not None:
@@ -341,7 +351,8 @@ class Clocks:
 
         For each move, `mean` holds the mean parameters of the moving player. It has the shape `[moves, d]`.
         """
-        where, source = moves, np.arange(len(moves))
+        where = moves
+        source = np.arange(len(moves))
         if self._schedule.fresh:  # a row for each delivery instead of one for each move
             where, ends = _ranges(*(np.searchsorted(published.move, moves, side=side) for side in ("left", "right")))
             source = np.repeat(source, np.diff(ends))
@@ -393,7 +404,8 @@ def _levels(player: Ints, delivery: Ints, ends: Ints, published: Deliveries | No
     """
     order = np.argsort(player, kind="stable")  # stable, so that the moves of one player stay in the order of time
     again = np.flatnonzero(player[order[1:]] == player[order[:-1]])
-    later, earlier = order[again + 1], order[again]
+    later = order[again + 1]
+    earlier = order[again]
     reading = np.flatnonzero(delivery >= 0) if published is not None else np.zeros(0, np.int64)
     reader = np.searchsorted(ends, reading, side="right") - 1
     source = published.move[delivery[reading]] if published is not None else reading

@@ -33,7 +33,9 @@ class Rounds:
     def __init__(self, game: FleetGame, seed: int, dtype: Any, blocks: Blocks, *, fresh: bool) -> None:
         self.time = 0
         self.mean = aligned((game.size, game.family.size), dtype)
-        self._game, self._blocks, self._dtype = game, blocks, dtype
+        self._game = game
+        self._blocks = blocks
+        self._dtype = dtype
         self._listening = game.listening.astype(dtype, copy=False)
         self._anchored = aligned(self.mean.shape, dtype)
         self._law = law_of(game.family, dtype, stratified=game.stratified)

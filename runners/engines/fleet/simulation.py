@@ -90,10 +90,12 @@ def fleet(
         if schedule.clock == "poisson":
             state = Clocks(arrays, seed, np.dtype(precision), blocks, schedule)
         else:
-            state, every = Rounds(arrays, seed, np.dtype(precision), blocks, fresh=schedule.fresh), max(1, round(every))
+            state = Rounds(arrays, seed, np.dtype(precision), blocks, fresh=schedule.fresh)
+            every = max(1, round(every))
         rows = measurements.rows if measurements else 0
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(MEASURE,)))
-        run, last = FleetRun(state, rng), False
+        run = FleetRun(state, rng)
+        last = False
         if resume is not None:
             run.load(saved_state(resume))
         while not last:
@@ -101,7 +103,8 @@ def fleet(
                 if on_pause is not None:
                     on_pause(run)
                 state.play(state.time + 2 * ROUNDING)  # one round or time slice
-            first, last = run.due == 0, state.time >= moves - ROUNDING
+            first = run.due == 0
+            last = state.time >= moves - ROUNDING
             mean, age = state.mean.copy(), state.staleness  # in rounds, messages arrive as they are sent
             is_due = first or last
             measured = _measured(game, arrays.family, mean, rows, rng, last=last) if is_due else {}
@@ -130,8 +133,10 @@ class FleetRun:
     """
 
     def __init__(self, players: Clocks | Rounds, rng: np.random.Generator) -> None:
-        self._players, self._rng = players, rng
-        self.began, self.due = wall.perf_counter(), 0.0
+        self._players = players
+        self._rng = rng
+        self.began = wall.perf_counter()
+        self.due = 0.0
 
     @property
     def time(self) -> float:
@@ -140,7 +145,8 @@ class FleetRun:
 
     def state(self) -> dict[str, Any]:
         """Returns the complete state. Its arrays are not copied, so save them before play continues."""
-        seconds, rng = wall.perf_counter() - self.began, self._rng.bit_generator.state
+        seconds = wall.perf_counter() - self.began
+        rng = self._rng.bit_generator.state
         return {"fleet": self._players.state(), "due": self.due, "seconds": seconds, "rng": rng}
 
     def load(self, state: Mapping[str, Any]) -> None:
@@ -151,7 +157,8 @@ class FleetRun:
         """
         try:
             self._players.load(state["fleet"])
-            self.began, self.due = wall.perf_counter() - state["seconds"], state["due"]
+            self.began = wall.perf_counter() - state["seconds"]
+            self.due = state["due"]
             self._rng.bit_generator.state = state["rng"]
         except (LookupError, TypeError, ValueError) as error:
             raise CheckpointError(
@@ -177,7 +184,8 @@ def _measured(
     """
     if isinstance(game, FleetGame) or len(game.players) > MOST_MEASURED:
         return {}
-    samples, figures = dict[Hashable, Batch](), dict[Hashable, dict[str, float | None]]()
+    samples = dict[Hashable, Batch]()
+    figures = dict[Hashable, dict[str, float | None]]()
     for player, mu in zip(game.players, np.asarray(mean, np.float64), strict=True):
         holdout = game.specs[player].holdout
         if rows:

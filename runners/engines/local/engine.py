@@ -162,7 +162,8 @@ class Virtual(_InProcess):
         With a global barrier, the schedule depends on the failures of the network, but not on its latencies or compute
         times.
         """
-        network, changing = self.network or Network(), self.graphs is not None
+        network = self.network or Network()
+        changing = self.graphs is not None
         if self.mode == "asynchronous":
             return schedule_of(network, game, changing=changing)
         losses = {one.loss for one in network._all_links}

@@ -55,4 +55,6 @@ class EventQueue:
 
     def reset(self, time: float) -> None:
         """Removes all events and sets the clock."""
-        self.time, self.moments, self._events = time, [], {}
+        self.time = time
+        self.moments = []
+        self._events = {}

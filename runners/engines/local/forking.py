@@ -106,12 +106,15 @@ class _Handover:
 
     def carry_out(self) -> None:
         """Fills the new world."""
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         new._queue.reset(self._now)
         new.progress = old.progress
         new._lead = old.progress - self._now
         new.counts.update(old.counts)
-        new._opened, new._epoch, new._turn = old._opened, old._epoch, old._turn
+        new._opened = old._opened
+        new._epoch = old._epoch
+        new._turn = old._turn
         for player in new._order:
             new._pace(player).bit_generator.state = old._pace(player).bit_generator.state
             new._wire(player).bit_generator.state = old._wire(player).bit_generator.state
@@ -125,7 +128,8 @@ class _Handover:
 
     def _carry_rule(self) -> None:
         """Continues the rule for waiting, or begins the new one with a round that ends at the fork."""
-        old, new = self._old._waiting, self._new._waiting
+        old = self._old._waiting
+        new = self._new._waiting
         held = [] if old is None else [one for transfers in old._held.values() for one in transfers]
         if new is not None and old is not None and self._keeps_rule:
             new.load(old.state() | {"held": []}, list(self._new._order), Message.from_state)
@@ -146,7 +150,8 @@ class _Handover:
 
     def _carry_transport(self) -> None:
         """Continues the transmissions on uplinks and downlinks, or begins them again if their bandwidths change."""
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         bandwidths = [(world._network.uplink, world._network.downlink) for world in (old, new)]
         self._keeps_links = bandwidths[0] == bandwidths[1] and self._keeps_rule and self._scale == 1
         saved = old._transport.state()
@@ -169,7 +174,8 @@ class _Handover:
 
     def _carry_events(self) -> None:
         """Keeps the arrivals, and the moves in progress unless the rule for waiting changes."""
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         for at, what, event in old._queue:
             if what in (REQUEST, DELIVER, SERVE) and old._instant:
                 event = Transfer(event[0], event[1], event[2] if what == DELIVER else None)
@@ -210,7 +216,8 @@ class _Handover:
 
     def _carry_failures(self) -> None:
         """Decides who is offline under the new network, and starts the players that have no move in progress."""
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         changes = {event: at * self._scale for at, what, event in old._queue if what == CHANGE}
         self._carry_churn(changes)
         for at, player, what in sorted(new._network.events, key=itemgetter(0)):
@@ -234,7 +241,8 @@ class _Handover:
 
     def _carry_churn(self, changes: Mapping[Any, float]) -> None:
         """Continues each random process of failures whose settings are unchanged. The others begin with an uptime."""
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         if (churn := new._network.churn) is not None:
             for player in without(new._order, new._server):
                 if churn != old._network.churn:

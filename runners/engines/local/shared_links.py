@@ -46,14 +46,16 @@ class _SharedLink:
         """Removes the transfers that end now, and returns their edges."""
         if now < self.ends:
             return []
-        self.served, ended = self.active[0][0], []
+        self.served = self.active[0][0]
+        ended = []
         while self.active and self.active[0][0] <= self.served * _TIE:
             ended.append(heapq.heappop(self.active)[1:])
         self._update(now)
         return ended
 
     def _update(self, now: float) -> None:
-        active, self.updated = self.active, now
+        active = self.active
+        self.updated = now
         self.ends = now + max(active[0][0] - self.served, 0.0) * len(active) / self.rate if active else math.inf
 
 
@@ -100,7 +102,10 @@ class SharedLinks:
         *,
         replaces: bool,
     ) -> None:
-        self._queue, self._order, self._size_of, self._replaces = queue, order, size_of, replaces
+        self._queue = queue
+        self._order = order
+        self._size_of = size_of
+        self._replaces = replaces
         # The uplink of the player at position k has the number 2k, and its downlink 2k + 1.
         self._links = {
             2 * k + side: _SharedLink(rates[player])
@@ -149,7 +154,8 @@ class SharedLinks:
             self._schedule(number, link)
 
     def _start(self, edge: tuple[int, int], connection: _Connection) -> None:
-        size, connection.started = self._size_of(connection.transfers[0]), self._queue.time
+        size = self._size_of(connection.transfers[0])
+        connection.started = self._queue.time
         for number in (2 * edge[0], 2 * edge[1] + 1):
             if (link := self._links.get(number)) is not None:
                 connection.links += 1

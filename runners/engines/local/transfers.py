@@ -59,7 +59,8 @@ class Transfer:
         names: Sequence[Hashable], content: Sequence[Any], fields: Sequence[Any], payload: RestorePayload
     ) -> Transfer:
         """Restores a transfer from its `state()`."""
-        sender, receiver = names[content[0]], names[content[1]]
+        sender = names[content[0]]
+        receiver = names[content[1]]
         return Transfer(sender, receiver, payload(sender, content[2:]) if content[2:] else None, *fields)
 
 

@@ -50,9 +50,15 @@ class Transport:
         counts: Counter[str],
         waiting: Waiting | None,
     ) -> None:
-        self._network, self._queue, self._order, self._wire = network, queue, order, wire
-        self._latency_of, self._counts, self._waiting = latency_of, counts, waiting
-        self._unit, self._sized = network.compute.average, network.has_bandwidth
+        self._network = network
+        self._queue = queue
+        self._order = order
+        self._wire = wire
+        self._latency_of = latency_of
+        self._counts = counts
+        self._waiting = waiting
+        self._unit = network.compute.average
+        self._sized = network.has_bandwidth
         self._shared = None
         if network.uplink or network.downlink:
             rates = self._rates(network.uplink), self._rates(network.downlink)
@@ -69,7 +75,8 @@ class Transport:
         network = self._network
         link = network.links.get(edge, network.link)
         fixed, bandwidth = (0.0, math.inf) if network.routes is None else network.routes.between(*edge)
-        latency, bandwidth = self._latency_of(link.latency), min(bandwidth, link.bandwidth or math.inf)
+        latency = self._latency_of(link.latency)
+        bandwidth = min(bandwidth, link.bandwidth or math.inf)
         path = self._paths[edge] = _Path(link, latency, fixed, bandwidth, self._wire(edge[0]))
         return path
 
@@ -169,11 +176,13 @@ class Transport:
         """Restores the state of the transport from the result of `state()`."""
         names = list(self._order)
         self.cut = {(names[a], names[b]) for a, b in state["cut"]}
-        self._paths, arrivals = {}, {(a, b): at for a, b, at in state["last_arrival"]}
+        self._paths = {}
+        arrivals = {(a, b): at for a, b, at in state["last_arrival"]}
         turns = {(a, b): turn for a, b, turn in state["link_turn"]}
         for a, b in turns | arrivals:
             path = self._new_path((names[a], names[b]))
-            path.turn, path.last_arrival = turns.get((a, b), 0), arrivals.get((a, b), 0.0)
+            path.turn = turns.get((a, b), 0)
+            path.last_arrival = arrivals.get((a, b), 0.0)
         if self._shared is not None:
             self._shared.load(state["shared"], names, payload)
 

@@ -51,8 +51,11 @@ class Waiting:
     """Whether the progress of the run is counted in rounds."""
 
     def __init__(self, queue: EventQueue, order: Mapping[Hashable, int], deadline: float | None = None) -> None:
-        self._queue, self._order, self._deadline = queue, order, deadline
-        self.computing, self._ready = set[Hashable](), set[Hashable]()
+        self._queue = queue
+        self._order = order
+        self._deadline = deadline
+        self.computing = set[Hashable]()
+        self._ready = set[Hashable]()
         self.completed = 0
         self.round_of = dict.fromkeys(order, 0)
         self._held: dict[Hashable, list[Transfer]] = {player: [] for player in order}
@@ -140,7 +143,8 @@ class Waiting:
     def load(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         """Restores the waiting players and the held messages from the result of `state()`."""
         self.computing, self._ready = ({names[k] for k in state[key]} for key in ("computing", "ready"))
-        self.completed, self.round_of = state["completed"], dict(zip(names, state["round_of"], strict=True))
+        self.completed = state["completed"]
+        self.round_of = dict(zip(names, state["round_of"], strict=True))
         self._held = {player: [] for player in names}
         for content, fields in state["held"]:
             self.hold(Transfer.from_state(names, content, fields, payload))
@@ -173,7 +177,9 @@ class GlobalBarrier(Waiting):
         self, queue: EventQueue, order: Mapping[Hashable, int], deadline: float | None = None, server: str | None = None
     ) -> None:
         super().__init__(queue, order, deadline)
-        self.round, self.awaited, self._server = 0, 0, server
+        self.round = 0
+        self.awaited = 0
+        self._server = server
         self._pending = 0  # The moves and transfers of this round that have not ended.
         self._ends: float | None = None
 
@@ -220,7 +226,8 @@ class GlobalBarrier(Waiting):
         """
         if self._server is None or self.awaited < 0 or self._waits() or self.completed < self.round:
             return None
-        self.awaited, self._pending = -1 - self.round, 0
+        self.awaited = -1 - self.round
+        self._pending = 0
         self._end_after(self._deadline)
         return self._release(self._server)
 
@@ -256,7 +263,9 @@ class GlobalBarrier(Waiting):
     def load(self, state: Mapping[str, Any], names: Sequence[Hashable], payload: RestorePayload) -> None:
         """Restores the barrier from the result of `state()`."""
         super().load(state, names, payload)
-        self.round, self._pending, self._ends = state["round"], state["pending"], state["ends"]
+        self.round = state["round"]
+        self._pending = state["pending"]
+        self._ends = state["ends"]
         self.awaited = state.get("awaited", self.round)
 
 
@@ -378,7 +387,8 @@ class NeighbourBarrier(Waiting):
     def _may_begin(self, player: Hashable) -> bool:
         if self._queue.time >= self._ends.get(player, math.inf):
             return True
-        done, last = self._done, self._done[player]
+        done = self._done
+        last = self._done[player]
         return (
             all(round_ > last for round_ in self._pending[player])
             and all(done.get(peer, last) >= last for peer in self._senders[player])
@@ -386,7 +396,8 @@ class NeighbourBarrier(Waiting):
         )
 
     def _release(self, player: Hashable) -> list[Transfer]:
-        held, begins = self._held[player], self.round_of[player]
+        held = self._held[player]
+        begins = self.round_of[player]
         self._held[player] = [transfer for transfer in held if transfer.round >= begins]
         return [transfer for transfer in held if transfer.round < begins]
 

@@ -205,7 +205,8 @@ def _pack_heard(logs: Ragged) -> NDArray[np.int32] | None:
     if not logs or not logs.known.all():
         return None
     sizes = np.array([2 + block.shape[1] * block.shape[2] for block in logs.blocks])[logs.block]
-    starts, packed = np.cumsum(sizes) - sizes, np.empty(sizes.sum(), np.int32)
+    starts = np.cumsum(sizes) - sizes
+    packed = np.empty(sizes.sum(), np.int32)
     for at, stacked in logs.groups():
         places = starts[at, None] + np.arange(sizes[at[0]])
         packed[places[:, :2]], packed[places[:, 2:]] = stacked.shape[1:], stacked.reshape(len(at), -1)

@@ -64,7 +64,8 @@ def read_records(directory: Stored, name: str = "run") -> Any:
         RecordsError: the records are damaged.
         NewerVersionError: a newer version of the package wrote the records.
     """
-    where, schema = directory_of(directory, "a Run"), SCHEMAS.get(name)
+    where = directory_of(directory, "a Run")
+    schema = SCHEMAS.get(name)
     if holds_run(where):
         where = where / "records"
     elif holds_study(where):
@@ -268,7 +269,8 @@ def unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.i
     """
     if heard is None or not heard.is_valid:
         return None
-    rest, rows = heard.values.to_numpy(), []
+    rest = heard.values.to_numpy()
+    rows = []
     for _ in range(players):
         count, width = rest[:2].tolist()
         rows.append(rest[2 : 2 + count * width].reshape(count, width))

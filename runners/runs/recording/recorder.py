@@ -78,7 +78,8 @@ class Recorder:
 
     def write(self, step: Step) -> None:
         """Keeps one step."""
-        record, observed = step.record, step.observed
+        record = step.record
+        observed = step.observed
         self._writer.write(record, means=self._stores_means(record), sendings=observed._sendings)
         if step.measurement is not None:
             self._writer.write_measurement(step.measurement)

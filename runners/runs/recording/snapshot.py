@@ -43,7 +43,8 @@ class Snapshot:
 
     def before_observation(self) -> Snapshot:
         """Returns the snapshot without any record of this very moment, so that the next run makes it again."""
-        state, now = self.checkpoint["play"], self.checkpoint["time"]
+        state = self.checkpoint["play"]
+        now = self.checkpoint["time"]
         tables = dict(self.history.tables)
         if "moves" not in tables or tables["moves"]["time"][-1].as_py() < now:
             return self

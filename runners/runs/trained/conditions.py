@@ -44,7 +44,8 @@ def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Se
     values: dict[str, float] = {}
     for name, cell in given.items():
         require_name("column", name, by_name)
-        column, text = by_name[name], "" if cell is None else str(cell).strip()
+        column = by_name[name]
+        text = "" if cell is None else str(cell).strip()
         if column.variable is None:
             raise GenerationError(f"{name} names the players; choose one with the option `player` instead")
         if text in ("", *column.gap_texts):
@@ -79,11 +80,14 @@ def rows_given(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: n
 
 
 def _by_rejection(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: np.random.Generator) -> Batch:
-    parts, found, tried = [], 0, 0
+    parts = []
+    found = 0
+    tried = 0
     while found < n:
         drawn = model.generate(_AT_ONCE, rng)
         parts.append(drawn.select(np.flatnonzero(np.all([drawn[name] == v for name, v in values.items()], axis=0))))
-        found, tried = found + len(parts[-1]), tried + _AT_ONCE
+        found = found + len(parts[-1])
+        tried = tried + _AT_ONCE
         if found + 2 < _RAREST * tried:
             raise ValueError(f"the model {'too rarely' if found else 'never'} generates such rows")
     return Batch.concatenate(parts).select(slice(n))

@@ -151,7 +151,8 @@ class StoredPlayer:
         return Batch.concatenate(list(self.chunks(rows, seed)))
 
     def model(self) -> GenerativeModel:
-        model, state = self.new_model(), dict(self.state or {})
+        model = self.new_model()
+        state = dict(self.state or {})
         if getattr(model, "accountant", None) is None:
             state.pop("privacy", None)  # The model is not trained further, so it needs no privacy accountant.
         model.load(state)
@@ -214,7 +215,8 @@ def _from_models(
     `tree` is the data that `keep_models` wrote.
     """
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
-    names, players = [entry["name"] for entry in tree["players"]], []
+    names = [entry["name"] for entry in tree["players"]]
+    players = []
     settings = model_entries(experiment, names)
     for k, entry in enumerate(tree["players"]):
         latents = _latents(experiment, settings.get(entry["name"], {}))

@@ -349,7 +349,9 @@ class DeferredBatches(Mapping[str, Batch]):
     """
 
     def __init__(self, spaces: Mapping[str, Space], rows: int, chunks: Callable[[str], Iterator[Batch]]) -> None:
-        self.spaces, self.rows, self.chunks = spaces, rows, chunks
+        self.spaces = spaces
+        self.rows = rows
+        self.chunks = chunks
         self._drawn: dict[str, Batch] = {}
 
     def __getitem__(self, player: str) -> Batch:
@@ -385,7 +387,8 @@ def _folder_names(names: Iterable[str]) -> dict[str, str]:
     taken = {name for name, folder in folders.items() if folder == name}
     changed = [name for name in folders if name not in taken]
     for name in changed:
-        stem, number = folders[name], 1
+        stem = folders[name]
+        number = 1
         while folders[name] in taken:
             number += 1
             folders[name] = f"{stem}-{number}"

@@ -28,7 +28,8 @@ def rows_within_rules(
     Raises:
         GenerationError: such rows are too rare.
     """
-    parts, tried = [_valid(draw(n), given, rng)], n
+    parts = [_valid(draw(n), given, rng)]
+    tried = n
     while (found := sum(map(len, parts))) < n:
         if found + 2 < _RAREST * tried:
             raise GenerationError(
@@ -60,7 +61,8 @@ def _valid(batch: Batch, given: Collection[str], rng: np.random.Generator) -> Ba
     """Returns the rows of a batch after mending, without those that still break a rule."""
     if not breaks_rules(batch).any():
         return batch
-    grid, rules = Grid(batch.space), rules_of(batch.space)
+    grid = Grid(batch.space)
+    rules = rules_of(batch.space)
     rank = np.argsort(np.argsort(-rules.partners(), kind="stable")) + 1
     rank *= [f.variable.name not in given and (f.gap is None or f.gap.name not in given) for f in grid.fields]
     batch = grid.batch(mended(rules, grid.cells([batch]), rank, rng))

@@ -81,7 +81,10 @@ class Lost(Exception):
 
     def __init__(self, index: int, error: Exception, *, lives: bool = False, forever: bool = False) -> None:
         super().__init__(f"actor {index}: {error}")
-        self.index, self.error, self.lives, self.forever = index, error, lives, forever
+        self.index = index
+        self.error = error
+        self.lives = lives
+        self.forever = forever
 
 
 class Silent(Exception):
@@ -105,7 +108,8 @@ class ActorPool:
     """
 
     def __init__(self, layout: Layout) -> None:
-        self.layout, self._deployment = layout, layout.deployment
+        self.layout = layout
+        self._deployment = layout.deployment
         self._class = ray.remote(concurrency_groups={PULSE_GROUP: 1})(PlayerActor)  # type: ignore[call-overload]
         self.handles: dict[int, Any] = {}
         self._plans: dict[int, Any] = {}  # references that keep large plans in the object store, for restarts
@@ -172,7 +176,8 @@ class ActorPool:
             StartError: an earlier actor with the same name was killed, but is still alive. The earlier actor may belong
                 to this process, or to the run before it was resumed.
         """
-        namespace, run = self._deployment.namespace, self._deployment.run
+        namespace = self._deployment.namespace
+        run = self._deployment.run
         new = [index for index in indices if index not in self.handles]
         until = time.monotonic() + _END_S
         while new and (alive := self._existing(new)):
@@ -205,7 +210,8 @@ class ActorPool:
         return [index for index in indices if f"{self._deployment.run}/{index}" in names]
 
     def _options(self, index: int) -> dict[str, Any]:
-        deployment, own = self._deployment, self._requests[index]
+        deployment = self._deployment
+        own = self._requests[index]
         options: dict[str, Any] = {
             "name": f"{deployment.run}/{index}",
             "namespace": deployment.namespace,
@@ -291,7 +297,8 @@ class ActorPool:
         calls = {issue(index): index for index in wanted}
         ready: list[Any] = []
         missed: list[int] = []  # These calls are retried together, after one pause.
-        answered, retry = time.monotonic(), math.inf
+        answered = time.monotonic()
+        retry = math.inf
         called = {index: self.handles[index] for index in wanted}
         watchdog = Watchdog(called, patience, move_limit, shows_loops=method in _LOOPING)
         while calls or missed:
@@ -317,7 +324,8 @@ class ActorPool:
                 raise Silent(*calls.values(), *missed)
             elif time.monotonic() >= retry:
                 calls |= {issue(index): index for index in missed}
-                missed, retry = [], math.inf
+                missed = []
+                retry = math.inf
         watchdog.close()
         return {index: results[index] for index in wanted if index in results}
 
@@ -361,7 +369,8 @@ def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:
 
     It returns the finished calls, but at most `count` of them.
     """
-    calls, seconds = list(calls), min(max(seconds, 0.0), _LONGEST_S)
+    calls = list(calls)
+    seconds = min(max(seconds, 0.0), _LONGEST_S)
     if not calls:
         time.sleep(seconds)
         return []

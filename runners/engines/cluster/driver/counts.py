@@ -43,7 +43,8 @@ class Counts:
         self.time: float = before.get("time", 0.0)
         self.unreported = np.isin(np.arange(players + 1), left)
         self._marked = (self.time, self.moves.copy())
-        self._seconds, self._began = before.get("seconds") or 0.0, time.perf_counter()
+        self._seconds = before.get("seconds") or 0.0
+        self._began = time.perf_counter()
         self._least = {name: before.get(name, 0) for name in ("messages", "bytes", "undelivered")}
         self._sums = dict.fromkeys(self._least, 0)
         self._reported = defaultdict[str, NDArray[np.int64]](partial(np.full, players + 1, 0))
@@ -63,7 +64,8 @@ class Counts:
 
     def take(self, index: int, report: Report) -> None:
         """Updates the counts of moves, messages and bytes from a progress report of the actor with this index."""
-        table, at = ViewTable.of(report.players), report.positions
+        table = ViewTable.of(report.players)
+        at = report.positions
         # Count by player, because the sum of an actor drops when a player leaves, and jumps when it returns.
         for name, counts in (("messages", table.sent), ("bytes", table.bytes)):
             self._sums[name] += int(self._increase(name, at, counts)[~self.unreported[at]].sum())

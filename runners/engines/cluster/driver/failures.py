@@ -27,7 +27,10 @@ class FailurePolicy:
         self.away: set[int] = set()
         self.skipped: set[int] = set()
         self.aside: dict[Hashable, Failure | None] = {}
-        self._layout, self._pool, self._deployment, self._tell = pool.layout, pool, pool.layout.deployment, tell
+        self._layout = pool.layout
+        self._pool = pool
+        self._deployment = pool.layout.deployment
+        self._tell = tell
         self._watchdog = Watchdog(pool.handles, self._deployment.patience)
 
     def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
@@ -64,7 +67,8 @@ class FailurePolicy:
 
         It returns whether to retry the call. Unlike the method `lost`, it never raises `Rollback`.
         """
-        players, policy = self._layout.players_of(error.index), self._deployment.on_failure
+        players = self._layout.players_of(error.index)
+        policy = self._deployment.on_failure
         loss = {"level": "warning", "actor": error.index, "players": [str(player) for player in players]}
         if error.lives and policy != "restart":  # The retry reaches the same process.
             return True

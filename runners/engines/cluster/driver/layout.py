@@ -66,7 +66,8 @@ class Layout:
         self.deployment = deployment
         self.synchronous = synchronous or simulated
         self.simulated = simulated
-        self.game, self._seed = game, seed
+        self.game = game
+        self._seed = seed
         self.server = server_of(game)
         exchange_pulls = self.server is not None or (game.exchange is not None and is_reciprocal(game.exchange.loaded))
         self.pulls = exchange_pulls or any(spec.gossip.pulls for spec in game.specs.values())
@@ -91,7 +92,8 @@ class Layout:
             self._later_peers[self.homes[sender]].add(receiver)
             self._later_peers[self.homes[receiver]].add(sender)
         resume = deployment.persistence.resume or {}
-        checkpoint, time = resume.get("checkpoint", 0), resume.get("time", 0)
+        checkpoint = resume.get("checkpoint", 0)
+        time = resume.get("time", 0)
         self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
 
     def in_force(self, now: float) -> int:
@@ -172,7 +174,8 @@ class Layout:
         involved = {p for row in here for one in row for p in (one.name, *one.neighbours, *one.listeners)}
         involved |= self._later_peers[index]
         positions = {p: self._positions[p] for p in sorted(involved, key=self._positions.__getitem__)}
-        storage, kept = deployment.storage, deployment.persistence.kept
+        storage = deployment.storage
+        kept = deployment.persistence.kept
         return HostPlan(
             index=index,
             blueprints_by_graph=here,

@@ -120,7 +120,8 @@ def _swap(busy: NDArray[np.intp], idle: NDArray[np.intp], work: NDArray[np.int64
     """Swaps players between two processes, in place. Returns the work that moves to `idle`, or 0 if no swap helps."""
     busy[:] = busy[np.argsort(-work[busy], kind="stable")]
     idle[:] = idle[np.argsort(work[idle], kind="stable")]
-    heavy, light = work[busy], work[idle]
+    heavy = work[busy]
+    light = work[idle]
     excess = (heavy.sum() - light.sum()) / 2
 
     # Swapping the heaviest players for the lightest needs the fewest swaps, and so separates the fewest neighbours.
@@ -147,7 +148,8 @@ def _work(game: Game, senders: sparse.csr_array[np.int64]) -> NDArray[np.int64]:
 
 def _senders(game: Game) -> sparse.csr_array[np.int64]:
     """Returns the matrix whose entry (i, j) is 1 if player i receives from another player j."""
-    position, senders = by_position(game.players), game.graph.pred
+    position = by_position(game.players)
+    senders = game.graph.pred
     degrees = [len(senders[player]) for player in game.players]
     columns = np.fromiter(map(position.__getitem__, chain.from_iterable(senders[p] for p in game.players)), np.int64)
     rows = np.repeat(np.arange(len(position)), degrees)

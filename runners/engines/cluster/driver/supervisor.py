@@ -59,17 +59,25 @@ class Supervisor:
     """
 
     def __init__(self, pool: ActorPool, measurements: Measurements, moves: int, *, keep_states: bool) -> None:
-        layout, deployment = pool.layout, pool.layout.deployment
-        self._game, self._layout, self._pool, self._synchronous = layout.game, layout, pool, layout.synchronous
-        self._measurements, self._budget, self._keep_states = measurements, moves, keep_states
-        self._patience, self._storage = deployment.patience, deployment.storage
+        layout = pool.layout
+        deployment = pool.layout.deployment
+        self._game = layout.game
+        self._layout = layout
+        self._pool = pool
+        self._synchronous = layout.synchronous
+        self._measurements = measurements
+        self._budget = moves
+        self._keep_states = keep_states
+        self._patience = deployment.patience
+        self._storage = deployment.storage
         self._persistence = deployment.persistence
         self.journal = DriverJournal(self._storage)
         self._tell = self.journal.tell
         self._policy = FailurePolicy(pool, self._tell)
         self.call = self._policy.call
         self.graph_index = layout.first_graph
-        earlier, players = layout.absent[: self.graph_index], len(self._game.graph)
+        earlier = layout.absent[: self.graph_index]
+        players = len(self._game.graph)
         left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
         before = self._persistence.resume or {}
         self.counts = Counts(players, before, layout.positions_of(left))
@@ -191,7 +199,8 @@ class Supervisor:
         if waits:
             self.call("halt")
         self._take_reports()  # the last report of players that leave
-        before, self.graph_index = set(self._pool.handles), graph_index
+        before = set(self._pool.handles)
+        self.graph_index = graph_index
         self.counts.mark()
         self.call("connect", graph_index)
         joining = [index for index in self._living(graph_index) if index not in before]

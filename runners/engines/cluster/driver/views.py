@@ -44,7 +44,10 @@ class LatestViews:
         Of a player outside the mask `present`, only the moves and the spent privacy budget are known.
         """
         self._merge()
-        shown, table, heard, self._heard = present & self.seen, self._table, self._heard, self._no_moves
+        shown = present & self.seen
+        table = self._table
+        heard = self._heard
+        self._heard = self._no_moves
         if not shown.all():
             table = ViewTable.concatenate([table, _BLANK]).take(np.where(shown, np.arange(len(shown)), -1))
 
@@ -76,7 +79,9 @@ class LatestViews:
         if not self._new:
             return
         positions, tables = zip(*self._new.values(), strict=True)
-        n, at, self._new = len(self.seen), np.concatenate(positions), {}
+        n = len(self.seen)
+        at = np.concatenate(positions)
+        self._new = {}
         rows = np.arange(n)
         rows[at] = n + np.arange(len(at))
         self._table = ViewTable.concatenate([replace(self._table, heard=self._no_moves), *tables]).take(rows)

@@ -28,7 +28,7 @@ barriers and deadlines: runners/engines/local/test_waiting.py::test_a_run_that_w
 recurring graphs: runners/engines/local/test_recurring_graphs.py::test_a_run_converges_to_the_long_run_mean_but_not_to_that_of_other_graphs
 arrays of players: runners/engines/fleet/test_fleet.py::test_the_floor_is_the_predicted_one
 pauses and forks on Ray: runners/live/test_on_ray.py::test_pauses_forks_and_continued_runs_on_ray
-a user's engine: runners/engines/test_engine_objects.py::test_a_users_engine_gets_its_options_and_is_checkpointed
+a user's engine: runners/engines/test_engine_objects.py::test_a_users_engine_gets_only_its_options_and_the_documented_arguments
 
 # Theory
 noise floor: runners/engines/local/test_floor.py::test_error_and_regret_settle_where_theory_says

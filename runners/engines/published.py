@@ -109,9 +109,8 @@ class PublishedBatches:
         if isinstance(message.content, Batch):
             kept = PublishedBatch(sender, message.sequence, (listener,), message.content, message.packed)
         else:  # A message restored from a checkpoint holds plain arrays.
-            kept = PublishedBatch(
-                sender, message.sequence, (listener,), _as_batch(self.spaces[sender], message.content)
-            )
+            batch = _as_batch(self.spaces[sender], message.content)
+            kept = PublishedBatch(sender, message.sequence, (listener,), batch)
         self.merge([kept])
 
     __call__ = add

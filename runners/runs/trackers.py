@@ -434,7 +434,7 @@ class PlayerMetrics:
                 "bytes": view.bytes,
             }
             self._set("nashgossip_", figures, run=self._run, player=str(player))
-        rejected = PlayerArrays.of(record.players).rejected.sum()
+        rejected = int(PlayerArrays.of(record.players).rejected.sum())
         totals = {**_run_figures(record), "time_moves": record.time, "rejected": rejected}
         self._set("nashgossip_run_", totals, run=self._run)
 

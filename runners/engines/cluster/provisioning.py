@@ -15,7 +15,7 @@ from typing import Any, final
 
 from . import ray_internals
 from .capacity import wait_limit
-from .cluster_state import Autoscaler, ClusterState, survey
+from .cluster_state import ClusterState, survey
 from .deployment import Deployment
 from .errors import ShortageError, StartError
 from .nodes import RESOLUTION, RESOURCES, Node, Request, rounded
@@ -127,26 +127,23 @@ def _require_consent(needed: Demand, wait: _Wait) -> None:
     # Processes that take an equal share of the CPUs can all run on one node.
     least = [request for request, n in needed.items() for _ in range(1 if request.is_share else n)]
     with _placement_groups([least]) as (group,):
-        name = group.id.hex()
-        asked = math.inf  # The `clock` at which the group was seen to be pending.
-        busy_at = time.monotonic()
-        while find_shortage(needed, (state := survey()).nodes):
-            autoscaler = state.autoscaler or Autoscaler(2)
-            if name in autoscaler.pending:
-                asked = min(asked, autoscaler.clock)
+        verdict, busy_at = _Verdict([group]), time.monotonic()
+        while True:
+            state = survey()
+            declined = verdict.declined(state)
+            if find_shortage(needed, state.nodes) is None or declined == set():
+                return
             # Busy nodes may become free and, together with new nodes, satisfy the demand. A refusal by the autoscaler
             # is therefore final only if the cluster was idle.
             if not state.idle:
                 busy_at = time.monotonic()
-            if autoscaler.seen >= asked:
-                if name not in autoscaler.pending & autoscaler.declined:
-                    return
-                asked = math.inf
-                if time.monotonic() - busy_at >= _LAG_S:
-                    raise ShortageError(
-                        f"the autoscaler cannot provide {describe(needed)}: no node type has these resources and "
-                        f"labels, or max_workers is too low; {_REMEDY}"
-                    )
+            if declined and time.monotonic() - busy_at < _LAG_S:
+                verdict = _Verdict([group])
+            elif declined:
+                raise ShortageError(
+                    f"the autoscaler cannot provide {describe(needed)}: no node type has these resources and labels, "
+                    f"or max_workers is too low; {_REMEDY}"
+                )
             wait.pause(needed, state)
 
 
@@ -155,34 +152,37 @@ def _grow(needed: Demand, wanted: Demand, wait: _Wait) -> Sequence[Node]:
 
     Each process in `wanted` is requested separately, so that the autoscaler can grant only some of them.
     """
-    with _placement_groups([[request] for request, count in wanted.items() for _ in range(count)]):
-        first = survey()
-        known = len(first.nodes)
-        changed = time.monotonic()
+    with _placement_groups([[request] for request, count in wanted.items() for _ in range(count)]) as groups:
+        verdict, first = _Verdict(groups), survey()
+        known, changed = first.nodes, time.monotonic()
+        starting = first.kuberay and find_shortage(needed, first.nodes) is not None
         while True:
             state = survey()
             autoscaler = state.autoscaler
             failing = autoscaler and first.autoscaler and autoscaler.failures != first.autoscaler.failures
-            if len(state.nodes) != known or (autoscaler and autoscaler.launching and not failing):
-                known = len(state.nodes)
-                changed = time.monotonic()
-            granted = autoscaler is not None and find_shortage(wanted, state.nodes) is None
-            has_settled = granted or time.monotonic() - changed > QUIET_S or wait.expired
-            if has_settled and find_shortage(needed, state.nodes) is None:
-                return state.nodes
+            launching = bool(autoscaler and autoscaler.launching and not failing)
+            if len(state.nodes) != len(known) or launching:
+                known, changed = state.nodes, time.monotonic()
+            if find_shortage(needed, state.nodes) is None:
+                granted = autoscaler is not None and find_shortage(wanted, state.nodes) is None
+                declined = verdict.declined(state)
+                if autoscaler is not None and autoscaler.version == 2 and not failing and not starting:
+                    exhausted = not launching and declined == verdict.pending(state)
+                else:
+                    exhausted = time.monotonic() - changed > QUIET_S
+                if granted or exhausted or wait.expired:
+                    return state.nodes
             wait.pause(wanted, state)
 
 
 def _await_free(demand: Demand, wait: _Wait) -> None:
     """Waits until the free resources are enough for the demand. An autoscaler is asked to add what is missing."""
-    since = time.monotonic()
-    group = None
+    since, group = time.monotonic(), None
     with contextlib.ExitStack() as asking:
         while find_shortage(demand, (state := survey()).free):
             if group is not None and group.wait(_POLL_S):
                 asking.close()
-                since = time.monotonic()
-                group = None
+                since, group = time.monotonic(), None
             elif group is None and state.autoscaler is not None and time.monotonic() - since > _LAG_S:
                 bundles = [request for request, count in demand.items() for _ in range(count)]
                 (group,) = asking.enter_context(_placement_groups([bundles]))
@@ -253,12 +253,37 @@ def _bundle(request: Request) -> dict[str, float]:
 
 
 @final
+class _Verdict:
+    """Tracks the decision of autoscaler version 2 on a set of placement groups."""
+
+    def __init__(self, groups: Sequence[Any]) -> None:
+        self._ids = {group.id.hex() for group in groups}
+        self._asked: int | None = None
+
+    def pending(self, state: ClusterState) -> set[str]:
+        """Returns the IDs of the tracked placement groups that still wait for resources."""
+        return self._ids & state.autoscaler.pending if state.autoscaler else set()
+
+    def declined(self, state: ClusterState) -> set[str] | None:
+        """Returns the IDs of the pending placement groups that the autoscaler cannot satisfy.
+
+        The result is None if the autoscaler has not examined the groups yet.
+        """
+        if state.autoscaler is None:
+            return None
+        if self._asked is None and self.pending(state):
+            self._asked = state.autoscaler.clock
+        if self._asked is None or state.autoscaler.seen < self._asked:
+            return None
+        return self.pending(state) & state.autoscaler.declined
+
+
+@final
 class _Wait:
     """A wait for cluster resources that has a timeout, and regularly reports what it is waiting for."""
 
     def __init__(self, deployment: Deployment) -> None:
-        self._limit = wait_limit(deployment)
-        self._say = deployment.persistence.say
+        self._limit, self._say = wait_limit(deployment), deployment.persistence.say
         self._began = self._said_at = time.monotonic()
         self._said = ""
 
@@ -283,6 +308,5 @@ class _Wait:
         if now - self._said_at > (_REMINDER_S if awaited == self._said else _NOTICE_S):
             left = self._limit - (now - self._began)
             self._say(f"waiting {f'up to {left:.0f} s ' if left < math.inf else ''}for {awaited}")
-            self._said = awaited
-            self._said_at = now
+            self._said, self._said_at = awaited, now
         time.sleep(_POLL_S)

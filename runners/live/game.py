@@ -5,6 +5,7 @@ import math
 import weakref
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import replace
+from functools import cached_property
 from numbers import Real
 from typing import Any, Self, cast, final
 
@@ -78,13 +79,13 @@ class LiveGame:
         self._has_begun = snapshot is not None
         self._run = None if out is None else self._open(out)
         self._result: Run | None = None
-        self._stored: Snapshot | None = None
         with optional_display(wanted=False) as display:  # Each call brings its own.
             self._session = Session(self._ready, self._run, display, requests=planned.requests, start=snapshot)
         stack.callback(self._session.close)
 
     def __repr__(self) -> str:
-        experiment, clock = self._ready.experiment, Clock.of(self._ready.engine)
+        experiment = self._ready.experiment
+        clock = Clock.of(self._ready.engine)
         pause = self._session.pause
         if self._result is not None:
             state = f"finished in {self._result.path}"
@@ -203,7 +204,7 @@ class LiveGame:
         """
         require_forkable(self._ready)
         self._pause()
-        snapshot = self._session.snapshot() if self._result is None else self._stored_snapshot()
+        snapshot = self._session.snapshot() if self._result is None else self._stored_snapshot
         changes = [*({} if graph is None else graph_settings(graph)).items(), *overrides_of(settings)]
         with accepting_side_effects() as identified:
             branch = branch_of(self._ready, self._code, changes)
@@ -227,7 +228,8 @@ class LiveGame:
     def generate(self, site: Hashable, rows: int = 1000, *, seed: int = 0) -> Rows:
         """Returns rows from a player's generator in your names and units. The same seed gives the same rows."""
         require_whole(rows=rows)
-        player, game = self._player(site), self._game
+        player = self._player(site)
+        game = self._game
         stored = players_of(game, [None] * len(game.players))[game.players.index(player)]
         batch = replace(stored, state=self._model(player).state()).generate(rows, seed)
         return game.specs[player].codebook.rows(batch)
@@ -237,7 +239,9 @@ class LiveGame:
 
         Messages that are in transit are not included. In rounds, these are the rows that its last move trained on.
         """
-        player, game, pause = self._player(site), self._game, self._pause()
+        player = self._player(site)
+        game = self._game
+        pause = self._pause()
         if game.exchange is not None:
             raise ValueError("the players of this play.exchange send no generated rows; inspect their models instead")
         stage = stage_of(self._ready, self._session.lineage.origin)
@@ -256,7 +260,8 @@ class LiveGame:
             )
         if not self._has_begun:
             self._pause()
-        game, session = self._game, self._session
+        game = self._game
+        session = self._session
         if name != "messages":
             attackers = [str(player) for player, spec in game.specs.items() if spec.conduct is not None]
             return record_frame(name, session.table, titles_of(game.graph), attackers)
@@ -289,17 +294,16 @@ class LiveGame:
         """Returns where the game waits. A game that has not begun first trains each player on its own rows."""
         players = self._game.players
         if self._result is not None:
-            return self._stored_snapshot().pause(players)
+            return self._stored_snapshot.pause(players)
         self._require_intact()
         if self._session.pause is None:
             with self._advancing() as play_until:
                 play_until(lambda pause: True)
         return cast("Pause", self._session.pause)
 
+    @cached_property
     def _stored_snapshot(self) -> Snapshot:
-        if self._stored is None:
-            self._stored = stored_snapshot(cast("Run", self._result), self._ready, self._session.progress)
-        return self._stored
+        return stored_snapshot(cast("Run", self._result), self._ready, self._session.progress)
 
     def _require_intact(self) -> None:
         if self._has_begun and self._session.pause is None:

@@ -23,7 +23,7 @@ from ...agents.metrics.recorded import COUNTERS
 from ...topology._support.extras import install_command
 from ...topology._support.phrases import error_text
 from ..convergence.trace import Record
-from ..engines.observation import PlayerArrays, total_rejected
+from ..engines.observation import PlayerArrays
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import as_written
@@ -155,7 +155,8 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
     nats for the first `most` players. At a measurement they also include each player metric, averaged over the players
     that have it. Missing and non-finite values are left out.
     """
-    record, measurement = step.record, step.measurement
+    record = step.record
+    measurement = step.measurement
     figures: dict[str, float | None] = {
         **_run_figures(record),
         "regret_mean_nats": record.regret_mean,
@@ -433,7 +434,8 @@ class PlayerMetrics:
                 "bytes": view.bytes,
             }
             self._set("nashgossip_", figures, run=self._run, player=str(player))
-        totals = {**_run_figures(record), "time_moves": record.time, "rejected": total_rejected(record.players)}
+        rejected = int(PlayerArrays.of(record.players).rejected.sum())
+        totals = {**_run_figures(record), "time_moves": record.time, "rejected": rejected}
         self._set("nashgossip_run_", totals, run=self._run)
 
     def _set(self, prefix: str, figures: Mapping[str, float | None], **tags: str) -> None:

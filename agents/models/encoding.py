@@ -459,8 +459,3 @@ def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:
 def _row_shares(sources: Sequence[Source]) -> Array:
     weights = row_weights(sources)
     return np.asarray(weights / weights.sum())
-
-
-def not_trained() -> ValueError:
-    """Returns the error for a model that is used before its first call of `learn`."""
-    return ValueError("this model has not been trained yet; call learn or load first")

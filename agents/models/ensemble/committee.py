@@ -1,6 +1,5 @@
 """The average of extra trees, a small neural network and gradient boosting."""
 
-from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, final
 
@@ -105,13 +104,6 @@ class Committee:
         pooled = (np.exp(np.log(shares + _FLOOR).mean(axis=0)) - _FLOOR).clip(min=0)
         result[:, self.constant > 0] = row_shares(pooled)
         return result
-
-    @staticmethod
-    def load(state: Mapping[str, Any]) -> Committee:
-        """Restores a committee from `dataclasses.asdict` of it."""
-        kinds = {"scaling": Scaling, "forest": Forest, "network": Network, "boosting": Forest, "trend": Network}
-        parts = {name: kind(**state[name]) for name, kind in kinds.items() if state[name] is not None}
-        return Committee(**{**state, **parts})
 
 
 def probabilities(logits: Array) -> Array:

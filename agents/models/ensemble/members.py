@@ -41,37 +41,32 @@ class Forest:
     def of(estimators: Sequence[Any], factor: float, offset: float = 0.0) -> Forest:
         """Converts fitted trees, and multiplies their values by `factor`."""
         trees = [estimator.tree_ for estimator in estimators]
-        roots = np.cumsum([0, *(tree.node_count for tree in trees[:-1])])
-        children, nodes, outputs, values = [], [], [], []
-        for root, tree in zip(roots, trees, strict=True):
-            children.append(root + np.column_stack([tree.children_left, tree.children_right]))
-            leaves = np.flatnonzero(tree.feature < 0)
-            table = tree.value[leaves].reshape(len(leaves), -1)
-            entries = np.flatnonzero(table != 0)
-            nodes.append(root + leaves[entries // table.shape[1]])
-            outputs.append(entries % table.shape[1])
-            values.append(table.ravel()[entries])
-        features = narrowed(np.concatenate([tree.feature for tree in trees]))
+        sizes = [tree.node_count for tree in trees]
+        roots = np.cumsum(sizes) - sizes
+        children = np.concatenate([np.column_stack([tree.children_left, tree.children_right]) for tree in trees])
+        features = np.concatenate([tree.feature for tree in trees])
+        leaves = np.flatnonzero(features < 0)
+        table = np.concatenate([tree.value[tree.feature < 0] for tree in trees]).reshape(len(leaves), -1)
+        rows, outputs = np.nonzero(table)
         return Forest(
             roots,
-            features,
+            narrowed(features),
             np.concatenate([tree.threshold for tree in trees]).astype(np.float32),
-            np.concatenate(children).astype(np.int32),
-            (factor * np.concatenate(values)).astype(np.float32),
-            narrowed(np.concatenate(outputs)),
-            np.searchsorted(np.concatenate(nodes), np.arange(len(features) + 1)).astype(np.int32),
-            np.full(trees[0].value[0].size, offset),
+            (children + roots.repeat(sizes)[:, None]).astype(np.int32),
+            (factor * table[rows, outputs]).astype(np.float32),
+            narrowed(outputs),
+            np.searchsorted(leaves[rows], np.arange(len(features) + 1)).astype(np.int32),
+            np.full(table.shape[1], offset),
         )
 
     def __call__(self, x: Matrix) -> Array:
         """Returns the outputs of the rows, `[n, outputs]`."""
         from scipy import sparse
 
-        trees = len(self.roots)
         nodes = self._leaves(x)
         values = sparse.csr_array((self.values, self.outputs, self.starts), (len(self.features), len(self.offset)))
         reached = sparse.csr_array(
-            (np.ones(len(nodes)), nodes, trees * np.arange(len(x) + 1)), (len(x), values.shape[0])
+            (np.ones(len(nodes)), nodes, len(self.roots) * np.arange(len(x) + 1)), (len(x), values.shape[0])
         )
         return np.asarray(self.offset + sparse.csr_array(reached @ values).toarray())
 

@@ -2,7 +2,6 @@
 
 import copy
 import math
-from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from functools import partial
@@ -15,16 +14,17 @@ from ....games import Batch, Space
 from ....games.space import groups_of
 from ....games.variables.variable import Units
 from ....topology import require_name
+from ....topology._support.values.mappings import only
 from ....topology._support.values.shares import row_shares
-from ..encoding import Examples, Inputs, not_trained
-from ..protocol import Array, Source, State, has_numeric_target, limited_threads
+from ..encoding import Inputs
+from ..numerics import totals_by
+from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned
+from ..states import restored
 from ..trees.class_prior import Prior, prior_ratios
-from .committee import Committee
 from .discriminant import Rows
-from .members import Matrix
 from .own_stack import OwnStack
-from .scaling import limits_of, principal_axes, within
-from .stacking import ClassStack, ValueStack, network_prior
+from .scaling import limits_of, within
+from .stacking import ClassStack, Expert, ValueStack, network_prior
 
 _CHUNK = 4096
 """The number of rows that are predicted at once, which bounds the size of temporary arrays."""
@@ -45,7 +45,7 @@ _ROW_SECONDS = 1.3e-5
 """The rough cost on a core of 2 GHz of each training row, per square root of its number of values."""
 
 
-class Ensemble(ABC):
+class Ensemble:
     """Fits a `Committee` to private and received rows. Its state holds parameters, and no rows.
 
     Missing values get indicators. Images, and arrays of more than 256 values, are reduced to at most 128 principal
@@ -58,15 +58,16 @@ class Ensemble(ABC):
             that of the private rows is cross-validated; see `stacking`.
     """
 
+    _prior: Prior = "fitted"
+
     def __init__(self, space: Space, label: str | None, *, noisy: bool = False) -> None:
         self.space = space
         self.inputs = Inputs(space, label, lossless=True)
         self._label = label
         self.noisy = noisy
-        self._stack: ClassStack | ValueStack | None = None
-        self._committee: Committee | None = None
+        self._is_reduced = any(v.size > _LARGEST_ARRAY or len(v.shape) > 1 for v in space)
+        self._model: Expert | ClassStack | ValueStack | None = None
         self._lowest: float | None = None
-        self._axes: Matrix | None = None
         self._factors: Array | None = None
         self._limits: Array | None = None
         self._own: OwnStack | None = None
@@ -78,45 +79,51 @@ class Ensemble(ABC):
         """Fits a new committee to the labelled rows. Raises `ValueError` if there are none."""
         rows, own = self._examples(sources)
         units = self.space[self.inputs.label].units or Units()
-        self._stack = self._committee = self._axes = self._factors = None
+        classes = self.inputs.classes
+        real = (int(own.sum()) or len(own)) if self._is_reduced else None
+        self._model = self._factors = None
         self._prepare_own(rows, own, rng)
-        self._limits = limits_of(rows.y) if self.inputs.is_numeric else None
+        self._limits = None if classes else limits_of(rows.y)
         if self.noisy and own.any() and not own.all():
-            self._stack = self._stacked(rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST)), own, rng)
+            self._model = self._stacked(_bounded(rows), own, real, rng)
             self._lowest = _zero_below(rows.y[own], units)
             return
-        self._axes = principal_axes(rows.x, int(own.sum()) or len(own), rng) if self._is_reduced else None
-        self._committee = Committee.fit(
-            self._reduced(rows.x), rows.y, rows.weights, self.inputs.classes, rng, rows.groups
-        )
-        self._factors = self._output_factors(rows.y, rows.weights, own)
+        self._model = Expert.reduced(rows, classes, real, rng)
         self._lowest = _zero_below(rows.y, units)
+        if classes:
+            private, received = (totals_by(rows.y, rows.weights * mask, classes) for mask in (own, ~own))
+            self._factors = prior_ratios(self._prior, private, received)
 
     def state(self) -> State:
         """Returns the fitted parameters."""
         own = self._own_stack()
-        return {
+        state = {
             "inputs": self.inputs.state(),
-            "committee": None if self._committee is None else asdict(self._committee),
+            "committee": None,
             "factors": self._factors,
-            "axes": self._axes,
+            "axes": None,
             "lowest": self._lowest,
             "limits": self._limits,
             "own": None if own is None else asdict(own),
-            **({} if self._stack is None else {"stack": asdict(self._stack)}),
         }
+        if self._model is None:
+            return state
+        model = asdict(self._model)
+        return {**state, **model} if isinstance(self._model, Expert) else {**state, "stack": model}
 
     def load(self, state: State) -> None:
         """Restores a result of `state()`."""
         self.inputs.load(state["inputs"])
-        self._committee = None if state["committee"] is None else Committee.load(state["committee"])
+        if "stack" not in state:
+            self._model = state["committee"] and restored(Expert, only(state, ("committee", "axes")))
+        elif self.inputs.is_numeric:
+            self._model = restored(ValueStack, state["stack"])
+        else:
+            self._model = restored(ClassStack, state["stack"])
         self._factors = state["factors"]
-        self._axes = state["axes"]
         self._lowest = state["lowest"]
-        stack_class = ValueStack if self.inputs.is_numeric else ClassStack
-        self._stack = stack_class.load(state["stack"]) if "stack" in state else None
         self._limits = state.get("limits")
-        self._own = None if state.get("own") is None else OwnStack.load(state["own"])
+        self._own = restored(OwnStack, state["own"]) if state.get("own") else None
         self._fit_own = None
 
     def _for_own_population(self) -> Self | None:
@@ -131,22 +138,18 @@ class Ensemble(ABC):
         """Bases the answer for the own population on other sources than `learn` had. Without own ones there is none."""
         self._own = self._fit_own = None
         if labelled := self.inputs.labelled(sources):
-            self._prepare_own(_rows(self.inputs.examples(labelled), labelled), _own_mask(labelled), rng)
+            self._prepare_own(*self._rows(labelled), rng)
 
     def _reuse_own(self, played: Ensemble) -> None:
         """Spares a model that was trained alone the fits that `played` has made of the same private rows."""
         if self._fit_own is not None:
             self._fit_own = partial(self._fit_own, played=played._own_stack())
 
-    @property
-    def _is_reduced(self) -> bool:
-        return any(v.size > _LARGEST_ARRAY or len(v.shape) > 1 for v in self.space)
-
     def _prepare_own(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> None:
         self._own = self._fit_own = None
         if not own.any():
             return
-        rows = rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST))
+        rows = _bounded(rows)
         received = None if own.all() else rows.select(~own)
         # A stream of its own leaves the overall answer as it is, and gives training alone the same folds and trees.
         self._fit_own = partial(
@@ -160,52 +163,56 @@ class Ensemble(ABC):
             self._fit_own = None
         return self._own
 
-    @abstractmethod
-    def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
-        """Returns the factors by which the committee's outputs are multiplied, or None."""
-
-    @abstractmethod
-    def _stacked(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> ClassStack | ValueStack:
+    def _stacked(
+        self, rows: Rows, own: NDArray[np.bool_], real: int | None, rng: np.random.Generator
+    ) -> ClassStack | ValueStack:
         """Fits separate models to the private rows, which `own` marks, and to the received rows."""
+        private, received = rows.select(own), rows.select(~own)
+        if self.inputs.is_numeric:
+            return ValueStack.fit(private, received, real, rng)
+        prior, of_own, of_received = (
+            totals_by(one.y, one.weights, self.inputs.classes) for one in (rows, private, received)
+        )
+        if self._prior == "equal":
+            prior = (prior > 0) / np.count_nonzero(prior)
+        elif self._prior == "received":
+            prior = network_prior(of_own, of_received)
+        has_arrays = any(variable.shape for variable in self.space)
+        return ClassStack.fit(private, received, prior, self.inputs.shape if has_arrays else None, real, rng)
 
     def _examples(self, sources: Sequence[Source]) -> tuple[Rows, NDArray[np.bool_]]:
         """Fits the encoding of the inputs. Returns the encoded rows, and the mask of the private ones."""
-        examples = self.inputs.fit(sources)
-        labelled = self.inputs.labelled(sources)
-        own = _own_mask(labelled)
-        if not (self.noisy and own.any()):
-            return _rows(examples, labelled), own
+        labelled = self.inputs.require_labelled(sources)
         # Noise must not decide the scales, nor what replaces a missing value.
-        self.inputs.fit_scaling([source for source in labelled if source.own])
-        rows = _rows(examples._replace(inputs=self.inputs.examples(labelled).inputs), labelled)
+        exact = [source for source in labelled if source.own and self.noisy]
+        self.inputs.fit_scaling(exact or labelled)
+        rows, own = self._rows(labelled)
+        if not exact:
+            return rows, own
         kept = own | _is_plausible(rows.x, rows.x[own])
         if self.inputs.is_numeric:
             kept &= own | _is_plausible(rows.y[:, None], rows.y[own, None])
         return (rows, own) if kept.all() else (rows.select(kept), own[kept])
 
-    def _reduced(self, inputs: Matrix) -> Matrix:
-        x = inputs.reshape(len(inputs), -1)
-        return x if self._axes is None else x @ self._axes
+    def _rows(self, labelled: Sequence[Source]) -> tuple[Rows, NDArray[np.bool_]]:
+        inputs, targets, weights = self.inputs.examples(labelled)
+        batches = [source.batch for source in labelled]
+        own = np.repeat([source.own for source in labelled], list(map(len, batches)))
+        return Rows(inputs.reshape(len(targets), -1), targets, weights, groups_of(batches)), own
 
     def _outputs(self, batch: Batch) -> Array:
-        model = self._stack or self._committee
-        if model is None:
-            raise not_trained()
-        outputs = np.empty((len(batch), self.inputs.outputs))
-        for start in range(0, len(batch), _CHUNK):
-            inputs = self.inputs.encode(batch.select(slice(start, start + _CHUNK)))
-            answer = within(self._limits, model(self._reduced(inputs)))
+        if self._model is None:
+            raise not_learned("model")
+        outputs = [np.empty((0, self.inputs.outputs))]
+        for rows in batch._blocks(_CHUNK):
+            x = self.inputs.encode(rows).reshape(len(rows), -1)
+            answer = within(self._limits, self._model(x))
             if self._answers_own and self._own is not None:
-                answer = self._own(inputs.reshape(len(inputs), -1), answer, self._fitted_prior(model))
+                answer = self._own(x, answer, self._model.prior)
             elif self._factors is not None:
                 answer = answer * self._factors
-            outputs[start : start + _CHUNK] = answer
-        return outputs
-
-    def _fitted_prior(self, model: Committee | ClassStack | ValueStack) -> Array | None:
-        if self.inputs.is_numeric or isinstance(model, ValueStack):
-            return None
-        return model.constant if isinstance(model, Committee) else model.prior
+            outputs.append(answer)
+        return np.concatenate(outputs)
 
 
 @final
@@ -221,24 +228,6 @@ class EnsembleClassifier(Ensemble):
         """Returns the probability of each class, `[n, classes]`."""
         return row_shares(self._outputs(batch) + _UNSEEN)
 
-    def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> Array | None:
-        private, received = (np.bincount(targets, weights * rows, self.inputs.classes) for rows in (own, ~own))
-        return prior_ratios(self._prior, private.astype(np.float64), received.astype(np.float64))
-
-    def _stacked(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> ClassStack:
-        private, received = rows.select(own), rows.select(~own)
-        prior = self._class_shares(rows)
-        if self._prior == "equal":
-            prior = (prior > 0) / np.count_nonzero(prior)
-        elif self._prior == "received":
-            prior = network_prior(self._class_shares(private), self._class_shares(received))
-        has_arrays = any(variable.shape for variable in self.space)
-        shape = self.inputs.shape if has_arrays else None
-        return ClassStack.fit(private, received, prior, shape, self._is_reduced, rng)
-
-    def _class_shares(self, rows: Rows) -> Array:
-        return np.asarray(np.bincount(rows.y, rows.weights, self.inputs.classes), np.float64)
-
 
 @final
 class EnsembleRegressor(Ensemble):
@@ -249,25 +238,14 @@ class EnsembleRegressor(Ensemble):
         values = self._outputs(batch)[:, 0]
         return values if self._lowest is None else np.maximum(values, self._lowest)
 
-    def _output_factors(self, targets: NDArray[Any], weights: Array, own: NDArray[np.bool_]) -> None:
-        return None
-
-    def _stacked(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> ValueStack:
-        return ValueStack.fit(rows.select(own), rows.select(~own), self._is_reduced, rng)
-
 
 def ensemble_for(space: Space, label: str | None) -> type[Ensemble]:
     """Returns the class of the ensemble that predicts this variable."""
     return EnsembleRegressor if has_numeric_target(space, label) else EnsembleClassifier
 
 
-def _rows(examples: Examples, sources: Sequence[Source]) -> Rows:
-    inputs, targets, weights = examples
-    return Rows(inputs.reshape(len(targets), -1), targets, weights, groups_of([source.batch for source in sources]))
-
-
-def _own_mask(sources: Sequence[Source]) -> NDArray[np.bool_]:
-    return np.concatenate([np.full(len(source.batch), source.own) for source in sources])
+def _bounded(rows: Rows) -> Rows:
+    return rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST))
 
 
 def _is_plausible(x: NDArray[Any], own: NDArray[Any]) -> NDArray[np.bool_]:

@@ -6,9 +6,9 @@ the player. The weights minimise the squared error on held-out private rows, whi
 They are pulled towards their defaults, because few rows choose weights poorly. The rows of a group count as one.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Any, final
+from typing import final
 
 import numpy as np
 
@@ -99,12 +99,14 @@ class OwnStack:
         local = QuickPair.fit(own, classes, scaling, _TREES, rng)
         validated = out_of_fold(own, held_out, rng) if has_folds(own, _FEWEST_ROWS) else local(own.x)
         weights = _convex_weights(validated, targets, [0.5, 0.5], own)
+        alone = OwnStack(axes, counts, local, (1 - share) * weights)
         if received is None:  # The overall answer is then the committee of the private rows.
-            return OwnStack(axes, counts, local, (1 - share) * weights, overall_weight=share)
-        alone = OwnStack(axes, counts, local, weights)
+            return replace(alone, overall_weight=share)
         if n >= _COMMITTEE_ROWS:
             committee = Committee.fit(own.x, own.y, own.weights, classes, rng, own.groups)
-            alone = replace(alone, local_weights=(1 - share) * weights, committee=committee, committee_weight=share)
+            alone = replace(alone, committee=committee, committee_weight=share)
+        else:
+            alone = replace(alone, local_weights=weights)
         effort = 1 if classes else 2  # The models of a numeric target also predict, and not only validate.
         received = _sample(received, effort * _RECEIVED_ROWS, axes, rng)
         theirs = QuickPair.fit(received, classes, Scaling.fit(received.x), effort * _VALIDATION_TREES, rng)
@@ -136,7 +138,7 @@ class OwnStack:
         """Returns class probabilities or the numeric target, given the `overall` answer and its class `prior`."""
         if self.axes is not None:
             x = x @ self.axes
-        if prior is not None:
+        if prior is not None and len(self.counts):
             overall = self._with_own_prior(overall, prior)
         result: Array = self.local(x) @ self.local_weights + self.overall_weight * overall
         if self.committee is not None:
@@ -149,13 +151,6 @@ class OwnStack:
         """Replaces the `prior` of class probabilities. The small constant denies a probability of 0 its veto."""
         ratios = np.divide(p, prior, out=np.zeros_like(p), where=prior > 0) + 0.01
         return row_shares(ratios * (self.counts + _SMOOTHING * prior))
-
-    @staticmethod
-    def load(state: Mapping[str, Any]) -> OwnStack:
-        """Restores a stack from `dataclasses.asdict` of it."""
-        pairs = {name: QuickPair.load(state[name]) for name in ("local", "received")}
-        committee = None if state["committee"] is None else Committee.load(state["committee"])
-        return OwnStack(**{**state, **pairs, "committee": committee})
 
 
 def _sample(rows: Rows, most: int, axes: Matrix | None, rng: np.random.Generator) -> Rows:

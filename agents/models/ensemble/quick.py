@@ -2,7 +2,6 @@
 
 import math
 import warnings
-from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, final
 
@@ -72,15 +71,6 @@ class QuickPair:
             return np.stack([within(self.limits, linear), self.forest(scaled)], axis=-1)
         result[:, self.constant > 0] = np.stack([probabilities(linear), self.forest(scaled)], axis=-1)
         return result
-
-    @staticmethod
-    def load(state: Mapping[str, Any] | None) -> QuickPair | None:
-        """Restores a pair from `dataclasses.asdict` of it."""
-        if state is None:
-            return None
-        kinds = {"scaling": Scaling, "linear": Network, "forest": Forest}
-        parts = {name: kind(**state[name]) for name, kind in kinds.items() if state[name] is not None}
-        return QuickPair(**{**state, **parts})
 
 
 def _linear(scaled: Matrix, plain: Array, y: NDArray[Any], classes: int) -> Network:

@@ -8,9 +8,9 @@ player lacks is predicted from the received rows alone. A player with too few ro
 Source: Wolpert, *Stacked generalization*, 1992.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -68,19 +68,23 @@ class Expert:
         x = rows.x if axes is None else rows.x @ axes
         return Expert(Committee.fit(x, rows.y, rows.weights, classes, rng, rows.groups), axes)
 
+    @staticmethod
+    def reduced(rows: Rows, classes: int, real: int | None, rng: np.random.Generator) -> Expert:
+        """Fits an expert. If `real`, the number of private rows, is given, the rows are reduced to principal axes."""
+        return Expert.fit(rows, classes, None if real is None else principal_axes(rows.x, real, rng), rng)
+
+    @property
+    def prior(self) -> Array:
+        """The class shares of the training rows, `[classes]`."""
+        return self.committee.constant
+
     def __call__(self, x: Matrix) -> Array:
         """Returns the class probabilities, `[n, classes]`, or the numeric target, `[n, 1]`."""
         return self.committee(x if self.axes is None else x @ self.axes)
 
     def log_ratios(self, x: Matrix) -> Array:
         """Returns log p(row | class), `[n, classes]`, up to a constant for each row."""
-        shares = self.committee.constant
-        return np.asarray(np.log(self(x) / np.where(shares > 0, shares, 1.0) + _FLOOR))
-
-    @staticmethod
-    def load(state: Mapping[str, Any] | None) -> Expert | None:
-        """Restores an expert from `dataclasses.asdict` of it."""
-        return None if state is None else Expert(Committee.load(state["committee"]), state["axes"])
+        return np.asarray(np.log(self(x) / np.where(self.prior > 0, self.prior, 1.0) + _FLOOR))
 
 
 @final
@@ -106,18 +110,26 @@ class ClassStack:
 
     @staticmethod
     def fit(
-        own: Rows, received: Rows, prior: Array, shape: tuple[int, ...] | None, reduced: bool, rng: np.random.Generator
+        own: Rows,
+        received: Rows,
+        prior: Array,
+        shape: tuple[int, ...] | None,
+        real: int | None,
+        rng: np.random.Generator,
     ) -> ClassStack:
-        """Fits the experts and their weights. `shape` is that of a row of arrays, and None for a table."""
+        """Fits the experts and their weights. `real` is as for `Expert.reduced`.
+
+        `shape` is that of a row of arrays, and None for a table.
+        """
         classes = len(prior)
-        of_own = _reduced_expert(own, classes, len(own.y) if reduced else None, rng)
+        of_own = Expert.reduced(own, classes, real, rng)
         counts = np.bincount(own.y, minlength=classes)
         is_representative = np.abs(counts / counts.sum() - prior).sum() / 2 < _REPRESENTATIVE
         default = _default_weights(own, shape)
         can_validate = has_folds(own, _FEWEST_ROWS) and len(own.y) - counts.max() >= _FEWEST_ROWS / 2
         committee = None
         if can_validate or default[1]:
-            committee = _reduced_expert(received, classes, len(own.y) if reduced else None, rng)
+            committee = Expert.reduced(received, classes, real, rng)
         summary = None if shape is None else Received.of(received, own, shape)
         stack = ClassStack(
             of_own,
@@ -157,7 +169,8 @@ class ClassStack:
         if not is_representative:
             return best
         alone = _minimum(cost, np.zeros(3), [_OWN_WEIGHTS])
-        return best if _is_clear(losses(alone) - losses(best), own.independent) else alone
+        gains = losses(alone) - losses(best)
+        return best if gains.mean() > _CLEAR * gains.std() / np.sqrt(own.independent) else alone
 
     def __call__(self, x: Matrix) -> Array:
         """Returns the class probabilities, `[n, classes]`."""
@@ -179,15 +192,6 @@ class ClassStack:
         p = _updated(np.tile(self.prior, (len(evidence), 1)), of_received, self.received_trust)
         return _updated(p, weights[0] * evidence[:, 0], self.own_trust)
 
-    @staticmethod
-    def load(state: Mapping[str, Any]) -> ClassStack:
-        """Restores a stack from `dataclasses.asdict` of it."""
-        discriminant = state["discriminant"]
-        if discriminant is not None:
-            discriminant = (Quadratic if "projection" in discriminant else Network)(**discriminant)
-        experts = {name: Expert.load(state[name]) for name in ("own", "received")}
-        return ClassStack(**{**state, **experts, "discriminant": discriminant})
-
 
 @final
 @dataclass(frozen=True, eq=False)
@@ -199,15 +203,16 @@ class ValueStack:
     weights: Array
     offset: float
 
+    prior = None
+
     @staticmethod
-    def fit(own: Rows, received: Rows, reduced: bool, rng: np.random.Generator) -> ValueStack:
-        """Fits the experts and their weights."""
+    def fit(own: Rows, received: Rows, real: int | None, rng: np.random.Generator) -> ValueStack:
+        """Fits the experts and their weights. `real` is as for `Expert.reduced`."""
         from scipy.optimize import nnls
 
         own = own._replace(weights=_target_weights(own, received))
-        real = len(own.y) if reduced else None
-        of_own = _reduced_expert(own, 0, real, rng)
-        of_received = _reduced_expert(received, 0, real, rng)
+        of_own = Expert.reduced(own, 0, real, rng)
+        of_received = Expert.reduced(received, 0, real, rng)
         if not has_folds(own, _FEWEST_ROWS):
             return ValueStack(of_own, of_received, np.array([0.3, 0.7]), 0.0)
         held_out = out_of_fold(own, lambda rows, x: Expert.fit(rows, 0, of_own.axes, rng)(x), rng)
@@ -223,11 +228,6 @@ class ValueStack:
     def __call__(self, x: Matrix) -> Array:
         """Returns the predicted target, `[n, 1]`."""
         return np.asarray(self.offset + self.weights[0] * self.own(x) + self.weights[1] * self.received(x))
-
-    @staticmethod
-    def load(state: Mapping[str, Any]) -> ValueStack:
-        """Restores a stack from `dataclasses.asdict` of it."""
-        return ValueStack(**{**state, **{name: Expert.load(state[name]) for name in ("own", "received")}})
 
 
 def network_prior(own: Array, received: Array) -> Array:
@@ -252,11 +252,6 @@ def network_prior(own: Array, received: Array) -> Array:
     return np.asarray((prior + own) / 2 if np.abs(prior - own).sum() / 2 < _REPRESENTATIVE else prior)
 
 
-def _reduced_expert(rows: Rows, classes: int, real: int | None, rng: np.random.Generator) -> Expert:
-    """Fits an expert. If `real`, the number of private rows, is given, the rows are reduced to principal axes."""
-    return Expert.fit(rows, classes, None if real is None else principal_axes(rows.x, real, rng), rng)
-
-
 def _default_weights(own: Rows, shape: tuple[int, ...] | None) -> Array:
     """Returns the weights before validation. The release of few long rows is too noisy for a committee."""
     if shape is None:
@@ -273,11 +268,6 @@ def _minimum(cost: Callable[[Array], float], start: Array, grids: Sequence[Array
         candidates[:, k] = grid
         best = min(candidates, key=cost)
     return best
-
-
-def _is_clear(gains: Array, independent: int) -> bool:
-    """Returns whether the mean of the rows' gains exceeds `_CLEAR` standard errors."""
-    return bool(gains.mean() > _CLEAR * gains.std() / np.sqrt(independent))
 
 
 def _updated(p: Array, log_likelihoods: Array, trust: Array) -> Array:
@@ -298,7 +288,7 @@ def out_of_fold(rows: Rows, predict: Callable[[Rows, Matrix], Array], rng: np.ra
     """Returns the prediction for each row by a model of the other folds. Each class is spread evenly over the folds."""
     folds = deal(np.lexsort((rng.random(len(rows.y)), rows.y)).argsort(), rows.groups, _FOLDS)
     parts = [predict(rows.select(folds != fold), rows.x[folds == fold]) for fold in range(_FOLDS)]
-    return np.asarray(np.concatenate(parts)[np.argsort(np.argsort(folds, kind="stable"))])
+    return np.asarray(np.concatenate(parts)[folds.argsort(kind="stable").argsort()])
 
 
 def _target_weights(own: Rows, received: Rows) -> Array:

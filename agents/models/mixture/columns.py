@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Variable
 from ..encoding import standardising
-from ..protocol import Array, State
+from ..protocol import Array
 from .tails import Tails
 
 type Matrix = NDArray[np.float32]
@@ -96,14 +96,6 @@ class Scale:
         centre = np.where(varies, sample.mean(axis=0), low)
         spread = np.where(varies, np.maximum(sample.std(axis=0), (high - low) / 8), 1.0)
         return Scale(centre, spread, np.empty(0), grid, whole, non_negative, tails)
-
-    @staticmethod
-    def load(state: State) -> Scale:
-        """Returns the scale that a result of `dataclasses.asdict` describes."""
-        fields = dict(state)
-        if fields.get("tails") is not None:
-            fields["tails"] = Tails(**fields["tails"])
-        return Scale(**fields)
 
     def restored(self, standardised: Matrix) -> Array:
         """Returns the values `[n, size]` of a continuous variable in their own units, rounded like the real ones."""

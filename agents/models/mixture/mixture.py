@@ -13,6 +13,7 @@ from ....games import Batch, Space, Variable
 from ....games.variables.variable import with_integers
 from ....topology._support.values.blocks import blocks_of
 from ..protocol import Array, Source, State, TooFewRowsError
+from ..states import restored
 from .class_rows import MAX_CLUSTERS, ClassRows
 from .columns import Columns, Indices, Matrix, Scale
 from .component import Component
@@ -215,7 +216,7 @@ class Mixture:
     def load(variables: tuple[Variable, ...], state: State) -> Mixture:
         """Returns the mixture over these variables that a result of `state()` describes."""
         saved = copy.deepcopy(state)
-        columns = Columns(variables, tuple(Scale.load(scale) for scale in saved["scales"]))
+        columns = Columns(variables, tuple(restored(Scale, scale) for scale in saved["scales"]))
         shared = SharedResidual(**saved["shared"]) if "shared" in saved else None
         return Mixture(columns, tuple(Component(**c) for c in saved["components"]), dict(saved["known"]), shared)
 

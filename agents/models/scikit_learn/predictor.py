@@ -14,8 +14,8 @@ from ....games.metadata.columns import Column
 from ....games.variables.variable import Units
 from ....topology._support.phrases import abridged, error_text
 from ....topology._support.values.mappings import without
-from ..encoding import Inputs, not_trained
-from ..protocol import Array, Source, State, require_at_least
+from ..encoding import Inputs
+from ..protocol import Array, Source, State, not_learned, require_at_least
 from ..sampling import allocated_indices
 from ..seeding import draw_seed, seeded_globals
 from .frames import Layout, labels_of, layout_for
@@ -146,7 +146,7 @@ class SklearnPredictor(ABC):
     @property
     def _trained(self) -> _Training:
         if self._training is None:
-            raise not_trained()
+            raise not_learned("model")
         return self._training
 
     @abstractmethod

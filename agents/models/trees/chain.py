@@ -1,7 +1,7 @@
 """The joint distribution of a table as a chain of conditional distributions, one for each column."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, NamedTuple, final
 
@@ -13,14 +13,9 @@ from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....topology._support.values.mappings import by_key
 from ..protocol import Array
 from .clustered.clusters import ClusteredRows, Clusters
-from .clustered.copula import Copula
 from .coding import Codes, Coding
-from .curves import Curve
 from .link import Link
-from .logistic import Logistic
-from .marginal import Marginal
 from .orders import OrderRules
-from .tree import Tree
 
 _NEGLIGIBLE = 1e-12
 """A tiny probability that is given to values that the model would never generate.
@@ -169,32 +164,6 @@ class Chain:
         if prior_ratios is not None:
             p *= prior_ratios
         return np.asarray((1 - link.novelty) * p / p.sum(axis=1, keepdims=True) + link.novelty / p.shape[1])
-
-    def state(self) -> dict[str, Any]:
-        """Returns a copy of the fitted chain as dictionaries, lists and arrays."""
-        return asdict(self)
-
-    @staticmethod
-    def load(state: Mapping[str, Any]) -> Chain:
-        """Restores a chain from a result of `state()`."""
-        codings = [
-            Coding(
-                **{
-                    **one,
-                    "marginal": one["marginal"] and Marginal(**one["marginal"]),
-                    "curve": one.get("curve") and Curve(**one["curve"]),
-                }
-            )
-            for one in state["codings"]
-        ]
-        links = [
-            Link(**{**one, "tree": Tree(**one["tree"]), "logistic": one["logistic"] and Logistic(**one["logistic"])})
-            for one in state["links"]
-        ]
-        clusters = state.get("clusters")
-        if clusters is not None:
-            clusters = Clusters(clusters["shares"], Copula(**clusters["copula"]))
-        return Chain(codings, links, [(first, second) for first, second in state["orders"]], clusters)
 
     def _known(self, cells: Cells) -> NDArray[np.bool_]:
         """Returns a mask of the cells whose codes mean something to the model, `[n, columns]`."""

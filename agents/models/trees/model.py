@@ -2,7 +2,7 @@
 
 import copy
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import asdict, replace
 from functools import partial
 from typing import Any, get_args
 
@@ -32,6 +32,7 @@ from ..protocol import (
 )
 from ..sampling import MessageNoise
 from ..seeding import draw_seed
+from ..states import restored
 from . import inference
 from .chain import Chain
 from .class_prior import Prior, prior_ratios
@@ -337,7 +338,7 @@ class TreeModel:
         """
         if self._pending is not None and not self._pending.own:  # The resampler has all rows of the fit.
             return self._postponed_state(self._pending)
-        return self._state_with({"chain": None if self._chain is None else self._fitted.state()})
+        return self._state_with({"chain": None if self._chain is None else asdict(self._fitted)})
 
     def _state_given(self, private: Sequence[Batch]) -> State:
         """Returns the state without carrying out a postponed fit, for a player that can supply its rows again."""
@@ -377,7 +378,7 @@ class TreeModel:
         A player's checkpoint may hold a postponed fit. Rows of the model of its private rows then stand for these.
         """
         state = copy.deepcopy(state)
-        self._chain = None if state["chain"] is None else Chain.load(state["chain"])
+        self._chain = None if state["chain"] is None else restored(Chain, state["chain"])
         self._pending = None
         self._private_fit = None
         self._resampler = None if state.get("resampler") is None else Resampler.load(state["resampler"])

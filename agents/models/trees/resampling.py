@@ -9,6 +9,7 @@ import numpy as np
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import Cells
 from ..sampling import MessageNoise, allocate
+from ..states import restored
 from . import inference
 from .chain import Chain
 from .training_rows import PackedRows, WeightedRows, joined
@@ -62,7 +63,7 @@ class Resampler:
     def load(state: Mapping[str, Any]) -> Resampler:
         """Restores a result of `state()`."""
         received = PackedRows(state["values"], state["states"], state["weights"])
-        private = None if state["private"] is None else Chain.load(state["private"])
+        private = None if state["private"] is None else restored(Chain, state["private"])
         return Resampler(private, state["private_weight"], received)
 
 

@@ -6,11 +6,10 @@ from functools import lru_cache
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...games import Privacy
 from ...games.privacy import PrivacyError, PrivacySpent
-from .protocol import State
+from .protocol import Array, State
 
 ORDERS = (*range(2, 65), 80, 96, 128, 192, 256, 512, 1024)
 """The orders α at which Rényi differential privacy is tracked.
@@ -156,10 +155,10 @@ class GradientAccountant:
                 "a training plan from which the noise is calibrated"
             )
         self.budget = budget
-        self.noise = least_noise(budget, schedule or ()) if budget.noise is None else budget.noise
+        self.noise = budget.noise or least_noise(budget.epsilon, budget.delta, tuple(schedule or ()))
         self._caps = _caps(budget.epsilon, budget.delta)
         self._order = None if not schedule else self._best_order(schedule)
-        self._rho: NDArray[np.float64] = np.zeros(len(ORDERS))
+        self._rho: Array = np.zeros(len(ORDERS))
         self._rate = schedule[-1][0] if schedule else None
         self.steps = 0
 
@@ -205,7 +204,7 @@ class GradientAccountant:
         """Restores the accountant from a result of `state()`."""
         if "rho" not in state:
             raise PrivacyError("the accountant's state has no Rényi costs; use the original privacy settings")
-        rho: NDArray[np.float64] = np.array(state["rho"], np.float64)
+        rho: Array = np.array(state["rho"], np.float64)
         if rho.shape != self._rho.shape:  # broadcasting another shape could lose recorded spending
             raise PrivacyError(f"the accountant's state holds {rho.shape} costs, expected {self._rho.shape}")
         self._rho, self.steps = rho, int(state["steps"])
@@ -222,28 +221,22 @@ class GradientAccountant:
 
     def _best_order(self, schedule: Sequence[tuple[float, int]]) -> int:
         """Returns the index of the Rényi order at which a schedule uses the smallest fraction of the budget."""
-        total: NDArray[np.float64] = np.sum([steps * _cost(rate, self.noise) for rate, steps in schedule], axis=0)
-        return int(np.argmax(np.where(self._caps > 0, self._caps, 0.0) / total))
+        total: Array = np.sum([steps * _cost(rate, self.noise) for rate, steps in schedule], axis=0)
+        return int(np.argmax(self._caps.clip(min=0) / total))
 
 
-def least_noise(privacy: Privacy, schedule: Sequence[tuple[float, int]]) -> float:
-    """Returns the smallest noise multiplier σ at which a schedule of DP-SGD steps costs at most ε under Rényi DP.
+@lru_cache(maxsize=64)
+def least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int], ...]) -> float:
+    """Returns the smallest noise multiplier σ at which a schedule of DP-SGD steps is (ε, δ)-private by Rényi DP.
 
-    Arguments:
-        privacy: ε and δ.
-        schedule: the phases of training, in order, as pairs (sampling rate q, number of steps).
+    `schedule` holds the phases of training, in order, as pairs (sampling rate q, number of steps).
 
     Raises:
         PrivacyError: no σ suffices, because ε is too small for the Rényi orders that are tracked.
 
-    >>> round(least_noise(Privacy(epsilon=2.0), [(0.01, 1000)]), 2)
+    >>> round(least_noise(2.0, 1e-5, ((0.01, 1000),)), 2)
     1.02
     """
-    return _least_noise(privacy.epsilon, privacy.delta, tuple(schedule))
-
-
-@lru_cache(maxsize=64)
-def _least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int], ...]) -> float:
     accounting = import_dp_accounting()
     if _caps(epsilon, delta).max() <= 0:
         raise PrivacyError(
@@ -251,9 +244,8 @@ def _least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int]
         )
 
     def plan(noise: float) -> Any:
-        step = accounting.GaussianDpEvent(noise)
-        sampled = [(accounting.PoissonSampledDpEvent(rate, step), steps) for rate, steps in schedule]
-        return accounting.ComposedDpEvent([accounting.SelfComposedDpEvent(event, steps) for event, steps in sampled])
+        phases = [accounting.SelfComposedDpEvent(_step(rate, noise), steps) for rate, steps in schedule]
+        return accounting.ComposedDpEvent(phases)
 
     try:
         noise = accounting.calibrate_dp_mechanism(
@@ -268,7 +260,7 @@ def _least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int]
     return float(noise)
 
 
-def _caps(epsilon: float, delta: float) -> NDArray[np.float64]:
+def _caps(epsilon: float, delta: float) -> Array:
     """Returns, for each Rényi order in `ORDERS`, the largest Rényi DP cost that still guarantees (ε, δ)-DP.
 
     A negative entry means that this order cannot give the guarantee.
@@ -278,12 +270,16 @@ def _caps(epsilon: float, delta: float) -> NDArray[np.float64]:
 
 
 @lru_cache(maxsize=512)
-def _cost(rate: float, noise: float) -> NDArray[np.float64]:
+def _cost(rate: float, noise: float) -> Array:
     """Returns the Rényi cost ρ of one DP-SGD step at each order."""
-    events = import_dp_accounting()
-    accountant = events.rdp.RdpAccountant(ORDERS)
-    accountant.compose(events.PoissonSampledDpEvent(rate, events.GaussianDpEvent(noise)))
+    accountant = import_dp_accounting().rdp.RdpAccountant(ORDERS)
+    accountant.compose(_step(rate, noise))
     return np.asarray(accountant.rdp, np.float64)
+
+
+def _step(rate: float, noise: float) -> Any:
+    events = import_dp_accounting()
+    return events.PoissonSampledDpEvent(rate, events.GaussianDpEvent(noise))
 
 
 def import_dp_accounting() -> Any:

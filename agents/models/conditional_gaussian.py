@@ -9,12 +9,12 @@ from numpy.typing import NDArray
 from scipy.linalg import eigh
 from scipy.special import logsumexp, softmax
 
-from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable, stratify_by
+from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, stratify_by
 from ...games.checks.model_space import require_known, require_real
 from ...games.model_traits import ModelTags
-from ...games.variables.row_matrix import from_matrix
+from ...games.variables.row_matrix import split_matrix
 from .exponential_family import ExponentialFamilyModel, PartialFamily
-from .protocol import Array, require_choice
+from .protocol import Array, class_and_values, require_choice
 
 _HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
 
@@ -113,20 +113,12 @@ class ConditionalGaussian(PartialFamily):
     stratifies = True
 
     def __init__(self, space: Space, *, shared: bool, components: int | None = None) -> None:
-        classes = [v for v in space if v.kind == "categorical"]
-        self._blocks = tuple(v for v in space if v.kind != "categorical")
-        if len(classes) > 1 or any(v.shape for v in classes) or not self._blocks:
-            raise SpaceError(
-                f"a conditional Gaussian has at most one categorical variable, a scalar, and at least one real one; "
-                f"the space has {', '.join(f'{v.name} ({v.kind}, shape {v.shape})' for v in space)}"
-            )
-        require_real(Space(self._blocks), "a conditional Gaussian")
-        self.label: Variable | None = classes[0] if classes else None
         self.space = space
-        ends = np.cumsum([0, *(v.size for v in self._blocks)])
-        self._columns = {v.name: np.arange(ends[k], ends[k + 1]) for k, v in enumerate(self._blocks)}
-        self._classes = 1 if self.label is None else int(self.label.categories or 0)
-        self._dimension = int(ends[-1])
+        self.label, self._values = class_and_values(space, "a conditional Gaussian")
+        require_real(self._values, "a conditional Gaussian")
+        self._names = [v.name for v in self._values for _ in range(v.size)]  # the variable of each value
+        self._classes = 1 if self.label is None else self.label.categories or 1
+        self._dimension = len(self._names)
         self._groups, self._components = 1 if shared else self._classes, components
         if components is not None and not (type(components) is int and 0 < components < self._dimension):
             raise ValueError(
@@ -178,7 +170,7 @@ class ConditionalGaussian(PartialFamily):
             covariances = second - np.einsum("c,ca,cb->ab", shares, means, means)
         else:
             covariances = second / shares[:, None, None] - means[:, :, None] * means[:, None, :]
-        covariances = (covariances + np.swapaxes(covariances, 1, 2)) / 2
+        covariances = (covariances + covariances.mT) / 2
         if self._components is not None:
             covariances = np.stack([_principal(one, self._components) for one in covariances])
         if not _definite(covariances):
@@ -231,16 +223,14 @@ class ConditionalGaussian(PartialFamily):
         the class of each row, `[n]`. The classes are None if the batch has no class variable.
         """
         require_known(self.space, batch)
-        held = [v.name for v in self._blocks if v.name in batch.space]
-        values = [batch[name].reshape(len(batch), self.space[name].size) for name in held]
-        x = np.concatenate([np.empty((len(batch), 0)), *values], axis=1)
-        seen = np.concatenate([np.empty(0, np.int64), *(self._columns[name] for name in held)])
+        x = batch.matrix([name for name in self._values.names if name in batch.space])
+        seen = np.flatnonzero([name in batch.space for name in self._names])
         return x, seen, None if self.label is None else batch.arrays.get(self.label.name)
 
     def rows(self, classes: NDArray[np.int64], x: Array) -> Batch:
-        real = from_matrix(Space(self._blocks), x)
+        real = split_matrix(self._values, x)
         given = {} if self.label is None else {self.label.name: classes}
-        return self.space.batch(given | dict(real.arrays))
+        return self.space.batch({**given, **real})
 
 
 @final
@@ -282,11 +272,10 @@ class ClassGaussians:
         Let s index the observed values (`seen`) and r the other values (`rest`). With Σ_ss = L Lᵀ and W = L⁻¹ Σ_sr, the
         means are m_r + Wᵀ L⁻¹ (x_s − m_s), and the covariance is Σ_rr − Wᵀ W.
         """
-        sigma = self._covariance(c)
+        sigma = self.covariances[c % len(self.covariances)]
         root = np.linalg.cholesky(sigma[np.ix_(seen, seen)])
-        both = np.concatenate([sigma[np.ix_(seen, rest)], (x - self.means[c, seen]).T], axis=1)
-        solved = np.linalg.solve(root, both)
-        gain, scaled = solved[:, : len(rest)], solved[:, len(rest) :]
+        both = np.hstack([sigma[np.ix_(seen, rest)], (x - self.means[c, seen]).T])
+        gain, scaled = np.hsplit(np.linalg.solve(root, both), [len(rest)])
         return self.means[c, rest] + scaled.T @ gain, sigma[np.ix_(rest, rest)] - gain.T @ gain
 
     def posterior(self, x: Array, seen: NDArray[np.int64]) -> Array:
@@ -303,7 +292,7 @@ class ClassGaussians:
 
         Returns the class of each row, `[n]`, and the completed real-valued variables, `[n, d]`.
         """
-        n, (classes, dimension) = len(x), self.means.shape
+        n, dimension = len(x), self.means.shape[1]
         chosen: NDArray[np.int64]
         if labels is None:
             ends = self.posterior(x, seen).cumsum(axis=1)[:, :-1]
@@ -314,15 +303,11 @@ class ClassGaussians:
         noise = stratify_by(rng, chosen).standard_normal((n, len(rest)))
         whole = np.empty((n, dimension))
         whole[:, seen] = x
-        for c in range(classes):
+        for c in np.unique(chosen).tolist() if len(rest) else ():
             rows = np.flatnonzero(chosen == c)
-            if len(rest) and len(rows):
-                centre, spread = self.conditional(c, x[rows], seen, rest)
-                whole[np.ix_(rows, rest)] = centre + noise[rows] @ np.linalg.cholesky(spread).T
+            centre, spread = self.conditional(c, x[rows], seen, rest)
+            whole[np.ix_(rows, rest)] = centre + noise[rows] @ np.linalg.cholesky(spread).T
         return chosen, whole
-
-    def _covariance(self, c: int) -> Array:
-        return np.asarray(self.covariances[0 if len(self.covariances) == 1 else c])
 
 
 def _principal(covariance: Array, count: int) -> Array:

@@ -1,6 +1,6 @@
 """The public check that an object implements the protocol of a generative model."""
 
-import random
+import secrets
 import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -17,7 +17,7 @@ from ...topology._support.phrases import counted, error_text
 from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 from .sampling_check import stratification_fault
-from .seeding import global_states
+from .seeding import global_states, seeded_for
 
 
 class ConformanceError(AssertionError):
@@ -28,8 +28,7 @@ class ConformanceError(AssertionError):
 
     def __init__(self, failures: Mapping[str, str]) -> None:
         lines = [f"- {name}: {fault}. What to do: {_REMEDIES[name]}." for name, fault in failures.items()]
-        count = counted(len(failures), "check")
-        super().__init__("\n".join([f"the model fails {count}:", *lines]))
+        super().__init__("\n".join([f"the model fails {counted(len(failures), 'check')}:", *lines]))
         self.failures = dict(failures)
 
 
@@ -94,14 +93,13 @@ def check_model(factory: Callable[[], Any], *, rows: int = 400, learn_calls: int
     with threadpool_limits(1):  # threads of small networks mostly wait for each other
         for name in _REMEDIES:
             try:
-                fault = getattr(bench, name.replace("-", "_"))()
+                if fault := getattr(bench, name.replace("-", "_"))():
+                    failures[name] = fault
             except _CannotLearnError as error:
                 failures[name] = str(error)
                 break
             except Exception as error:
-                fault = f"raised {error_text(error)}"
-            if fault is not None:
-                failures[name] = fault
+                failures[name] = f"raised {error_text(error)}"
             if failures and name in ("methods", "space"):
                 break
     if failures:
@@ -133,7 +131,7 @@ class _Bench:
         first, second = self._factory().space, self._factory().space
         if not isinstance(first, Space):
             return f"space is {type(first).__name__}, expected Space"
-        self._low, self._high = (_example_batch(first, self._rows, high, self._rng(7)) for high in (False, True))
+        self._low, self._high = (self._example(first, high) for high in (False, True))
         return None if first == second else "two models of one factory have different spaces"
 
     @cached_property
@@ -142,24 +140,18 @@ class _Bench:
 
         Creating the model also records whether training modified the batch or used a global random generator.
         """
-        kept = np.random.get_state(), random.getstate()  # noqa: NPY002
-        try:
-            np.random.seed(None)  # noqa: NPY002 - reseeded to detect a model that seeds it
-            random.seed(None)
+        with seeded_for(None, secrets.randbits(64)):  # A new seed shows whether the model sets one of its own.
             before, rows, modules = global_states(), _copied(self._low), len(sys.modules)
             try:
-                model = self._train(self._factory(), Source(rows, 1.0))
+                model = self._trained_on(rows)
             except Exception as error:
                 raise _CannotLearnError(f"learn raised {error_text(error)}") from error
             self._first = None
             with suppress(Exception):  # another check reports a failure of `generate`
                 self._first = self._sample(model)
             self._globals_kept = global_states() == before
-            if not self._globals_kept and len(sys.modules) > modules:  # a lazy import may have drawn random numbers
-                return self._model
-        finally:
-            np.random.set_state(kept[0])  # noqa: NPY002
-            random.setstate(kept[1])
+        if not self._globals_kept and len(sys.modules) > modules:  # a lazy import may have drawn random numbers
+            return self._model
         self._rows_kept = rows == self._low and not any(a.flags.writeable for a in rows.arrays.values())
         return model
 
@@ -171,7 +163,7 @@ class _Bench:
         return None
 
     def reproducible(self) -> str | None:
-        second = self._train(self._factory(), Source(_copied(self._low), 1.0))
+        second = self._trained_on(_copied(self._low))
         if self._sample(second) != self._first:
             return "the same calls with the same streams gave different rows"
         if self._sample(second, 1) == self._sample(second, 2):
@@ -190,7 +182,7 @@ class _Bench:
         return None if self._sample(self._model) == first else "generate changed the model"
 
     def learns(self) -> str | None:
-        models = self._model, self._train(self._factory(), Source(_copied(self._high), 1.0))
+        models = self._model, self._trained_on(_copied(self._high))
         for model, mine, other in zip(models, (self._low, self._high), (self._high, self._low), strict=True):
             centre = _centre(model.generate(self._rows, self._rng()))
             if np.linalg.norm(centre - _centre(mine)) >= np.linalg.norm(centre - _centre(other)):
@@ -222,12 +214,10 @@ class _Bench:
         before = _frozen(state)
         other.load(state)
         alike = self._sample(model) == self._sample(other)
-        self._train(model, Source(self._low, 0.5), Source(self._high, 0.5))
+        sources = Source(self._low, 0.5), Source(self._high, 0.5)
+        self._train(model, *sources)
         kept = _frozen(state) == before
-        if alike:
-            self._train(other, Source(self._low, 0.5), Source(self._high, 0.5))
-            alike = self._sample(model) == self._sample(other)
-        return kept, alike
+        return kept, alike and self._sample(model) == self._sample(self._train(other, *sources))
 
     def state_is_a_copy(self) -> str | None:
         return None if self._resumed[0] else "a saved state changed when its model was trained further"
@@ -237,7 +227,7 @@ class _Bench:
 
     def abilities(self) -> str | None:
         if isinstance(self._model, HasLogDensity):
-            density = self._model.log_density(self._low.select(slice(0, 5)))
+            density = self._model.log_density(self._low.select(slice(5)))
             if np.shape(density) != (5,) or np.isnan(density).any():
                 return f"log_density of 5 rows has shape {np.shape(density)} or holds NaN, expected 5 numbers"
         if isinstance(self._model, HasMeanParameters) and np.ndim(self._model.mean_parameters) != 1:
@@ -255,11 +245,9 @@ class _Bench:
 
         The compared rows keep their positions, so that a Monte Carlo estimate with a fixed seed passes.
         """
-        model, rows = self._model, self._low.select(slice(0, 8))
+        model, rows = self._model, self._low.select(slice(8))
         kept = len(rows) // 2
-        mixed = rows.space.batch(
-            {name: np.concatenate([rows[name][:kept], self._high[name][kept:8]]) for name in rows.space.names}
-        )
+        mixed = Batch.concatenate([rows.select(slice(kept)), self._high.select(slice(kept, 8))])
         before = repr(_frozen(model.state()))
         for name in ("log_density", "class_probabilities"):
             if not callable(score := getattr(model, name, None)):
@@ -288,17 +276,15 @@ class _Bench:
             return None
         before, parts = repr(_frozen(model.state())), []
         for lacking in model.space:
-            part = self._low.restrict(Space(tuple(v for v in model.space if v != lacking)))
+            part = self._low.restrict(model.space._without(lacking.name))
             whole = model.complete(part, self._rng())
             if not isinstance(whole, Batch) or whole.space != model.space or len(whole) != len(part):
                 return (
                     f"complete of {len(part)} rows without {lacking.name} did not give as many over the model's space"
                 )
-            changed = [v.name for v in part.space if not np.array_equal(whole[v.name], part[v.name])]
-            if changed:
+            if changed := [name for name in part.space.names if not np.array_equal(whole[name], part[name])]:
                 return f"complete of rows without {lacking.name} changed {', '.join(changed)}, which was given"
-            same = model.complete(part, self._rng()) == whole and repr(_frozen(model.state())) == before
-            if not same:
+            if model.complete(part, self._rng()) != whole or repr(_frozen(model.state())) != before:
                 return "complete changed the model, or uses random numbers that are not from its rng"
             parts.append(part)
         shares = [Source(part, 0.5 / len(parts)) for part in parts]
@@ -309,6 +295,10 @@ class _Bench:
         self.claims_to_stratify = bool(getattr(self._model, "stratifies", False))
         return stratification_fault(self._model, -(-self._rows // 2), self._rng) if self.claims_to_stratify else None
 
+    def _example(self, space: Space, high: bool) -> Batch:
+        rng = self._rng(7)
+        return space.batch({v.name: _example_values(v, (self._rows, *v.shape), high, rng) for v in space})
+
     def _rng(self, key: int = 0) -> np.random.Generator:
         return np.random.default_rng([self._seed, key])
 
@@ -318,6 +308,9 @@ class _Bench:
         for _ in range(self._calls):
             model.learn(list(sources), rng)
         return model
+
+    def _trained_on(self, rows: Batch) -> Any:
+        return self._train(self._factory(), Source(rows, 1.0))
 
     def _sample(self, model: GenerativeModel, key: int = 0) -> Batch:
         return model.generate(50, self._rng(key))
@@ -330,10 +323,6 @@ def _close(first: NDArray[Any], second: NDArray[Any]) -> bool:
 
 def _copied(batch: Batch) -> Batch:
     return batch.space.batch(copied_arrays(batch))
-
-
-def _example_batch(space: Space, rows: int, high: bool, rng: np.random.Generator) -> Batch:
-    return space.batch({v.name: _example_values(v, (rows, *v.shape), high, rng) for v in space})
 
 
 def _example_values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.random.Generator) -> NDArray[Any]:

@@ -13,6 +13,7 @@ from ...games.metadata.grid import PRESENT
 from ...topology._support.ignored import warn_caller
 from ...topology._support.notes import Note
 from ...topology._support.values.blocks import blocks_of
+from .numerics import normalised
 from .protocol import Array, Source, State, contributing, has_numeric_target
 from .sampling import row_weights
 
@@ -344,18 +345,19 @@ class Inputs:
 
     def fit_scaling(self, labelled: Sequence[Source]) -> None:
         """Sets the means and scales from labelled sources."""
+        weights = normalised(row_weights(labelled))
         if self.is_numeric:
             targets = self._targets(labelled)
-            weights = _row_shares(labelled)
             mean = weights @ targets
-            self._set_target_scaling(mean, weights @ (targets - mean) ** 2)
+            self.target_mean = float(mean)
+            self.target_deviation = math.sqrt(weights @ (targets - mean) ** 2)
         if self._unscaled:
             return
         if self._array:
             self._set_scaling(*_array_moments(labelled, self._variables[0].name))
             return
         inputs = self._raw([s.batch for s in labelled])
-        known = _row_shares(labelled)[:, None] * ~np.isnan(inputs)
+        known = weights[:, None] * ~np.isnan(inputs)
         known /= np.maximum(known.sum(axis=0), np.finfo(np.float64).tiny)
         mean = np.nansum(known * inputs, axis=0)
         self._set_scaling(mean, np.nansum(known * (inputs - mean) ** 2, axis=0))
@@ -363,7 +365,8 @@ class Inputs:
     def use_moments(self, moments: Mapping[str, Moments]) -> None:
         """Sets the means and scales from the moments of the variables. One without any is not scaled."""
         if self.is_numeric and self.label in moments:
-            self._set_target_scaling(moments[self.label].mean.item(), moments[self.label].variance.item())
+            self.target_mean = moments[self.label].mean.item()
+            self.target_deviation = math.sqrt(moments[self.label].variance.item())
         if self._unscaled:
             return
         columns = []
@@ -375,7 +378,7 @@ class Inputs:
     def examples(self, labelled: Sequence[Source]) -> Examples:
         """Returns the encoded rows of labelled sources."""
         inputs = self._standardised(self._raw([s.batch for s in labelled]))
-        return Examples(inputs, self._targets(labelled), _row_shares(labelled))
+        return Examples(inputs, self._targets(labelled), normalised(row_weights(labelled)))
 
     def encode(self, batch: Batch) -> NDArray[np.float32]:
         """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
@@ -399,10 +402,6 @@ class Inputs:
     def _targets(self, labelled: Sequence[Source]) -> NDArray[Any]:
         values = np.concatenate([source.batch[self.label] for source in labelled])
         return values.astype(np.float64 if self.is_numeric else np.int64)
-
-    def _set_target_scaling(self, mean: float, variance: float) -> None:
-        self.target_mean = float(mean)
-        self.target_deviation = float(np.sqrt(variance))
 
     def _set_scaling(self, mean: Array, variance: Array) -> None:
         if len(self.shape) > 1:
@@ -454,8 +453,3 @@ def _array_moments(sources: Sequence[Source], name: str) -> tuple[Array, Array]:
     rows = sum(map(len, chunks))
     mean = np.sum([x.sum(axis=0, dtype=np.float64) for x in chunks], axis=0) / rows
     return mean, np.sum([((x - mean) ** 2).sum(axis=0) for x in chunks], axis=0) / rows
-
-
-def _row_shares(sources: Sequence[Source]) -> Array:
-    weights = row_weights(sources)
-    return np.asarray(weights / weights.sum())

@@ -439,9 +439,9 @@ class Commons:
 
         The value is None if the pool is empty or was created without a family.
         """
-        if self._family is None or not self._pool:
-            return None
         family = self._family
+        if family is None or not self._pool:
+            return None
         return np.asarray(sum(weight * batch.known(family, family.mean_statistics) for batch, weight in self._pool))
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
@@ -496,11 +496,10 @@ def _subsampled(sources: Sequence[Source], most: int, rng: np.random.Generator) 
 
     Returns the rows of each source, and the `FitsSubsample._fit_noise` of a stratified sample without replacement.
     """
-    parts = [source.batch for source in sources]
     limits = [(len(source.batch) / source.weight, source.own) for source in sources if source.weight > 0]
     size = min(most, max(limit for limit, _ in limits), *(limit for limit, own in limits if own))
     counts = allocate([source.weight for source in sources], int(size + 1e-10), rng)
-    drawn = [(rows, int(k)) for rows, k in zip(parts, counts, strict=True) if k]
+    drawn = [(source.batch, int(k)) for source, k in zip(sources, counts, strict=True) if k]
     noise = sum(k * max(1 - k / len(rows), 0.0) for rows, k in drawn) / int(counts.sum()) ** 2
     return [rows.select(np.resize(rng.permutation(len(rows)), k)) for rows, k in drawn], noise
 
@@ -542,13 +541,11 @@ class GeneratorWithClassifier:
         self._generator, self._classifier, classifier_space = generator, classifier, classifier.space
         if not isinstance(classifier, HasClasses):
             raise SpaceError(f"{type(classifier).__name__} does not classify, expected a model that does")
-        lacking = [name for name in generator.space.names if name not in classifier_space]
-        if lacking:
+        if lacking := [name for name in generator.space.names if name not in classifier_space]:
             raise SpaceError(
                 f"the generator is over {', '.join(lacking)}, but the classifier is not; give both the same variables"
             )
-        unheard = [name for name in classifier_space.labels if name not in generator.space]
-        if unheard:
+        if unheard := [name for name in classifier_space.labels if name not in generator.space]:
             raise SpaceError(
                 f"the classifier predicts {', '.join(unheard)}, but the generator has no such variable, so players "
                 "would not receive it from each other; use a generator that has it"

@@ -1,5 +1,7 @@
 """Small operations on weights and covariance matrices that several models share."""
 
+from collections.abc import Iterable
+from itertools import accumulate, pairwise
 from typing import Any
 
 import numpy as np
@@ -25,6 +27,11 @@ def totals_by(groups: NDArray[Any], weights: Array, size: int = 0) -> Array:
 def total_variation(p: Array, q: Array | float) -> float:
     """Returns the total variation distance between two probability vectors."""
     return float(np.abs(p - q).sum() / 2)
+
+
+def slices_of(sizes: Iterable[int]) -> list[slice]:
+    """Returns the positions of consecutive parts that have these sizes."""
+    return [slice(start, stop) for start, stop in pairwise(accumulate(sizes, initial=0))]
 
 
 def factors_of(covariance: Array, floor: float = 0.0) -> Array:

@@ -7,13 +7,13 @@ from typing import Any
 import numpy as np
 from scipy.special import ndtri
 
-from ...games import Batch, Space, SpaceError
+from ...games import Batch, Space
 from ...games.checks.model_space import require_real
 from ...games.model_traits import ModelTags
 from ...games.variables.row_matrix import split_matrix, to_matrix
 from ...topology._support.values.counts import require_count
-from .protocol import Array, Source, State, TooFewRowsError, contributing, not_learned, require_whole
-from .sampling import row_weights
+from .protocol import Array, Source, State, TooFewRowsError, class_and_values, contributing, not_learned, require_whole
+from .sampling import classes_of, row_weights
 
 
 class PPCAModel:
@@ -52,17 +52,11 @@ class PPCAModel:
 
     def __init__(self, space: Space, *, components: int = 10) -> None:
         require_count("components is", components)
-        classes = [v for v in space if v.kind == "categorical"]
-        values = tuple(v for v in space if v.kind != "categorical")
-        if len(classes) > 1 or any(v.shape for v in classes) or not values:
-            raise SpaceError(
-                f"a PPCA model is over {', '.join(f'{v.name} ({v.kind})' for v in space)}, expected binary or real "
-                "variables and at most one scalar categorical one; select them with the option `variables`"
-            )
+        label, values = class_and_values(space, "a PPCA model")
         if others := tuple(v for v in values if v.kind != "binary"):
             require_real(Space(others), "apart from bits and the class, a PPCA model")
-        self.space, self._values, self._components = space, Space(values), components
-        self._label = classes[0].name if classes else None
+        self.space, self._values, self._components = space, values, components
+        self._label = None if label is None else label.name
         self._binary = np.repeat([v.kind == "binary" for v in values], [v.size for v in values])
         self._classes: list[dict[str, Any]] = []
 
@@ -80,7 +74,7 @@ class PPCAModel:
             require_whole(self.space, source.batch.space)
         x = np.concatenate([to_matrix(self._values, source.batch) for source in sources])
         weights = row_weights(sources)
-        y = np.zeros(len(x), int) if self._label is None else np.concatenate([s.batch[self._label] for s in sources])
+        y = np.concatenate([classes_of(source.batch, self._label) for source in sources])
         labels = np.flatnonzero(np.bincount(y) > 1)
         if not len(labels):
             raise TooFewRowsError(

@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import ThreadpoolController
 
-from ...games import Batch, BatchError, Privacy, Space, SpaceError
+from ...games import Batch, BatchError, Privacy, Space, SpaceError, Variable
 from ...games.model_hooks import CompletesMessages, DrawsMessages, HasDecisionRule, HidesRows, implements
 from ...games.privacy import PrivacySpent
 from ...games.variables.variable import is_numeric_scalar
@@ -340,8 +340,9 @@ class Request:
             return None
         n, space = self.what if self.method == "generate" else len(self.what), self.model.space
         if not isinstance(answer, Batch) or (answer.space is not space and answer.space != space) or len(answer) != n:
-            is_batch = isinstance(answer, Batch)
-            given = f"{len(answer)} rows over {answer.space.names}" if is_batch else type(answer).__name__
+            given = (
+                f"{len(answer)} rows over {answer.space.names}" if isinstance(answer, Batch) else type(answer).__name__
+            )
             cause = f"{self.method}({n}) gave {given}, expected {n} rows over {space.names}"
             raise ModelError(str(self.player), self.move, cause)
         try:
@@ -368,14 +369,11 @@ def limited_threads(most: int) -> Iterator[None]:
     Threads that share a small operation spend most of their time busy-waiting for each other. On cores that also have
     other work, three small torch networks train more than ten times as fast with one thread each.
     """
-    before = [(pool, pool.get_num_threads()) for pool in _thread_pools(len(sys.modules))]
-    wide = [(pool, threads) for pool, threads in before if threads > most]
-    for pool, _ in wide:
-        pool.set_num_threads(most)
+    lowered = _lower_threads(most)
     try:
         yield
     finally:
-        for pool, threads in wide:
+        for pool, threads in lowered:
             pool.set_num_threads(threads)
 
 
@@ -388,9 +386,15 @@ def limit_process_threads(most: int) -> None:
     default = min(most, _threads_in("OMP_NUM_THREADS") or most)
     for name in _THREAD_VARIABLES:
         os.environ[name] = str(min(most, _threads_in(name) or default))
-    for pool in _thread_pools(len(sys.modules)):
-        if pool.get_num_threads() > most:
-            pool.set_num_threads(most)
+    _lower_threads(most)
+
+
+def _lower_threads(most: int) -> list[tuple[Any, int]]:
+    """Limits the thread pools that have more than `most` threads, and returns them with their earlier numbers."""
+    wide = [(pool, threads) for pool in _thread_pools(len(sys.modules)) if (threads := pool.get_num_threads()) > most]
+    for pool, _ in wide:
+        pool.set_num_threads(most)
+    return wide
 
 
 _THREAD_VARIABLES = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "VECLIB_MAXIMUM_THREADS")
@@ -565,6 +569,22 @@ def require_class(space: Space, label: str | None) -> None:
     """Raises `SpaceError` unless `label` is None or names a scalar categorical variable of `space`."""
     if label is not None and label not in space.labels:
         raise SpaceError(f"the class {label!r} is not a scalar categorical variable among {', '.join(space.names)}")
+
+
+def class_and_values(space: Space, model: str) -> tuple[Variable | None, Space]:
+    """Returns the class variable, if there is one, and the other variables. `model` is named in the error.
+
+    Raises:
+        SpaceError: there is no other variable, or another categorical one.
+    """
+    values = tuple(v for v in space if v.kind != "categorical")
+    label = space[space.labels[0]] if space.labels else None
+    if not values or any(v.kind == "categorical" and v != label for v in space):
+        raise SpaceError(
+            f"{model} is over {', '.join(f'{v.name} ({v.kind}, shape {v.shape})' for v in space)}, expected at most "
+            "one categorical variable, a scalar, and at least one other; select them with the option `variables`"
+        )
+    return label, Space(values)
 
 
 def contributing(sources: Sequence[Source]) -> list[Source]:

@@ -5,7 +5,7 @@ from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.special import logsumexp
+from scipy.special import logsumexp, softmax
 
 from ...games import Batch, BoundaryError, Privacy, Space, SpaceError, StepSize, family_for
 from ...games.checks.model_space import require_known
@@ -13,10 +13,13 @@ from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
 from ...games.model_traits import ModelTags
 from ...games.privacy import PrivacyError
+from ...games.specs.classes import label_of
+from ...topology._support.values.shares import row_shares
 from .accounting import PrivacyPlan
 from .describing.description import Description
 from .exponential_family import ExponentialFamilyModel, PartialFamily
 from .mixture.private.rows import PrivateRows
+from .numerics import slices_of, totals_by
 from .protocol import Array, State, require_class
 
 # --- a joint table ----------------------------------------------------------------------------------------------------
@@ -69,10 +72,8 @@ class JointTable(ExponentialFamilyModel):
     ) -> None:
         family = TableFamily(space)
         super().__init__(family, smoothing=smoothing, step=step, mean=family.reference if start is None else start)
-        classes = space.labels
-        if label is not None and label not in classes:
-            raise SpaceError(f"{label!r} cannot be the label, expected a scalar categorical variable: {classes}")
-        self._label = classes[0] if label is None and len(classes) == 1 else label
+        require_class(space, label)
+        self._label = label or label_of(space)
 
     @property
     def probabilities(self) -> Array:
@@ -106,20 +107,18 @@ class JointTable(ExponentialFamilyModel):
             raise SpaceError("this table has no label, or several variables that could be it; name one by `label`")
         label = self.space[self._label]
         shown = [v for v in self.space if v.name in batch.space and v.name != self._label]
-        classes = label.categories or 1
         index = self.family.cells.part(Space((*shown, label)))
-        mass = np.bincount(index, weights=self.probabilities).reshape(-1, classes)
+        mass = np.bincount(index, weights=self.probabilities).reshape(-1, label.categories or 1)
         codes = Cells(Space(tuple(shown))).codes(batch) if shown else np.zeros(len(batch), np.intp)
         joint = mass[codes]
-        total = joint.sum(axis=1, keepdims=True)
-        return np.where(total > 0, joint / np.where(total > 0, total, 1.0), 1 / classes)
+        return row_shares(np.where(joint.any(axis=1, keepdims=True), joint, 1.0))
 
     def _classifier_prior(self) -> Array | None:
         """Returns p(c), `[classes]`, or None if the model has no label."""
         if self._label is None:
             return None
         index = self.family.cells.part(Space((self.space[self._label],)))
-        return np.asarray(np.bincount(index, weights=self.probabilities), np.float64)
+        return totals_by(index, self.probabilities)
 
 
 @final
@@ -283,8 +282,7 @@ class IndependentColumns(PartialFamily):
         columns = self._whole.family if isinstance(self._whole, ClassConditional) else self._whole
         assert isinstance(columns, Product)
         self._blocks = {block.space.names[0]: block for block in columns.blocks}
-        ends = np.cumsum([0, *(block.size for block in columns.blocks)])
-        self._slices = {name: slice(ends[k], ends[k + 1]) for k, name in enumerate(self._blocks)}
+        self._slices = dict(zip(self._blocks, slices_of(block.size for block in columns.blocks), strict=True))
         self.size, self.reference, self.stratifies = self._whole.size, self._whole.reference, self._whole.stratifies
 
     def mean_statistics(self, batch: Batch) -> Array:
@@ -319,18 +317,17 @@ class IndependentColumns(PartialFamily):
         posterior = self.posterior(batch, mu, batch.space.names)
         chosen = (posterior.cumsum(axis=1) > rng.random((len(batch), 1))).argmax(axis=1)
         arrays = dict(batch.arrays)
-        if self.label is not None and self.label not in arrays:
-            arrays[self.label] = chosen.astype(np.int32)
+        if self.label is not None:
+            arrays.setdefault(self.label, chosen)
         for name, block in self._blocks.items():
             if name not in arrays:
                 drawn = block.draw(means[chosen, self._slices[name]], 1, rng)
                 arrays |= {column: values[:, 0] for column, values in drawn.items()}
-        return self.space.batch({name: arrays[name] for name in self.space.names})
+        return self.space.batch(arrays)
 
     def posterior(self, batch: Batch, mu: Array, names: Sequence[str]) -> Array:
         """Returns the class posterior of each row given its variables `names`, `[n, classes]`."""
-        joint = self._log_joint(batch, mu, names)
-        return np.asarray(np.exp(joint - logsumexp(joint, axis=1, keepdims=True)), np.float64)
+        return np.asarray(softmax(self._log_joint(batch, mu, names), axis=1))
 
     def _members(self, mu: Array) -> tuple[Array, Array]:
         """Returns the class probabilities, `[k]`, and the mean parameters of the columns in each class, `[k, size]`."""

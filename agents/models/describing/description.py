@@ -13,6 +13,7 @@ import numpy as np
 from ....games import PlayerSpec
 from ....games.model_traits import ModelTags, tags_of
 from ..exponential_family import ExponentialFamilyModel
+from ..numerics import total_variation
 from ..protocol import Array, HasClasses
 
 type Options = dict[str, Any]
@@ -169,8 +170,7 @@ def describe(model: Any) -> Description:
     """
     is_family = isinstance(model, type) and issubclass(model, ExponentialFamilyModel)
     declared = model._model_description if isinstance(model, Described) else Description()
-    classifies = isinstance(model, HasClasses)
-    return replace(declared, tags=tags_of(model), classifies=classifies, is_family=is_family)
+    return replace(declared, tags=tags_of(model), classifies=isinstance(model, HasClasses), is_family=is_family)
 
 
 def describe_player(spec: PlayerSpec) -> Description:
@@ -217,7 +217,7 @@ def _closest_prior(shares: Array, rows: Array) -> str | None:
     by_chance = np.sqrt(pooled * (1 - pooled) / rows[:, None]).sum(axis=1).mean() / 2
     if skew - by_chance < _SMALLEST_SKEW:
         return None
-    imbalance = np.abs(pooled - 1 / len(pooled)).sum() / 2
+    imbalance = total_variation(pooled, 1 / len(pooled))
     return "equal" if imbalance < _REMAINING_SKEW * skew else "received"
 
 

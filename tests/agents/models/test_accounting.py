@@ -43,7 +43,7 @@ def test_epsilon_is_above_that_of_the_privacy_loss_distribution_and_not_by_much(
 @pytest.mark.slow_after(1)
 @pytest.mark.parametrize("epsilon", [0.3, 30.0])
 def test_the_least_noise_pays_for_the_plan_and_hardly_more(epsilon):
-    noise = least_noise(Privacy(epsilon, seed=0), PLAN)
+    noise = least_noise(epsilon, 1e-5, tuple(PLAN))
     accountant = GradientAccountant(Privacy(epsilon, seed=0), PLAN)
     assert accountant.noise == noise
     for rate, steps in PLAN:
@@ -57,7 +57,7 @@ def test_the_least_noise_pays_for_the_plan_and_hardly_more(epsilon):
 
 
 def test_a_budget_that_any_noise_keeps_gets_a_little_all_the_same():
-    assert least_noise(Privacy(1e5, seed=0), [(1.0, 50)]) == 0.05
+    assert least_noise(1e5, 1e-5, ((1.0, 50),)) == 0.05
 
 
 def test_the_budget_ends_exactly_where_one_more_step_would_cost_more():
@@ -102,7 +102,7 @@ def test_what_cannot_be_planned_is_refused():
     with pytest.raises(PrivacyError, match="without noise and without a plan"):
         GradientAccountant(Privacy(1.0, seed=0))
     with pytest.raises(PrivacyError, match="epsilon 0.0001 with delta 1e-05 cannot be reached"):
-        least_noise(Privacy(1e-4, seed=0), PLAN)
+        least_noise(1e-4, 1e-5, tuple(PLAN))
     with pytest.raises(PrivacyError, match="expected at least one row"):
         PrivacyPlan(0, ((1.0, 1),))
     with pytest.raises(PrivacyError, match="weights above 0 and at most 1"):

@@ -78,7 +78,7 @@ def test_bad_input_is_refused() -> None:
     space, rng = Space((LABEL, REAL)), np.random.default_rng(0)
     with pytest.raises(ValueError, match="components is 0"):
         PPCAModel(space, components=0)
-    with pytest.raises(SpaceError, match="expected binary or real variables and at most one scalar categorical"):
+    with pytest.raises(SpaceError, match="at most one categorical variable, a scalar, and at least one other"):
         PPCAModel(Space((LABEL,)))
     with pytest.raises(SpaceError, match="a PPCA model does not support bounds"):
         PPCAModel(Space((Variable("x", "real", low=0.0),)))

@@ -49,7 +49,7 @@ def test_noise_is_the_least_that_a_fine_grid_and_opacus_allow():
     opacus.history = [(noise, rate, steps) for rate, steps in PLAN]
     # Opacus returns an upper bound, which is up to twice its `eps_error` above the true value.
     assert BUDGET.epsilon - 0.01 <= opacus.get_epsilon(BUDGET.delta, eps_error=0.005) <= BUDGET.epsilon + 0.01
-    assert noise < 0.95 * least_noise(BUDGET, PLAN)
+    assert noise < 0.95 * least_noise(BUDGET.epsilon, BUDGET.delta, tuple(PLAN))
 
 
 def test_steps_are_allowed_up_to_their_planned_rates():

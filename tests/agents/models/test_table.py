@@ -151,7 +151,7 @@ def test_classes_are_told_from_all_that_is_shown() -> None:
 
 
 def test_what_cannot_be_a_table_is_refused() -> None:
-    with pytest.raises(SpaceError, match="'x' cannot be the label, expected a scalar categorical variable"):
+    with pytest.raises(SpaceError, match="the class 'x' is not a scalar categorical variable"):
         JointTable(SPACE, label="x")
     with pytest.raises(ValueError, match="smoothing is -1.0, expected a pseudo-count of at least 0"):
         JointTable(SPACE, smoothing=-1.0)

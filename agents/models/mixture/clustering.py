@@ -64,14 +64,11 @@ def principal_factors(centred: Matrix, rank: int, rng: np.random.Generator, *, i
         basis = rng.standard_normal((len(centred), rank + _OVERSAMPLING), np.float32)
         gram = centred @ centred.T if len(centred) < _SMALL_GRAM else None
         for _ in range(iterations):
-            basis = _orthonormal(centred @ (centred.T @ basis) if gram is None else gram @ basis)
+            product = centred @ (centred.T @ basis) if gram is None else gram @ basis
+            basis = np.asarray(qr(product, overwrite_a=True, mode="economic", check_finite=False)[0], np.float32)
         centred = basis.T @ centred
     vectors = np.linalg.eigh(centred @ centred.T).eigenvectors
     return np.asarray(vectors[:, : -rank - 1 : -1].T @ centred)
-
-
-def _orthonormal(vectors: Matrix | Array) -> Matrix:
-    return np.asarray(qr(vectors, overwrite_a=True, mode="economic", check_finite=False)[0], np.float32)
 
 
 def effective_rows(weights: Array) -> float:

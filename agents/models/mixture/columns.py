@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Variable
 from ..encoding import standardising
+from ..numerics import slices_of
 from ..protocol import Array
 from .tails import Tails
 
@@ -126,10 +127,7 @@ class Columns:
     scales: tuple[Scale, ...]
 
     def __iter__(self) -> Iterator[tuple[Variable, Scale, slice]]:
-        start = 0
-        for variable, scale in zip(self.variables, self.scales, strict=True):
-            yield variable, scale, slice(start, start + variable.size)
-            start += variable.size
+        return zip(self.variables, self.scales, slices_of(v.size for v in self.variables), strict=True)
 
     @property
     def size(self) -> int:

@@ -85,15 +85,14 @@ class Component:
         variance = np.einsum("nd,nd->d", centred, centred)
         factors = principal_factors(centred, min(rank, int((rows - 1) / 2 + 1e-6), x.shape[1]), rng)
         lengths = np.linalg.norm(factors, axis=0)
-        directions = np.rint(127 * factors / np.abs(factors).max(axis=0, initial=1e-20)).astype(np.int8)
+        directions = _directions(factors)
         resampled = np.searchsorted(shares.cumsum(), (np.arange(len(x)) + rng.random()) / len(x))
         values = np.ascontiguousarray(x.take(resampled, axis=0, mode="clip").T)
         if private:
             _jitter(values, variance, columns, rng)
         values.sort(axis=1)
         codes, low, step, quantiles = _tabulate(values, mean, variance, columns)
-        gains, coupling = _copula(factors, variance, quantiles)
-        coupling *= directions[gains > 0].any(axis=0)
+        gains, coupling = _copula(factors, directions, variance, quantiles)
         residual = (variance - lengths**2).clip(min=0)
         return Component(
             label, float(weights.sum()), rows, mean, residual, directions, lengths, gains, coupling, codes, low, step
@@ -110,7 +109,7 @@ class Component:
         centre, loadings, noise = (a.astype(np.float32) for a in (mean, factors, residual))
         lengths = np.linalg.norm(loadings, axis=0)
         variance = lengths**2 + noise
-        directions = np.rint(127 * loadings / np.abs(loadings).max(axis=0, initial=1e-20)).astype(np.int8)
+        directions = _directions(loadings)
         quantiles = centre[:, None] + np.sqrt(variance)[:, None] * _KNOTS.astype(np.float32)
         codes = np.tile(np.rint(np.linspace(0, CODES - 1, len(_KNOTS))).astype(np.uint8), (len(centre), 1))
         low, step = quantiles[:, 0].copy(), (quantiles[:, -1] - quantiles[:, 0]) / (CODES - 1)
@@ -118,8 +117,7 @@ class Component:
             if len(scale.levels):
                 quantiles[at] = _censored_quantiles(centre[at], variance[at], *scale.standardised_levels[[0, -1]])
                 codes[at] = scale.nearest_level(quantiles[at])
-        gains, coupling = _copula(loadings, variance, quantiles)
-        coupling *= directions[gains > 0].any(axis=0)
+        gains, coupling = _copula(loadings, directions, variance, quantiles)
         return Component(label, weight, rows, centre, noise, directions, lengths, gains, coupling, codes, low, step)
 
     @staticmethod
@@ -132,16 +130,14 @@ class Component:
             whole[at][scale.whole] = True
             if scale.tails is not None:
                 whole[at][scale.tails.positions] = False
-        gaussian = Component.of_gaussian(label, rows, rows, mean, factors, residual, columns)
-        component = gaussian.censored(bounds[0], bounds[1], whole, columns)
-        quantiles = component.low[:, None] + component.step[:, None] * component.codes
-        gains, coupling = _copula(component.loadings, component.lengths**2 + component.residual, quantiles)
-        return replace(component, gains=gains, coupling=coupling * component.directions[gains > 0].any(axis=0))
+        component = Component.of_gaussian(label, rows, rows, mean, factors, residual, columns)
+        component = component.censored(bounds[0], bounds[1], whole, columns)
+        gains, coupling = _copula(component.loadings, component.directions, component.variance, component.quantiles)
+        return replace(component, gains=gains, coupling=coupling)
 
     def within(self, lowest: Array, highest: Array, columns: Columns) -> Component:
         """Returns the component with the values of continuous variables clipped to standardised bounds `[d]`."""
-        quantiles = (self.low[:, None] + self.step[:, None] * self.codes).clip(lowest[:, None], highest[:, None])
-        codes, low, step = _quantised(quantiles)
+        codes, low, step = _quantised(self.quantiles.clip(lowest[:, None], highest[:, None]))
         discrete = columns.mask([v.name for v, scale, _ in columns if len(scale.levels)])
         codes[discrete] = self.codes[discrete]
         return replace(self, codes=codes, low=low, step=step)
@@ -151,8 +147,7 @@ class Component:
 
         The columns in the mask `whole` take only integers, and keep their mean all the same.
         """
-        variance = self.lengths**2 + self.residual
-        quantiles = _censored_quantiles(self.mean, variance, lowest[:, None], highest[:, None])
+        quantiles = _censored_quantiles(self.mean, self.variance, lowest[:, None], highest[:, None])
         if whole.any():
             centre, spread = (
                 np.concatenate([np.broadcast_to(getattr(scale, name), v.size) for v, scale, _ in columns])[whole, None]
@@ -164,9 +159,14 @@ class Component:
         return replace(self, codes=codes, low=low, step=step)
 
     @property
-    def rank(self) -> int:
-        """The number of factors."""
-        return len(self.directions)
+    def variance(self) -> Matrix:
+        """The variance of each column, `[d]`."""
+        return self.lengths**2 + self.residual
+
+    @property
+    def quantiles(self) -> Matrix:
+        """The standardised quantiles of continuous columns at the knots, `[d, knots]`."""
+        return np.asarray(self.low[:, None] + self.step[:, None] * self.codes)
 
     @property
     def loadings(self) -> Matrix:
@@ -259,11 +259,17 @@ class FactorGaussian:
         return np.asarray((whitened + rng.standard_normal(whitened.shape, np.float32)) @ self._root)
 
 
+def _directions(factors: Matrix) -> NDArray[np.int8]:
+    return np.asarray(np.rint(127 * factors / np.abs(factors).max(axis=0, initial=1e-20)), np.int8)
+
+
 def _scaled(directions: Matrix, lengths: Matrix) -> Matrix:
     return np.asarray(directions * (lengths / np.linalg.norm(directions, axis=0).clip(min=1e-12)))
 
 
-def _copula(factors: Matrix, variance: Matrix, quantiles: Matrix) -> tuple[Matrix, Matrix]:
+def _copula(
+    factors: Matrix, directions: NDArray[np.int8], variance: Matrix, quantiles: Matrix
+) -> tuple[Matrix, Matrix]:
     """Returns the `gains` and the `coupling` with which samples have about the covariance of the training rows.
 
     In Hermite polynomials, a quantile map is q_j(z) = m_j + a_j z + b_j (z² − 1) / √2 + …. If z_i and z_j have the
@@ -283,7 +289,8 @@ def _copula(factors: Matrix, variance: Matrix, quantiles: Matrix) -> tuple[Matri
         leading = np.sqrt(kept[:8, None]) * factors[:8] / np.sqrt(np.maximum(linear, explained).clip(min=1e-20))
         pairs = (leading[:, None] * (leading * curvature)).reshape(-1, len(variance))
         nonlinear = independent + ((factors @ pairs.T) ** 2).sum(axis=1) - squares @ (pairs**2).sum(axis=0)
-    return np.sqrt(kept), np.sqrt((explained / linear.clip(min=1e-20)).clip(max=1))
+    coupling = np.sqrt((explained / linear.clip(min=1e-20)).clip(max=1))
+    return np.sqrt(kept), coupling * directions[kept > 0].any(axis=0)
 
 
 def _tabulate(

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from scipy.linalg import cho_factor, cho_solve
 
 from ....games import Batch
+from ..conditional_gaussian import ClassGaussians
 from ..protocol import Array
 from .clustering import principal_factors
 from .columns import Columns, Indices, Matrix
@@ -94,7 +95,7 @@ class Discriminant:
         self._quadratic = None
         has_enough_samples = per_class >= 2 * samples.shape[1]
         if has_enough_samples and _graded(mixture.columns)[seen].sum() >= _FEWEST_QUADRATIC:
-            self._quadratic = _QuadraticRule.of(samples, labels)
+            self._quadratic = _quadratic_rule(samples, labels)
 
     def scores(self, batch: Batch) -> Array:
         """Returns log p(row | class), `[n, classes]`, up to a constant for each row."""
@@ -103,7 +104,7 @@ class Discriminant:
         scores = (self._linear.scores(x) + self._kernel.scores(self._features(projected))) / 2
         if self._quadratic is None:
             return scores
-        return (scores + self._quadratic.scores(projected)) / 2
+        return (scores + self._quadratic.log_joint(projected.astype(float), np.arange(projected.shape[1]))) / 2
 
     def _centred(self, standardised: Matrix) -> Matrix:
         seen = standardised if self._seen.all() else standardised.compress(self._seen, axis=1)
@@ -142,27 +143,14 @@ class _LinearRule(NamedTuple):
         return np.asarray(x @ self.weights.astype(np.float32) + self.offsets)
 
 
-class _QuadraticRule(NamedTuple):
-    """The discriminant of Gaussians with `means`, `[classes, k]`, and Cholesky factors `roots`, `[classes, k, k]`."""
-
-    means: Array
-    roots: Array
-
-    @staticmethod
-    def of(samples: Matrix, labels: Indices) -> _QuadraticRule:
-        groups = [samples[labels == c].astype(np.float64) for c in range(labels.max() + 1)]
-        covariances = np.stack([np.cov(group.T) for group in groups])
-        common = covariances.mean(axis=0)
-        prior = _POOLING * common + np.diag(_QUADRATIC_RIDGE * common.diagonal() + _FLOOR)
-        roots = np.linalg.cholesky((1 - _POOLING) * covariances + prior)
-        return _QuadraticRule(np.stack([group.mean(axis=0) for group in groups]), roots)
-
-    def scores(self, x: Matrix) -> Array:
-        scores = np.empty((len(x), len(self.means)))
-        for c, (mean, root) in enumerate(zip(self.means, self.roots, strict=True)):
-            whitened = (x - mean) @ np.linalg.inv(root).T
-            scores[:, c] = -(whitened**2).sum(axis=1) / 2 - np.log(root.diagonal()).sum()
-        return scores
+def _quadratic_rule(samples: Matrix, labels: Indices) -> ClassGaussians:
+    """Returns a Gaussian for each class, whose covariance is shrunk towards that of all classes."""
+    groups = [samples[labels == c].astype(np.float64) for c in range(labels.max() + 1)]
+    covariances = np.stack([np.cov(group.T) for group in groups])
+    common = covariances.mean(axis=0)
+    prior = _POOLING * common + np.diag(_QUADRATIC_RIDGE * common.diagonal() + _FLOOR)
+    means = np.stack([group.mean(axis=0) for group in groups])
+    return ClassGaussians(np.ones(len(groups)), means, (1 - _POOLING) * covariances + prior)
 
 
 def _samples_per_class(mixture: Mixture, classes: int, axes: int) -> int:

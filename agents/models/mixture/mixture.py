@@ -12,9 +12,10 @@ from scipy.special import softmax
 from ....games import Batch, Space, Variable
 from ....games.variables.variable import with_integers
 from ....topology._support.values.blocks import blocks_of
+from ..numerics import normalised
 from ..protocol import Array, Source, State, TooFewRowsError
 from ..states import restored
-from .class_rows import MAX_CLUSTERS, ClassRows
+from .class_rows import ClassRows
 from .columns import Columns, Indices, Matrix, Scale
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
@@ -69,8 +70,8 @@ class Mixture:
         *,
         rows_per_cluster: int,
         rank: int,
-        max_clusters: int = MAX_CLUSTERS,
-        share_residual: bool = False,
+        max_clusters: int,
+        share_residual: bool,
     ) -> Mixture:
         """Fits a mixture to sources that have the given labels. A variable that they all lack is constant.
 
@@ -87,11 +88,12 @@ class Mixture:
             rows = ClassRows.of(columns, sources, [np.flatnonzero(y == label) for y in labels], prints)
             if share_residual and are_short_vectors and len(rows.x) < FEWEST_SHARING:
                 continue
-            factors = rows.rank(rank)
             for inside in rows.clusters(rows_per_cluster, max_clusters, rng):
                 x = rows.x[inside]
                 weights = rows.weights[inside]
-                component = Component.fit(label, x, weights, columns, factors, bool(rows.own[inside].any()), rng)
+                component = Component.fit(
+                    label, x, weights, columns, rows.rank(rank), bool(rows.own[inside].any()), rng
+                )
                 if not _hides_rows(component, x, columns.mask(prints)):
                     continue
                 components.append(component)
@@ -130,8 +132,7 @@ class Mixture:
     @property
     def shares(self) -> Array:
         """The probability of each component, `[K]`."""
-        weights = np.array([c.weight for c in self.components])
-        return np.asarray(weights / weights.sum())
+        return normalised(np.array([c.weight for c in self.components]))
 
     def log_joint(self, batch: Batch, labels: Indices) -> Array:
         """Returns log p(component, standardised values of the batch), `[n, K]`.
@@ -234,7 +235,7 @@ class Mixture:
 
     def _new_latent(self, component: Component, n: int, rng: np.random.Generator) -> Matrix:
         """Draws the latent values of n new rows of a component."""
-        factors = rng.standard_normal((n, component.rank), np.float32)
+        factors = rng.standard_normal((n, len(component.gains)), np.float32)
         z = component.latent(factors, self._noise(n, rng))
         if self.shared is not None and n >= _FEWEST_MATCHED:
             component.match_mean(z)

@@ -22,7 +22,6 @@ from ..protocol import (
     contributing,
     limited_threads,
     not_learned,
-    require_at_least,
     require_choice,
     require_class,
 )
@@ -162,10 +161,10 @@ class LowRankMixtureModel:
         bounds: Mapping[str, Sequence[float]] | None = None,
     ) -> None:
         require_choice("covariance", covariance, ("auto", "pooled", "separate", "shared"))
-        require_count("rows_per_cluster is", rows_per_cluster)
+        require_count("rows_per_cluster is", rows_per_cluster, least=10)
         require_count("max_clusters is", max_clusters)
         require_count("rank is", rank)
-        require_at_least(10, rows_per_cluster=rows_per_cluster)
+
         label = label or label_of(space)
         require_class(space, label)
         self._one_hot = OneHot(space, [name for name in space.labels if name != label])
@@ -195,11 +194,11 @@ class LowRankMixtureModel:
         self._equal_priors = False
         self._discriminants: dict[bytes, Discriminant] = {}  # They are built on demand, for each mask of columns.
         self._protected: dict[bytes, Mixture | None] = {}  # by the digests of their private rows
-        self._private = None
+        self._private = self.accountant = None
+        self.rows_needed = 0
         if privacy is not None and privacy.finite:
             self._private = PrivateRows(self._values, self._label, privacy, plan, bounds)
-        self.accountant = None if self._private is None else self._private.accountant
-        self.rows_needed = 0 if self._private is None else self._private.rows_needed
+            self.accountant, self.rows_needed = self._private.accountant, self._private.rows_needed
 
     @staticmethod
     def supports(space: Space) -> bool:
@@ -220,14 +219,14 @@ class LowRankMixtureModel:
         sources = [s for s in contributing(sources) if self.space.intersection(s.batch.space)]
         sources = [source._replace(batch=self._one_hot.encode(source.batch)) for source in sources]
         own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
-        if sources:
-            self._pool = None
+        if not sources:
+            return
+        self._pool = None
         # Under a budget, not even the class shares of the private rows may be used.
-        if sources and self._label is not None and self.accountant is None:
+        if self._label is not None and self.accountant is None:
             self._equal_priors = has_label_skew(sources, self._label.name)
         if not own or (self._faithful and self.accountant is None):
-            if sources:
-                self._fit(sources, rng)
+            self._fit(sources, rng)
             return
         releases = self._releases(own)
         if not releases and not received:
@@ -265,7 +264,7 @@ class LowRankMixtureModel:
 
     def _parts(self, mass: float, max_bytes: int) -> list[Part]:
         """Returns the components for flooding."""
-        return mixture_parts(self.space, self.state()["mixture"], mass, max_bytes)
+        return mixture_parts(self._fitted, mass, max_bytes)
 
     def _read_part(self, data: bytes) -> Sampler:
         """Returns the sampler of another player's components."""
@@ -293,7 +292,7 @@ class LowRankMixtureModel:
             ValueError: a row has a class whose share in `class_shares` is 0.
         """
         labels = self._labels(batch)
-        if len(unknown := [c for c in np.unique(labels) if c != ANY_CLASS and self._fitted_shares()[c] == 0]):
+        if unknown := [c for c in np.unique(labels) if c != ANY_CLASS and self._fitted_shares()[c] == 0]:
             raise ValueError(
                 f"cannot complete rows of class {unknown[0]}, expected a class of which the model has learned at least "
                 "two different rows; see class_shares()"
@@ -347,9 +346,9 @@ class LowRankMixtureModel:
             state["mixture"] = self._mixture.state()
         if self._equal_priors:
             state["equal_priors"] = True
-        if self._private is None or self.accountant is None:
-            return state
-        return {**state, "privacy": self._private.state()}
+        if self._private is not None and self.accountant is not None:
+            state["privacy"] = self._private.state()
+        return state
 
     def load(self, state: State) -> None:
         """Restores the parameters from a result of `state()`."""
@@ -387,7 +386,7 @@ class LowRankMixtureModel:
 
     def _shared_or_pooled(self, sources: Sequence[Source], rng: np.random.Generator) -> Mixture:
         """Fits clusters, or pools if a class varies in so few values that its clusters would copy its rows."""
-        labels = np.concatenate([self._labels(source.batch) for source in sources])
+        labels = self._all_labels(sources)
         classes, counts = np.unique(labels[labels != ANY_CLASS], return_counts=True)
         with suppress(TooFewRowsError):
             mixture = self._mixture_with("shared", sources, rng)
@@ -479,9 +478,7 @@ class LowRankMixtureModel:
         if seen.tobytes() not in self._discriminants:
             self._discriminants[seen.tobytes()] = Discriminant(self._fitted, seen)
         discriminant = self._discriminants[seen.tobytes()]
-        scores = discriminant.scores(batch)
-        if not self._equal_priors:
-            scores += np.log(self.class_shares()[discriminant.classes])
+        scores = discriminant.scores(batch) + np.log(self._classifier_prior()[discriminant.classes])
         probabilities = np.zeros((len(batch), self._classes))
         probabilities[:, discriminant.classes] = softmax(scores, axis=1)
         return probabilities
@@ -511,10 +508,11 @@ class LowRankMixtureModel:
         return self._covariance
 
     def _rows_per_class(self, sources: Sequence[Source]) -> float:
-        batches = [source.batch for source in sources]
-        labels = np.unique(np.concatenate([self._labels(batch) for batch in batches]))
-        classes = self._classes if ANY_CLASS in labels else len(labels)
-        return sum(map(len, batches)) / classes
+        labels = self._all_labels(sources)
+        return len(labels) / (self._classes if ANY_CLASS in labels else len(np.unique(labels)))
+
+    def _all_labels(self, sources: Sequence[Source]) -> Indices:
+        return np.concatenate([self._labels(source.batch) for source in sources])
 
 
 def _joined(variables: Sequence[Variable], arrays: dict[str, NDArray[Any]]) -> Batch:

@@ -16,7 +16,6 @@ from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
 from ....games.exchange.forwarding import MIXED_CLASSES, Part, Sampler
-from ..protocol import State
 from .columns import CODES, Columns, Scale
 from .component import Component
 from .mixture import ANY_CLASS, Mixture, no_variables
@@ -33,9 +32,9 @@ _LARGEST = 1e12
 """The bound on the standardised values of a part, within which single precision does not overflow."""
 
 
-def mixture_parts(space: Space, state: State, mass: float, max_bytes: int) -> list[Part]:
+def mixture_parts(mixture: Mixture, mass: float, max_bytes: int) -> list[Part]:
     """Returns one part for each component. Components with a shared covariance stay together as far as they fit."""
-    mixture = Mixture.load(_values(space), state)
+
     weighted = [replace(c, weight=mass * share) for c, share in zip(mixture.components, mixture.shares, strict=True)]
 
     def split(components: Sequence[Component]) -> list[Part]:
@@ -54,7 +53,7 @@ def mixture_parts(space: Space, state: State, mass: float, max_bytes: int) -> li
 def read_mixture(space: Space, data: bytes) -> Sampler:
     """Returns the sampler of an untrusted part. It raises an exception unless the part always generates valid rows."""
     reader = _Reader(data)
-    variables = _values(space)
+    variables = tuple(v for v in space if v.kind != "categorical")
     columns = Columns(variables, tuple(_read_scale(reader, variable) for variable in variables))
     shared = _read_shared(reader, columns.size)
     classes = space[space.labels[0]].categories if space.labels else 0
@@ -63,10 +62,6 @@ def read_mixture(space: Space, data: bytes) -> Sampler:
         raise ValueError("got a mixture without components")
     components = tuple(_read_component(reader, label, columns) for label in labels)
     return partial(_sample, space, Mixture(columns, components, {}, shared))
-
-
-def _values(space: Space) -> tuple[Variable, ...]:
-    return tuple(v for v in space if v.kind != "categorical")
 
 
 def _sample(space: Space, mixture: Mixture, n: int, rng: np.random.Generator) -> Batch:

@@ -5,10 +5,11 @@ from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.linalg import block_diag, solve_triangular
-from scipy.special import softmax
+from scipy.linalg import block_diag
 
 from ....topology._support.values.mappings import by_key
+from ..conditional_gaussian import ClassGaussians
+from ..numerics import factors_of, slices_of
 from ..protocol import Array, Source
 from ..sampling import row_weights
 from .clustering import effective_rows, principal_factors
@@ -53,16 +54,15 @@ def pooled_components(
     labelled = all(g.member is not None for g in groups)
     for _ in range(1 if labelled else max(_STARTS, len(blocks) + 1)):  # Labels cross one variable in each iteration.
         fit = _independent_fit(groups, members, blocks)
-        members = [fit.members(g) for g in groups]
+        members = _members(fit, groups)
     for _ in range(1 if labelled and all(g.seen.all() for g in groups) else _STEPS):
         fit = _em_step(fit, groups, members)
-        members = [fit.members(g) for g in groups]
+        members = _members(fit, groups)
     offsets, residual = _remainder(columns, groups, members, basis)
     rows = effective_rows(np.concatenate([g.weights for g in groups]))
     components = []
     for c, label in enumerate(classes.tolist()):
-        variances, axes = np.linalg.eigh(fit.covariances[c])
-        factors = (axes * np.sqrt((variances - _FLOOR).clip(min=0))).T[::-1] @ basis
+        factors = factors_of(fit.covariances[c], _FLOOR)[::-1] @ basis
         mean = fit.means[c] @ basis + offsets[c]
         components.append(Component.of_gaussian(label, float(fit.shares[c]), rows, mean, factors, residual, columns))
     return components
@@ -89,47 +89,33 @@ class _Group:
     ridge: float
 
 
-@dataclass(frozen=True, eq=False)
-class _Gaussians:
-    """The shares `[classes]`, means `[classes, k]` and covariances `[classes, k, k]` in the principal directions."""
-
-    shares: Array
-    means: Array
-    covariances: Array
-
-    def members(self, group: _Group) -> Array:
-        """Returns p(c | row) for each row of a group, `[n, classes]`."""
-        if group.member is not None:
-            return group.member
-        logs = np.empty((len(group.z), len(self.shares)))
-        for c, covariance in enumerate(self.covariances):
-            root = np.linalg.cholesky(covariance[np.ix_(group.seen, group.seen)])
-            whitened = solve_triangular(root, (group.z - self.means[c, group.seen]).T, lower=True, check_finite=False)
-            logs[:, c] = np.log(self.shares[c]) - 0.5 * (whitened**2).sum(axis=0) - np.log(np.diag(root)).sum()
-        return np.asarray(softmax(logs, axis=1))
-
-    def moments(self, c: int, group: _Group, weights: Array) -> tuple[Array, Array]:
-        """Returns the expected mean and covariance of weighted rows of class c. The `weights` sum to 1."""
-        seen, z = group.seen, group.z[weights > 1e-8]
-        mean, weights = weights @ group.z, weights[weights > 1e-8]
-        centred = (z - mean) * np.sqrt(weights)[:, None]
-        scatter = centred.T @ centred + group.ridge * np.eye(len(mean))
-        if seen.all():
-            return mean, scatter
-        covariance = self.covariances[c]
-        known = covariance[np.ix_(seen, seen)]
-        slope = np.linalg.solve(known, covariance[seen])
-        return self.means[c] + (mean - self.means[c, seen]) @ slope, covariance + slope.T @ (scatter - known) @ slope
+def _members(fit: ClassGaussians, groups: Sequence[_Group]) -> list[Array]:
+    """Returns p(c | row) for the rows of each group, each `[n, classes]`."""
+    return [fit.posterior(g.z, np.flatnonzero(g.seen)) if g.member is None else g.member for g in groups]
 
 
-def _em_step(fit: _Gaussians, groups: Sequence[_Group], members: Sequence[Array]) -> _Gaussians:
+def _moments(fit: ClassGaussians, c: int, group: _Group, weights: Array) -> tuple[Array, Array]:
+    """Returns the expected mean and covariance of weighted rows of class c. The `weights` sum to 1."""
+    seen, z = group.seen, group.z[weights > 1e-8]
+    mean, weights = weights @ group.z, weights[weights > 1e-8]
+    centred = (z - mean) * np.sqrt(weights)[:, None]
+    scatter = centred.T @ centred + group.ridge * np.eye(len(mean))
+    if seen.all():
+        return mean, scatter
+    covariance = fit.covariances[c]
+    known = covariance[np.ix_(seen, seen)]
+    slope = np.linalg.solve(known, covariance[seen])
+    return fit.means[c] + (mean - fit.means[c, seen]) @ slope, covariance + slope.T @ (scatter - known) @ slope
+
+
+def _em_step(fit: ClassGaussians, groups: Sequence[_Group], members: Sequence[Array]) -> ClassGaussians:
     """Returns the Gaussians of the rows after `fit` has completed them."""
     shares, borrowed = np.zeros_like(fit.shares), np.zeros_like(fit.shares)
     means, covariances, pooled = fit.means.copy(), np.zeros_like(fit.covariances), np.zeros_like(fit.covariances[0])
     for c in range(len(shares)):
         parts = [(g, w) for g, m in zip(groups, members, strict=True) if (w := g.weights * m[:, c]).sum() > 1e-12]
         masses = np.array([w.sum() for _, w in parts])
-        moments = [fit.moments(c, g, w / w.sum()) for g, w in parts]
+        moments = [_moments(fit, c, g, w / w.sum()) for g, w in parts]
         shares[c], means[c] = masses.sum(), np.average([mean for mean, _ in moments], axis=0, weights=masses)
         for (group, weights), mass, (mean, scatter) in zip(parts, masses, moments, strict=True):
             scatter = mass * (scatter + np.outer(mean - means[c], mean - means[c]))
@@ -139,10 +125,10 @@ def _em_step(fit: _Gaussians, groups: Sequence[_Group], members: Sequence[Array]
             covariances[c] += own * scatter
             borrowed[c] += (1 - own) * mass
     covariances += borrowed[:, None, None] * (pooled / shares.sum())
-    return _Gaussians(shares, means, covariances / shares[:, None, None] + _FLOOR * np.eye(len(pooled)))
+    return ClassGaussians(shares, means, covariances / shares[:, None, None] + _FLOOR * np.eye(len(pooled)))
 
 
-def _independent_fit(groups: Sequence[_Group], members: Sequence[Array], blocks: Sequence[slice]) -> _Gaussians:
+def _independent_fit(groups: Sequence[_Group], members: Sequence[Array], blocks: Sequence[slice]) -> ClassGaussians:
     """Fits each variable to the rows that have it, with one covariance for all classes. This is the start of EM."""
     shares = np.sum([g.weights @ member for g, member in zip(groups, members, strict=True)], axis=0)
     means, covariances = [], []
@@ -159,14 +145,14 @@ def _independent_fit(groups: Sequence[_Group], members: Sequence[Array], blocks:
         within = (z.T * member.sum(axis=1)) @ z - (means[-1].T * member.sum(axis=0)) @ means[-1]
         covariances.append(within + (ridge + _FLOOR) * np.eye(width))
     covariance = block_diag(*covariances)
-    return _Gaussians(shares, np.hstack(means), np.repeat(covariance[None], len(shares), axis=0))
+    return ClassGaussians(shares, np.hstack(means), np.repeat(covariance[None], len(shares), axis=0))
 
 
 def _principal_basis(
     columns: Columns, sources: Sequence[Source], matrices: Sequence[Matrix], rng: np.random.Generator
 ) -> tuple[Array, list[slice]]:
     """Returns orthonormal directions `[k, d]`, each within one variable, and the positions of each variable's."""
-    bases, blocks, start = [], [], 0
+    bases = []
     for variable, _, at in columns:
         having = [(s, x[:, at]) for s, x in zip(sources, matrices, strict=True) if variable.name in s.batch.space]
         axes = np.zeros((0, variable.size))
@@ -176,8 +162,7 @@ def _principal_basis(
             varies = np.ptp(x, axis=0) > 0
             axes = np.eye(variable.size)[varies] if varies.sum() <= _DIMENSIONS else _leading(x, weights, rng)
         bases.append(axes)
-        blocks += [slice(start, start := start + len(axes))] if len(axes) else []
-    return block_diag(*bases), blocks
+    return block_diag(*bases), slices_of(len(axes) for axes in bases if len(axes))
 
 
 def _leading(x: Matrix, weights: Array, rng: np.random.Generator) -> Array:

@@ -6,6 +6,7 @@ import numpy as np
 
 from .....games.variables.variable import holds_integers
 from ...estimation.moments import Classes, Moments
+from ...numerics import factors_of
 from ...protocol import Array
 from ..columns import Columns, Scale
 from ..component import Component
@@ -34,7 +35,7 @@ def class_gaussians(labels: Sequence[int], classes: Classes, moments: Moments, c
         for one, at in domain
     )
     columns = Columns(tuple(one.variable for one in domain.ranges), scales)
-    limit = domain.by_column([0.5 if one.bounded else np.inf for one in domain.ranges])
+    limit = domain.limits
     is_whole = columns.mask([v.name for v in columns.variables if v.kind == "binary" or holds_integers(v)])
     components = []
     means = means.clip(-limit, limit)
@@ -72,8 +73,7 @@ def _factors(covariance: Array, coordinates: Coordinates) -> tuple[Array, Array]
     domain = coordinates.domain
     independent = np.zeros(domain.size)
     if covariance.ndim == 2:
-        values, vectors = np.linalg.eigh(covariance)
-        factors = coordinates.directions((vectors * np.sqrt(values.clip(min=0))).T)
+        factors = coordinates.directions(factors_of(covariance))
     else:
         coefficients = sum(basis.count for basis in coordinates.images.values())
         deviations = np.sqrt(covariance)

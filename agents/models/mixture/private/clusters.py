@@ -5,6 +5,7 @@ from typing import NamedTuple
 import numpy as np
 
 from .....games.releases.queries import Queries
+from ...numerics import factors_of
 from ...protocol import Array
 from ..clustering import nearest_centres
 from .domain import Domain
@@ -139,8 +140,7 @@ def _cluster(
     values = np.where(values > 0, values - level**2 / values.clip(min=level), 0.0)
     rest = np.minimum(expected, level)
     rest *= np.clip((spread**2 - values.sum()) / rest.sum(), 0.0, 1.0)
-    values, vectors = np.linalg.eigh(((vectors.T * values) @ vectors + np.diag(rest)) * np.outer(stretch, stretch))
-    factors = (vectors * np.sqrt(values.clip(min=0))).T[::-1] @ axes
+    factors = factors_of(((vectors.T * values) @ vectors + np.diag(rest)) * np.outer(stretch, stretch))[::-1] @ axes
 
     squares, explained = centred**2, (factors**2).sum(axis=0)
     size = queries.mean_norm(squares, norm**2 * min(2.0, 6 / np.sqrt(domain.size)), count, SHARES["norm of squares"])

@@ -14,6 +14,7 @@ from .....games.releases.queries import clipped
 from .....topology._support.ignored import report_ignored
 from ...estimation.cosines import by_frequency
 from ...estimation.frame import Frame
+from ...numerics import slices_of
 from ...protocol import Array
 from ..columns import CODES, Indices
 
@@ -60,8 +61,7 @@ class Range:
             return values.clip(-_LARGEST, _LARGEST), False
         if self.bounded:
             inside = values.clip(self.centre - self.width / 2, self.centre + self.width / 2)
-            offsets = inside - self.centre
-            return offsets / self.width, bool((np.abs(inside - values) > 1e-6 * self.width).any())
+            return (inside - self.centre) / self.width, bool((np.abs(inside - values) > 1e-6 * self.width).any())
         offsets = values - self.centre
         inside = clipped(offsets, float(self.width) * np.sqrt(self.variable.size) / 2)
         return inside / self.width, bool((np.abs(inside - offsets) > 1e-6 * self.width).any())
@@ -136,14 +136,17 @@ class Domain:
         return Frame(centre, scale), resolution
 
     def __iter__(self) -> Iterator[tuple[Range, slice]]:
-        start = 0
-        for one in self.ranges:
-            yield one, slice(start, start := start + one.variable.size)
+        return zip(self.ranges, slices_of(one.variable.size for one in self.ranges), strict=True)
 
     @property
     def size(self) -> int:
         """The number of columns d."""
         return sum(one.variable.size for one in self.ranges)
+
+    @property
+    def limits(self) -> Array:
+        """The largest magnitude of u in each column, `[d]`."""
+        return self.by_column([0.5 if one.bounded else np.inf for one in self.ranges])
 
     def by_column(self, values: Sequence[float] | Array) -> Array:
         """Repeats one number for each variable in all of its columns, `[d]`."""

@@ -1,6 +1,6 @@
 """The rows that a player passes on, instead of rows of a mixture that was fitted to them."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, final
 
@@ -39,7 +39,7 @@ class Pool:
         received: Sequence[Source],
         rng: np.random.Generator,
         *,
-        keep_means: bool = True,
+        keep_means: bool,
     ) -> Pool:
         """Mixes a release that has the given weight with sources. All of them must have every variable of `space`.
 
@@ -100,7 +100,7 @@ class Pool:
         return {"rows": rows, "shares": self.shares.copy(), "released": self.released}
 
     @staticmethod
-    def load(space: Space, state: Mapping[str, Any]) -> Pool:
+    def load(space: Space, state: State) -> Pool:
         """Restores a result of `state()`."""
         label = space.labels[0] if space.labels else None
         return Pool(space.batch(state["rows"]), label, np.array(state["shares"]), state.get("released", 0.0))

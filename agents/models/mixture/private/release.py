@@ -71,7 +71,7 @@ def released_mixture(
     least = 0.0 if label is None else max(_SIGNIFICANT * queries.deviation(share), 1.5)
     kept = np.flatnonzero(counts > least)
     significant, kept = len(kept) > 0, kept if len(kept) else np.array([counts[:classes].argmax()])
-    counts = counts.clip(max(least, 1.0), None).clip(None, rows)
+    counts = counts.clip(max(least, 1.0), rows)
 
     present = _present(x, rows, domain, queries, _GAP_SHARE * share)
     x, domain, fractions = _of_present(x, domain, present)
@@ -174,7 +174,8 @@ def _matrix(batches: Sequence[Batch], domain: Domain, *, declared: bool = True) 
         for one, at in domain:
             if one.variable.name in batch.space:
                 x[start : start + len(batch), at], clipped = one.scaled(batch)
-                outside |= {one.variable.name} if clipped else set()
+                if clipped:
+                    outside.add(one.variable.name)
         start += len(batch)
     if outside and declared:
         warn_caller(
@@ -197,8 +198,8 @@ def _present(x: Array, rows: int, domain: Domain, queries: Queries, share: float
 def cluster_mixture(clusters: Sequence[tuple[int, Cluster]], domain: Domain) -> Mixture:
     """Converts labelled clusters to a mixture, whose columns are standardised by the noisy moments."""
     clusters = [(label, _feasible(cluster, domain)) for label, cluster in clusters]
-    weights, means = np.array([c.rows for _, c in clusters]), np.stack([c.mean for _, c in clusters])
-    centre = np.average(means, axis=0, weights=weights)
+    weights = [c.rows for _, c in clusters]
+    centre = np.average([c.mean for _, c in clusters], axis=0, weights=weights)
     variance = np.average([c.variances + (c.mean - centre) ** 2 for _, c in clusters], axis=0, weights=weights)
     centres, spreads = [centre[at].mean() for _, at in domain], [np.sqrt(variance[at].mean()) for _, at in domain]
     scales = tuple(
@@ -207,7 +208,7 @@ def cluster_mixture(clusters: Sequence[tuple[int, Cluster]], domain: Domain) -> 
     )
     columns = Columns(tuple(one.variable for one in domain.ranges), scales)
     centre, spread = domain.by_column(centres), domain.by_column(spreads)
-    limit = domain.by_column([0.5 if one.bounded else np.inf for one in domain.ranges])
+    limit = domain.limits
     components = []
     for label, (rows, mean, factors, variances, _) in clusters:
         residual = (variances - (factors**2).sum(axis=0)).clip(min=0) / spread**2

@@ -9,6 +9,7 @@ import numpy as np
 
 from .....games import Batch, Variable
 from .....games.variables.variable import FEWEST_ROWS
+from ...numerics import factors_of
 from ...protocol import Array
 from ..clustering import partition
 from ..columns import Columns, Indices
@@ -97,8 +98,9 @@ class _Form:
         self, codings: Sequence[Coding], z: Array, clusters: Sequence[Indices], rng: np.random.Generator
     ) -> None:
         self._codings = codings
-        self._is_pixel = np.concatenate([np.full(one.variable.size, bool(one.axes)) for one in codings])
-        self._ends = np.cumsum([coding.variable.size for coding in codings])[:-1]
+        sizes = np.array([coding.variable.size for coding in codings])
+        self._is_pixel = np.repeat([bool(coding.axes) for coding in codings], sizes)
+        self._ends = sizes.cumsum()[:-1]
         residuals = residuals_in(z, clusters)
         rough = [one.rough_variances(part) for one, part in zip(codings, self._split(residuals), strict=True)]
         z -= outlying_parts(residuals, np.concatenate(rough))
@@ -107,9 +109,8 @@ class _Form:
         residuals *= np.sqrt(len(z) / max(len(z) - len(clusters), 1))
         is_correlated, independent = zip(*map(_correlated, codings, rough, strict=True), strict=True)
         correlated = np.flatnonzero(np.concatenate(is_correlated))
-        sizes = np.array([coding.variable.size for coding in codings])
         scalars = np.flatnonzero(np.repeat(sizes == 1, sizes))
-        targets = scalars if len(scalars) <= _MOST_TARGETS and len(scalars) < len(sizes) else scalars[:0]
+        targets = scalars if len(scalars) <= min(_MOST_TARGETS, len(sizes) - 1) else scalars[:0]
         self.noisy = NoisyMoments(z, residuals, np.concatenate(rough), correlated, targets, rng)
 
         bounds = np.hstack([coding.bounds for coding in codings])
@@ -126,8 +127,7 @@ class _Form:
         """Returns the component that has these moments, as far as values within the bounds can have them."""
         lowest, highest = self._bounds
         mean = (self._scaled(self.noisy.restored(moments.mean[None]))[0] - self._centre).clip(lowest, highest)
-        strengths, directions = np.linalg.eigh(moments.covariance)
-        factors = self._scaled(self.noisy.restored((directions * np.sqrt(strengths.clip(min=0))).T[::-1]))
+        factors = self._scaled(self.noisy.restored(factors_of(moments.covariance)[::-1]))
         residual = moments.rest * self._shared_variances + self.shared.independent
         variances = (factors**2).sum(axis=0) + residual
         # A value near a bound cannot vary much, as in a dark background. Its variance goes to the other values.

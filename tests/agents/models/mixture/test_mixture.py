@@ -179,7 +179,7 @@ def test_bad_input_is_refused():
     for variables in ((LABEL,), (A, Variable("n", "count")), (A, Variable("d", "categorical", (3,), categories=2))):
         with pytest.raises(SpaceError, match="expected real, binary or scalar categorical"):
             LowRankMixtureModel(Space(variables))
-    with pytest.raises(ValueError, match="rows_per_cluster is 2, expected at least 10"):
+    with pytest.raises(ValueError, match="rows_per_cluster is 2, expected a whole number of at least 10"):
         LowRankMixtureModel(IMAGES, rows_per_cluster=2)
     with pytest.raises(ValueError, match="has not learned yet"):
         LowRankMixtureModel(IMAGES).generate(1, np.random.default_rng(0))

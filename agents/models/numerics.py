@@ -19,7 +19,7 @@ def normalised(weights: NDArray[Any]) -> Array:
     return np.asarray(weights / weights.sum())
 
 
-def totals_by(groups: NDArray[Any], weights: Array, size: int = 0) -> Array:
+def totals_by(groups: NDArray[Any], weights: NDArray[Any], size: int = 0) -> Array:
     """Returns the total weight of each of at least `size` groups, given the group and the weight of each row."""
     return np.asarray(np.bincount(groups, weights, size), np.float64)
 

@@ -122,10 +122,8 @@ class Chain:
             kinds = np.where(codes[:, j] < coding.filled, PRESENT, EMPTY + codes[:, j] - coding.filled)
             filling = codes[:, j].copy()
             if (gaps := np.flatnonzero(kinds != PRESENT)).size:  # a missing cell also gets an imputed value
-                others = p[gaps, : coding.filled] + _NEGLIGIBLE * (
-                    link.tree.table.mean(axis=0)[: coding.filled] + 1e-30
-                )
-                filling[gaps] = _pick(others, rng)
+                others = p[gaps] + _NEGLIGIBLE * (link.tree.table.mean(axis=0) + 1e-30)
+                filling[gaps] = _pick(others[:, : coding.filled], rng)
             new = drawn | (states[:, j] >= EMPTY)
             if in_bin is None:
                 in_bin = (rng if coding.marginal is None else stratify_by(rng, filling)).random(n)
@@ -143,7 +141,7 @@ class Chain:
         """The `orders`, arranged for checks and repairs."""
         return OrderRules(self.orders)
 
-    def class_probabilities(self, cells: Cells, prior_ratios: Array | None = None) -> Array:
+    def class_probabilities(self, cells: Cells, prior_ratios: Array | None) -> Array:
         """Returns the probability of each class for each row, `[n, classes]`.
 
         The label is the last column of the chain. Cells that are unknown do not affect the prediction.

@@ -15,6 +15,7 @@ from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, S
 from ....games.data.preprocessing.schemas.rules import WINDOW, Rule, comparable
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
+from ....topology._support.values.mappings import by_key
 from ..protocol import Array
 from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate
@@ -68,7 +69,7 @@ class Coding:
         """
         apart = np.ones(len(self), bool)
         if self.marginal is not None:
-            apart[: self.values] = self.marginal.single & (np.diff(self.marginal.cdf[self.marginal.bins]) >= _FREQUENT)
+            apart[: self.values] = self.marginal.single & (self.marginal.shares >= _FREQUENT)
         return apart
 
     @cached_property
@@ -113,7 +114,7 @@ class Coding:
             codes = np.where(x == sentinel, self.values + k, codes)
         return np.where(states >= EMPTY, self.filled + states - EMPTY, codes)
 
-    def decode(self, codes: Codes, uniform: Array, offset: Any = 0.0) -> Array:
+    def decode(self, codes: Codes, uniform: Array, offset: Any) -> Array:
         """Converts codes (indices of categories or bins) back to values. A value within a bin is drawn at random.
 
         The codes of missing values are not allowed.
@@ -141,10 +142,10 @@ def fit_codings(
     weights: Array,
     rules: Sequence[Rule],
     bins: int,
-    real: int | None = None,
+    real: int,
     *,
     declared: DeclaredRules,
-    smooth: bool = False,
+    smooth: bool,
 ) -> tuple[list[Coding], Cells]:
     """Chooses the codes of all columns.
 
@@ -153,8 +154,7 @@ def fit_codings(
         cells, weights: the training rows, and the weight of each row.
         rules: the rules that hold in these rows. The bins are chosen so that each dependency can be expressed in codes.
         bins: the number of bins of an ordinary numeric column.
-        real: the number of private rows. The private rows come before the received rows. None means that all rows are
-            private.
+        real: the number of private rows. The private rows come before the received rows.
         declared: the declared rules. A bin begins wherever the result of one of their checks changes.
         smooth: whether the rows are private, so that no coding may reproduce a rare number.
 
@@ -166,8 +166,8 @@ def fit_codings(
     sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()
     fewest = FEWEST_ROWS if smooth else 2
     exact = {k for rule in rules if rule.kind == "determines" for k in rule[1:3]}
-    exact |= {rule.second for rule in rules if rule.kind == "bands"}
-    banded = {rule.first for rule in rules if rule.kind == "bands"}
+    bands = by_key((rule.first, rule.second) for rule in rules if rule.kind == "bands")
+    exact = exact.union(*bands.values())
     for j, field in enumerate(fields):
         if not field.categories and j not in exact and present[:, j].any():
             values[present[:, j], j], sentinels[j] = isolate(
@@ -175,13 +175,10 @@ def fit_codings(
             )
             amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
     summaries = [_summary(field, values[amounts[:, j], j], fewest) for j, field in enumerate(fields)]
-    curves = fit_curves(fields, cells, amounts, rules, exact | banded, real)
+    curves = fit_curves(fields, cells, amounts, rules, exact.union(bands), real)
     bases = {j: base for j, (base, _) in curves.items()}
 
-    rules_of: list[list[Rule]] = [[] for _ in fields]
-    for rule in rules:
-        rules_of[rule.first].append(rule)
-        rules_of[rule.second].append(rule)
+    below = by_key((rule.second, rule.first) for rule in rules if rule.kind == "precedes")
 
     codings = []
     for j, field in enumerate(fields):
@@ -190,7 +187,7 @@ def fit_codings(
             codings.append(Coding(field.categories, sentinels[j], field.gap_states, known=known))
             continue
         x, w = (values[rows, j], weights[rows]) if rows.any() else (np.array(summaries[j][1:2]), np.ones(1))
-        base = -1 if j in exact or j in banded else _base(j, fields, values, amounts, summaries, rules_of[j])
+        base = -1 if j in exact or j in bands else _base(j, fields, values, amounts, summaries, below.get(j, []))
         base, curve = curves.get(j, (-1 if derives_from(base, j, bases) else base, None))
         if curve is not None:
             inputs = np.where(amounts[:, base], cells.values[:, base], summaries[base][1])
@@ -199,7 +196,7 @@ def fit_codings(
         elif base >= 0:
             bases[j] = base
             x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
-        cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules_of[j] if rule[:2] == ("bands", j)]
+        cuts = [_band_starts(values, present, j, band) for band in bands.get(j, [])]
         cuts += [declared.cuts(j)] if base < 0 else []
         marginal = Marginal.fit(
             x,
@@ -250,19 +247,19 @@ def _base(
     values: Array,
     amounts: NDArray[np.bool_],
     summaries: Sequence[tuple[float, ...]],
-    rules: Sequence[Rule],
+    below: Sequence[int],
 ) -> int:
     """Chooses a base column for column j, so that the difference between the two is modelled instead of j itself.
 
     Returns the index of the candidate whose difference from j has the smallest spread, or −1 if no difference is
     clearly easier to model than j.
 
-    A column is a candidate if a rule states that its value never exceeds the value of column j. If j is a date column,
+    The candidates are the columns `below`, whose values never exceed that of column j. If j is a date column,
     the nearby date columns are candidates too. A base column must have a lower median than j, so the choices cannot
     form a cycle.
     """
     is_date = fields[j].units.unit == "date"
-    candidates = {rule.first for rule in rules if rule.kind == "precedes" and rule.second == j}
+    candidates = set(below)
     if is_date:
         near = range(max(0, j - WINDOW), min(len(fields), j + WINDOW + 1))
         candidates |= {i for i in near if comparable(fields[i], fields[j])}

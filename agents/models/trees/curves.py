@@ -72,7 +72,7 @@ def fit_curves(
     amounts: NDArray[np.bool_],
     rules: Sequence[Rule],
     excluded: Collection[int],
-    real: int | None,
+    real: int,
 ) -> dict[int, tuple[int, Curve]]:
     """Chooses the columns to predict by curves, and returns the base column and the curve of each.
 
@@ -91,7 +91,7 @@ def fit_curves(
             continue
         x, y, both = cells.values[:, i], cells.values[:, j], amounts[:, i] & amounts[:, j]
         used = both.copy()
-        if len(own := np.unique(x[:real][both[:real]])) > _KNOTS // 4 and real is not None:
+        if len(own := np.unique(x[:real][both[:real]])) > _KNOTS // 4:
             # Received rows carry the errors of their senders' curves, so they only extend the range.
             used[real:] &= (x[real:] < own[0]) | (x[real:] > own[-1])
         curve = Curve.fit(x[used], y[used], stepped=fields[j].stepped)

@@ -12,7 +12,7 @@ from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
-from ....topology._support.values.mappings import by_position
+from ....topology._support.values.mappings import by_position, without
 from ..protocol import Array
 from ..seeding import draw_seed
 from .chain import Chain, encode
@@ -45,11 +45,11 @@ def fit_chain(
     rows: float,
     declared: DeclaredRules,
     rng: np.random.Generator,
-    effect_scale: float = 1.0,
-    clustered: bool = False,
-    noisy: bool = False,
-    smooth: bool = False,
-    synthetic: bool = False,
+    effect_scale: float,
+    clustered: bool,
+    noisy: bool,
+    smooth: bool,
+    synthetic: bool,
 ) -> Chain:
     """Fits the coding and the conditional distribution of every column, and returns the resulting chain.
 
@@ -96,8 +96,7 @@ def fit_chain(
     links = []
     for j in order:
         earlier = [i for i in strength[j] if position[i] < position[j]]
-        parents = sorted(earlier, key=lambda i: -strength[j][i])[:_PARENTS]
-        parents = [i for i in parents if strength[j][i] > 0]
+        parents = [i for i in sorted(earlier, key=lambda i: -strength[j][i])[:_PARENTS] if strength[j][i] > 0]
         if clustering is not None and clustering.determines(j):
             parents = []
         tree = Tree.fit(data, j, parents, leaf, draw_seed(rng))
@@ -125,9 +124,8 @@ def _declared_masks(rules: DeclaredRules, codings: Sequence[Coding]) -> dict[tup
         if not codings[j].known:  # Its values are arbitrary, and must not constrain other columns.
             spans[j].states[:] = UNKNOWN
     masks = Allowed(rules, spans).pairs()
-    return {(i, j): mask & masks.get((j, i), mask.T).T for (i, j), mask in masks.items()} | {
-        (j, i): mask.T.copy() for (i, j), mask in masks.items() if (j, i) not in masks
-    }
+    mirrored = {(j, i): mask.T.copy() for (i, j), mask in masks.items()}
+    return {pair: mask & mirrored.get(pair, True) for pair, mask in masks.items()} | without(mirrored, *masks)
 
 
 def _drawing_order(codings: Sequence[Coding], strength: Sequence[Mapping[int, float]], label: int) -> list[int]:

@@ -43,8 +43,7 @@ def sample(chain: Chain, rules: DeclaredRules, n: int, rng: np.random.Generator)
     """Samples n rows from the model. Rows that violate a learned or declared rule are sampled again."""
     cells = unknown(n, len(chain.codings))
     pending = np.arange(n)
-    tried = 0
-    ordered = 0
+    tried = ordered = 0
     for _ in range(_ATTEMPTS):
         drawn = chain.draw(unknown(len(pending), len(chain.codings)), rng)
         tried += len(pending)
@@ -107,8 +106,8 @@ def complete(
     found = np.zeros(len(result.values), bool)
     count = _PARTICLES // 2 if quick else _PARTICLES
     while len(pending) and count <= _MOST_PARTICLES:
-        for rows in _chunks(pending, count * len(chain.codings)):
-            drawn = _checked(chain, rules, _particles(chain, cells, rows, count, rng))
+        for rows in _chunks(chain, pending, count):
+            drawn = _checked(chain, rules, chain.draw(cells.select(rows), rng, copies=count))
             possible = drawn.possible.reshape(-1, count)
             weights = drawn.log_weights.reshape(-1, count) - np.where(possible, 0.0, 30.0)
             total = logsumexp(weights, axis=1)
@@ -130,19 +129,19 @@ def log_density(chain: Chain, cells: Cells) -> Array:
     partial = (cells.states == UNKNOWN).any(axis=1)
     per_complete_row = 1 if chain.clusters is None else _CLUSTER_PARTICLES
     for selected, count in ((~partial, per_complete_row), (partial, 4 * _PARTICLES)):
-        for rows in _chunks(np.flatnonzero(selected), count * len(chain.codings)):
-            weights = _particles(chain, cells, rows, count, rng, density=True).log_weights.reshape(-1, count)
+        for rows in _chunks(chain, np.flatnonzero(selected), count):
+            weights = chain.draw(cells.select(rows), rng, density=True, copies=count).log_weights.reshape(-1, count)
             result[rows] = logsumexp(weights, axis=1) - np.log(count)
     return result
 
 
 def _checked(chain: Chain, rules: DeclaredRules, drawn: Drawn) -> Drawn:
     """Marks the rows that break an order rule or a declared one as impossible. Columns never seen do not count."""
-    drawn = drawn._replace(possible=drawn.possible & chain.order_rules.hold(drawn.cells))
-    if not rules:
-        return drawn
-    unseen = [j for j, coding in enumerate(chain.codings) if not coding.known]
-    return drawn._replace(possible=drawn.possible & ~rules.broken(with_unknown(drawn.cells, unseen)).any(axis=0))
+    possible = drawn.possible & chain.order_rules.hold(drawn.cells)
+    if rules:
+        unseen = [j for j, coding in enumerate(chain.codings) if not coding.known]
+        possible &= ~rules.broken(with_unknown(drawn.cells, unseen)).any(axis=0)
+    return drawn._replace(possible=possible)
 
 
 def unknown(n: int, columns: int) -> Cells:
@@ -150,11 +149,5 @@ def unknown(n: int, columns: int) -> Cells:
     return Cells(np.zeros((n, columns), order="F"), np.full((n, columns), UNKNOWN, order="F"))
 
 
-def _chunks(rows: np.ndarray, cells_per_row: int) -> list[np.ndarray]:
-    return blocks_of(rows, max(1, _CHUNK_CELLS // cells_per_row))
-
-
-def _particles(
-    chain: Chain, cells: Cells, rows: np.ndarray, count: int, rng: np.random.Generator, *, density: bool = False
-) -> Drawn:
-    return chain.draw(cells.select(rows), rng, density=density, copies=count)
+def _chunks(chain: Chain, rows: np.ndarray, copies: int) -> list[np.ndarray]:
+    return blocks_of(rows, max(1, _CHUNK_CELLS // (copies * len(chain.codings))))

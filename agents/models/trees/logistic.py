@@ -43,7 +43,7 @@ class Logistic:
     starts: NDArray[np.int64]
 
     @staticmethod
-    def fit(data: Coded, target: int, tree: Tree, effect_scale: float = 1.0) -> Logistic:
+    def fit(data: Coded, target: int, tree: Tree, effect_scale: float) -> Logistic:
         """Fits the logistic regression, by finding the maximum a posteriori effects with L-BFGS.
 
         `effect_scale` multiplies the prior standard deviations for the bins of numeric columns.
@@ -65,14 +65,11 @@ class Logistic:
         hot = sparse.csr_array((np.ones(codes.size), (codes + starts[:-1]).ravel(), pointers), (len(rows), starts[-1]))
         transposed = hot.T.tocsr()
         shares = transposed @ weights / weights.sum()
-        blocks = [
-            _basis(coding, shares[starts[j] : starts[j + 1]], effect_scale) for j, coding in enumerate(data.codings)
-        ]
+        of_column = np.split(shares, starts[1:-1])
+        blocks = [_basis(coding, own, effect_scale) for coding, own in zip(data.codings, of_column, strict=False)]
         blocks[target] = np.zeros((sizes[target], 0))
         blocks.append(_LEAF * np.eye(sizes[-1]))
-        blocks = [
-            block - shares[start : start + len(block)] @ block for start, block in zip(starts, blocks, strict=False)
-        ]
+        blocks = [block - own @ block for own, block in zip(of_column, blocks, strict=True)]
         basis = sparse.block_diag([*blocks, sparse.coo_array([[10.0]])], format="csr")
         # Parameters are rescaled by their curvature, so that L-BFGS needs few iterations.
         scale = 1 / np.sqrt(1 + 0.15 * weights.sum() * (basis.multiply(basis).T @ np.r_[shares, 1.0]))[:, None]

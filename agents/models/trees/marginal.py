@@ -134,10 +134,10 @@ class Marginal:
         *,
         stepped: bool,
         bins: int,
-        cuts: Array | None = None,
-        exact: bool = False,
-        real: int | None = None,
-        smooth: bool = False,
+        cuts: Array,
+        exact: bool,
+        real: int,
+        smooth: bool,
     ) -> Marginal:
         """Estimates the distribution of weighted values.
 
@@ -151,18 +151,18 @@ class Marginal:
             bins: the number of bins of about equal probability. A very frequent value gets a bin of its own.
             cuts: values at which a bin must begin. Nothing is interpolated across them.
             exact: whether every distinct value keeps its own probability and gets its own bin.
-            real: the number of private values. The private values come before the received values. None means that all
-                values are private. Rounded values repeat by chance among many received rows. Such repetitions alone
-                therefore do not make a value count as frequent, or the column count as a fixed list.
+            real: the number of private values, which come before the received ones. Rounded values repeat by chance
+                among many received rows. Such repetitions alone therefore do not make a value count as frequent, or the
+                column count as a fixed list.
             smooth: whether the values are private. There must then be at least five, and no rare one is reproduced.
         """
         values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
         mass = np.bincount(inverse, weights) / weights.sum()
-        cuts = np.zeros(0) if cuts is None else cuts
+
         codes = holds_codes(counts)
         atom = (counts > 1) if codes else (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE)
         rows = len(x)
-        if stepped and real is not None and _FEWEST_REAL <= real < len(x):
+        if stepped and _FEWEST_REAL <= real < len(x):
             own = np.bincount(inverse[:real], minlength=len(values))
             if not holds_codes(own[own > 0]):
                 codes, rows = False, real
@@ -199,19 +199,20 @@ class Marginal:
 
         ends = _after(atoms, stepped=stepped)
         edges = np.unique(np.concatenate([*knots, atoms, ends]))
-        cdf = np.r_[0.0, np.cumsum(held)][np.searchsorted(ends, edges, "right")]
+        passed = np.searchsorted(ends, edges, "right")  # the number of atoms below each edge
+        cdf = np.r_[0.0, np.cumsum(held)][passed]
         if smoothed.any():
             cdf = cdf + np.interp(edges, np.concatenate(knots), np.concatenate(below))
         cdf /= cdf[-1]
 
         # The other bins divide the remaining probability, which may be small, as in a column that is mostly 0.
         heavy = held >= 1 / bins
-        rest = np.maximum.accumulate(cdf - np.r_[0.0, np.cumsum(held * heavy)][np.searchsorted(ends, edges, "right")])
+        rest = np.maximum.accumulate(cdf - np.r_[0.0, np.cumsum(held * heavy)][passed])
         count = max(1, round(bins * np.sqrt(max(rest[-1], 0.0))))
         alone = heavy | exact | (codes and len(atoms) <= 2 * bins)
-        starts = [np.searchsorted(rest, rest[-1] * np.arange(1, count) / count), np.searchsorted(edges, cuts)]
-        starts += [np.searchsorted(edges, atoms[alone]), np.searchsorted(edges, ends[alone])]
-        inner = np.unique(np.minimum(np.concatenate(starts), len(edges) - 1))
+        even = np.searchsorted(rest, rest[-1] * np.arange(1, count) / count)
+        required = np.searchsorted(edges, np.r_[cuts, atoms[alone], ends[alone]])
+        inner = np.unique(np.minimum(np.r_[even, required], len(edges) - 1))
         inner = inner[(cdf[inner] > 0) & (cdf[inner] < 1)]
         inner = inner[np.diff(cdf[inner], append=1.0) > 0]
         novelty = ((counts == 1).sum() + 0.5 if codes else 3.0) / (rows + 4)
@@ -221,11 +222,16 @@ class Marginal:
         return len(self.bins) - 1
 
     @property
+    def shares(self) -> Array:
+        """The probability of each bin."""
+        return np.diff(self.cdf[self.bins])
+
+    @property
     def single(self) -> NDArray[np.bool_]:
         """A mask of the bins that put nearly all of their probability on one value."""
         narrow = self.edges[1:] == _after(self.edges[:-1], stepped=self.stepped)
         largest = np.maximum.reduceat(np.diff(self.cdf) * narrow, self.bins[:-1])
-        return np.asarray(largest >= 0.999 * np.diff(self.cdf[self.bins]))
+        return np.asarray(largest >= 0.999 * self.shares)
 
     def bin_of(self, x: Array) -> NDArray[np.intp]:
         """Returns the bin of each value. Values outside the range belong to the first or the last bin."""
@@ -244,9 +250,8 @@ class Marginal:
 
     def ranks(self, x: Array) -> tuple[Array, Array]:
         """Returns the probability below each value, and the probability up to and including it."""
-        half = 0.0 if self.stepped else 5e-7 * np.maximum(1.0, np.abs(x))
-        end = x + 1.0 if self.stepped else x + half
-        return np.interp(x - half, self.edges, self.cdf), np.interp(end, self.edges, self.cdf)
+        low, high = (x, x + 1.0) if self.stepped else (x - _half_window(x), x + _half_window(x))
+        return np.interp(low, self.edges, self.cdf), np.interp(high, self.edges, self.cdf)
 
     def density_in_bin(self, x: Array) -> Array:
         """Returns the density of each value, conditional on the bin that contains the value.
@@ -254,10 +259,14 @@ class Marginal:
         For a column of whole numbers, this is the probability of the value. For other columns, it is the mean density
         in a narrow window around the value.
         """
-        half = 0.0 if self.stepped else 5e-7 * np.maximum(1.0, np.abs(x))
-        width = 1.0 if self.stepped else 2 * half
-        mass = np.interp(x - half + width, self.edges, self.cdf) - np.interp(x - half, self.edges, self.cdf)
-        return np.asarray(mass / width / np.diff(self.cdf[self.bins])[self.bin_of(x)])
+        low, high = self.ranks(x)
+        width = 1.0 if self.stepped else 2 * _half_window(x)
+        return np.asarray((high - low) / width / self.shares[self.bin_of(x)])
+
+
+def _half_window(x: Array) -> Array:
+    """Returns the distance within which real values count as equal to x."""
+    return np.asarray(5e-7 * np.maximum(1.0, np.abs(x)))
 
 
 def _after(x: Array, *, stepped: bool) -> Array:

@@ -16,6 +16,7 @@ from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ....games.model_traits import ModelTags
 from ....games.personal import Personal
 from ....games.variables.variable import FEWEST_ROWS
+from ....topology._support.values.mappings import without
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..describing.description import Cost, Description, GameSummary, Options, Recommendation, prior_under_skew
 from ..protocol import (
@@ -28,6 +29,7 @@ from ..protocol import (
     limited_threads,
     not_learned,
     require_at_least,
+    require_choice,
     require_class,
 )
 from ..sampling import MessageNoise
@@ -203,8 +205,7 @@ class TreeModel:
         if target is not None and not has_numeric_target(space, target):
             raise SpaceError(f"the target {target!r} is not a scalar numeric variable among {', '.join(space.names)}")
         require_at_least(2, leaf=leaf)
-        if prior not in get_args(Prior):
-            raise ValueError(f"prior is {prior!r}, expected 'fitted', 'received' or 'equal'")
+        require_choice("prior", prior, get_args(Prior))
         if not 0 < effect_scale < np.inf:
             raise ValueError(f"effect_scale is {effect_scale!r}, expected a positive number")
         self._effect_scale = effect_scale
@@ -248,8 +249,7 @@ class TreeModel:
         else:
             previous = self._chain if self._resampler is None else self._resampler.private
             self._chain = self._fit(own, received, unit, previous, rng)
-            self._resampler = None
-            self._pending = None
+            self._resampler = self._pending = None
         if self._label >= 0:
             classes = self._grid.fields[self._label].categories
             own_weights = own.class_weights(self._label, classes)  # With a budget, these rows come from the release.
@@ -259,8 +259,7 @@ class TreeModel:
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws n rows."""
-        cells = inference.sample(self._fitted, self._rules, n, rng)
-        return self._batch(self._fitted, cells, rng)
+        return self._batch(self._fitted, inference.sample(self._fitted, self._rules, n, rng), rng)
 
     def _generate_message(self, n: int, rng: np.random.Generator) -> Batch:
         """Draws the n rows of a message. With `resample`, these include received rows."""
@@ -348,8 +347,7 @@ class TreeModel:
         return self._postponed_state(pending)
 
     def _postponed_state(self, pending: PostponedFit) -> State:
-        postponed = {"weights": pending.own.weights.copy(), "unit": pending.unit, "seed": pending.seed}
-        postponed["stand_ins"] = pending.stand_ins
+        postponed = {"weights": pending.own.weights.copy(), **without(pending._asdict(), "own")}
         return self._state_with({"chain": None, "postponed": postponed})
 
     def _load_given(self, state: State, private: Sequence[Batch]) -> None:
@@ -379,8 +377,7 @@ class TreeModel:
         """
         state = copy.deepcopy(state)
         self._chain = None if state["chain"] is None else restored(Chain, state["chain"])
-        self._pending = None
-        self._private_fit = None
+        self._pending = self._private_fit = None
         self._resampler = None if state.get("resampler") is None else Resampler.load(state["resampler"])
         self._seed = state.get("seed")
         if self._resampler is not None and (postponed := state.get("postponed")):
@@ -419,7 +416,9 @@ class TreeModel:
                 received = received.distinct()
             received = received.thinned(max(_FITTED_ROWS, _FITTED_PER_PRIVATE * len(own)) if own else _RELEASED_ROWS)
             with limited_threads(1):  # The result must not depend on which caller needs it first.
-                self._chain = self._fit(own, received, pending.unit, self._resampler.private, pending.seed)
+                self._chain = self._fit(
+                    own, received, pending.unit, self._resampler.private, np.random.default_rng(pending.seed)
+                )
             self._pending = None
         if self._chain is None:
             raise not_learned("TreeModel")
@@ -461,7 +460,7 @@ class TreeModel:
             self._seed = seed
         alone = own.normalised()
         if self._private_fit is None or not alone.equals(self._private_fit[0]):
-            self._private_fit = alone, self._fit_alone(alone, self._seed)
+            self._private_fit = alone, self._fit_alone(alone, np.random.default_rng(self._seed))
         self._chain = self._private_fit[1]
         self._resampler = Resampler(self._chain, float(own.weights.sum()), PackedRows.of(received))
         self._pending = PostponedFit(own, unit, seed) if received else None
@@ -475,8 +474,8 @@ class TreeModel:
         if self._uses_stand_ins:
             self._pending = self._pending._replace(unit=unit, stand_ins=len(synthetic))
 
-    def _fit_alone(self, own: WeightedRows, seed: int | np.random.Generator, *, smooth: bool = False) -> Chain:
-        return self._fit(own, WeightedRows.of(self._grid, []), 1.0, None, seed, smooth=smooth)
+    def _fit_alone(self, own: WeightedRows, rng: np.random.Generator, *, smooth: bool = False) -> Chain:
+        return self._fit(own, WeightedRows.of(self._grid, []), 1.0, None, rng, smooth=smooth)
 
     def _fit(
         self,
@@ -484,12 +483,12 @@ class TreeModel:
         received: WeightedRows,
         unit: float,
         previous: Chain | None,
-        seed: int | np.random.Generator,
+        rng: np.random.Generator,
         *,
         smooth: bool = False,
     ) -> Chain:
         """Fits a chain. `unit` is the weight of a private row, and `previous` imputes unknown cells."""
-        rng = np.random.default_rng(seed) if isinstance(seed, int) else seed
+
         cells = joined(own.cells, received.cells)
         weights = np.r_[own.weights, received.weights]
         real_row = max(unit, effective_row(weights))

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from scipy.special import gammaln, xlogy
 
 from ....games.data.preprocessing.schemas.rules import EVIDENCE, WINDOW, Rule
+from ..numerics import totals_by
 from ..protocol import Array
 from .coding import Codes, Coding
 
@@ -43,7 +44,7 @@ class Coded:
         shape = len(self.codings[i]), len(self.codings[j])
         weights = self.weights[rows] * (self.observed[rows, i] & self.observed[rows, j])
         cells = self.codes[rows, i] * shape[1] + self.codes[rows, j]
-        return np.asarray(np.bincount(cells, weights, shape[0] * shape[1]), np.float64).reshape(shape)
+        return totals_by(cells, weights, shape[0] * shape[1]).reshape(shape)
 
 
 def analyse_pairs(
@@ -97,14 +98,11 @@ def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
     a, b = a[k], b[m]
     rest = np.maximum(total - a - b, 0.0)
     log_chance = gammaln(rest + b + 1) + gammaln(rest + a + 1) - gammaln(rest + 1) - gammaln(total + 1)
-    k, m = k[log_chance < -EVIDENCE], m[log_chance < -EVIDENCE]
-    if len(k) and data.real:
-        absent = (first @ data.table(i, j, slice(data.real)) @ second.T)[k, m] == 0
-        k, m = k[absent], m[absent]
-    if not len(k):
+    excluded = np.zeros(grouped.shape, bool)
+    excluded[k, m] = log_chance < -EVIDENCE
+    if not excluded.any():
         return np.ones(table.shape, bool)
-    excluded = np.zeros(grouped.shape)
-    excluded[k, m] = 1.0
+    excluded &= first @ data.table(i, j, slice(data.real)) @ second.T == 0
     return np.asarray(first.T @ excluded @ second == 0)
 
 

@@ -29,8 +29,9 @@ from ....games.releases.queries import Queries
 from ....topology._support.values.shares import row_shares
 from ....topology.graph import AnyGraph
 from ..estimation.frame import Frame
+from ..numerics import totals_by
 from ..protocol import Array
-from .adaptive.histograms import as_shares, cell_codes, column_frames, declared_bounds, lowered_counts
+from .adaptive.histograms import as_shares, column_frames, declared_bounds, lowered_counts, table_codes
 from .adaptive.release import adaptive_rows
 
 SHARES = {"columns": 0.3, "scores": 0.1, "pairs": 0.6}
@@ -107,7 +108,7 @@ def _spanning_tree_rows(
     most = int(np.clip(count / noise, _FEWEST_BINS, _MOST_BINS))
     edges = [_public_bins(field, most, frames.get(j)) for j, field in enumerate(fields)]
     sizes = [len(e) - 1 + field.gap_states for e, field in zip(edges, fields, strict=True)]
-    codes = np.stack([cell_codes(e, cells.values[:, j], cells.states[:, j]) for j, e in enumerate(edges)], axis=1)
+    codes = table_codes(edges, cells)
 
     noisy = [queries.noisy(_histogram(codes, [j], sizes), 1.0, noise) for j in range(width)]
     # The player lacks a column if its histogram is significantly too small.
@@ -121,7 +122,7 @@ def _spanning_tree_rows(
         for m, e, f in zip(marginals, edges, fields, strict=True)
     ]
     coarse = np.stack([np.where(codes[:, j] < 0, -1, g[codes[:, j]]) for j, g in enumerate(groups)], axis=1)
-    shares = [np.bincount(g, m).astype(np.float64) for g, m in zip(groups, marginals, strict=True)]
+    shares = list(map(totals_by, groups, marginals, strict=True))
     counts = list(map(len, shares))
 
     # A row changes the L1 distance of a table from a fixed one by at most 1.
@@ -148,12 +149,8 @@ def _spanning_tree_rows(
             table = _denoised(queries.noisy(table, 1.0, pair_noise).ravel(), count, pair_noise)
             table = table.reshape(-1, counts[column])
         measured[column] = _Measured(edges[column], marginals[column], groups[column], given, table)
-        context = (
-            np.ravel_multi_index(tuple(drawn[:, given].T), [counts[i] for i in given]) if given else np.zeros(n, int)
-        )
-        drawn[:, column] = _draw(
-            _fitted(table, np.bincount(context, minlength=len(table)) / n, shares[column]), context, rng
-        )
+        context, table = _in_context(measured, column, drawn, shares[column])
+        drawn[:, column] = _draw(table, context, rng)
 
     if rules := DeclaredRules(fields):
         lacking = [j for j, field in enumerate(fields) if not known[j] and field.gap is not None]
@@ -229,10 +226,8 @@ def _rows_within(
         widths = np.diff(e) * (np.where(possible[j][0, : len(bins)], 1.0, 1e-30) if j in possible else 1.0)
         parts = np.r_[widths / np.bincount(bins, widths)[bins], np.ones(len(gaps)), 0]
         target = (one.marginal[source] + _FLOOR) * parts
-        groups, shares = one.groups[source], np.bincount(one.groups[source], target).astype(np.float64)
-        sizes = [int(measured[i].groups.max()) + 1 for i in one.given]
-        context = np.ravel_multi_index(tuple(drawn[:, one.given].T), sizes) if one.given else np.zeros(n, int)
-        table = _fitted(one.table, np.bincount(context, minlength=len(one.table)) / n, shares)
+        groups, shares = one.groups[source], totals_by(one.groups[source], target)
+        context, table = _in_context(measured, j, drawn, shares)
 
         keys = np.c_[context, np.packbits(domains[j], axis=1)] if j in domains else context[:, None]
         _, first, kinds, counts = np.unique(keys, axis=0, return_index=True, return_inverse=True, return_counts=True)
@@ -249,6 +244,20 @@ def _rows_within(
         values[:, j], drawn[:, j] = np.floor(x) if fields[j].stepped else x, groups[codes]
         states[:, j] = UNKNOWN if j in lacking else spans[j].states[codes]
     return mended(rules, Cells(values, states), np.argsort(order) + 1, rng)
+
+
+def _in_context(
+    measured: Mapping[int, _Measured], column: int, drawn: NDArray[np.int64], shares: Array
+) -> tuple[NDArray[np.int64], Array]:
+    """Returns the context of each row, and the column's table after fitting it to these contexts and its `shares`.
+
+    A context numbers the groups that were `drawn`, `[n, columns]`, for the columns on which this one depends.
+    """
+    one = measured[column]
+    context = np.zeros(len(drawn), np.int64)
+    for i in one.given:
+        context = context * (measured[i].groups.max() + 1) + drawn[:, i]
+    return context, _fitted(one.table, np.bincount(context, minlength=len(one.table)) / len(drawn), shares)
 
 
 def _rules_first(rules: DeclaredRules, measured: Mapping[int, _Measured]) -> list[int]:
@@ -298,7 +307,7 @@ def _histogram(codes: NDArray[np.int64], columns: Sequence[int], sizes: Sequence
     """Returns the contingency table of the given columns, counting only rows in which all of them are known."""
     shape, chosen = [sizes[j] for j in columns], codes[:, columns]
     cells = np.ravel_multi_index(tuple(chosen[(chosen >= 0).all(axis=1)].T), shape)
-    return np.bincount(cells, minlength=int(np.prod(shape))).reshape(shape).astype(np.float64)
+    return np.bincount(cells, minlength=math.prod(shape)).reshape(shape).astype(np.float64)
 
 
 def _denoised(noisy: Array, count: int, noise: float) -> Array:

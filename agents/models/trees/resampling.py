@@ -1,13 +1,13 @@
 """Messages that pass received rows on, instead of rows of a model that was fitted to them."""
 
-from collections.abc import Mapping
 from dataclasses import asdict, dataclass
-from typing import Any, NamedTuple, final
+from typing import NamedTuple, final
 
 import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import Cells
+from ..protocol import State
 from ..sampling import MessageNoise, allocate
 from ..states import restored
 from . import inference
@@ -53,14 +53,14 @@ class Resampler:
         own = self.private_weight / total
         return MessageNoise(own + (fractions * (1 - fractions)).sum() / n, own)
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> State:
         """Returns a copy of the fields as dictionaries, lists and arrays."""
         state = asdict(self)
         received = state.pop("received")
         return {**state, **received}
 
     @staticmethod
-    def load(state: Mapping[str, Any]) -> Resampler:
+    def load(state: State) -> Resampler:
         """Restores a result of `state()`."""
         received = PackedRows(state["values"], state["states"], state["weights"])
         private = None if state["private"] is None else restored(Chain, state["private"])

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..narrow_types import narrowed
+from ..numerics import totals_by
 from ..protocol import Array, Source
 from ..sampling import row_weights
 
@@ -73,7 +74,7 @@ class WeightedRows:
         """Returns the total weight of the rows of each class, `[classes]`."""
         labelled = self.cells.states[:, label] == PRESENT
         labels = self.cells.values[:, label][labelled].astype(np.int64)
-        return np.asarray(np.bincount(labels, self.weights[labelled], classes), np.float64)
+        return totals_by(labels, self.weights[labelled], classes)
 
 
 @final

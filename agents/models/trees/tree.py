@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from scipy.special import ndtri, xlogy
 
 from ....topology._support.values.shares import row_shares, row_shares_or_zeros
+from ..numerics import totals_by
 from ..protocol import Array
 from .coding import Codes
 from .pairs import Coded
@@ -69,38 +70,39 @@ class Tree:
             seed: the random seed that breaks ties between splits.
         """
         rows = slice(None) if data.observed[:, target].all() else np.flatnonzero(data.observed[:, target])
-        y, weights, size = data.codes[rows, target], data.weights[rows], len(data.codings[target])
-        total = np.asarray(np.bincount(y, weights, size), np.float64)
+        goal = data.codings[target]
+        y, weights, size = data.codes[rows, target], data.weights[rows], len(goal)
+        total = totals_by(y, weights, size)
         if not total.any():
-            return _stump(np.r_[np.ones(data.codings[target].values), np.zeros(size - data.codings[target].values)])
+            return _stump(np.where(np.arange(size) < goal.values, 1.0, 0.0))
         leaf = max(leaf, total.sum() / _MOST_LEAVES)
         if not parents or total.sum() < 2 * leaf or np.count_nonzero(total) < 2:
             return _stump(total)
 
         features = [(i, lookup) for i in parents for lookup in _features(data, i, target)]
         inputs = np.stack([lookup[data.codes[rows, i]] for i, lookup in features]).T
-        ordered = data.codings[target].values if data.codings[target].marginal is not None else 0
+        ordered = 0 if goal.marginal is None else goal.values
         scores = _normal_scores(total[:ordered])
-        grown = _grow(inputs, y, weights, total, scores, data.codings[target].apart, leaf / total.sum(), seed)
+        grown = _grow(inputs, y, weights, total, scores, goal.apart, leaf / total.sum(), seed)
 
         left, right = grown.children_left, grown.children_right
         nodes = grown.apply(np.ascontiguousarray(inputs))
-        counts = np.asarray(np.bincount(nodes * size + y, weights, grown.node_count * size), float).reshape(-1, size)
+        counts = totals_by(nodes * size + y, weights, grown.node_count * size).reshape(-1, size)
         depths = grown.compute_node_depths()
         levels = [np.flatnonzero((depths == depth) & (left >= 0)) for depth in range(1, depths.max())]
         for inner in reversed(levels):
             counts[inner] = counts[left[inner]] + counts[right[inner]]
-        kept = _worth_splitting(counts, left, right, levels, scores, data.codings[target].apart)
+        kept = _worth_splitting(counts, left, right, levels, scores, goal.apart)
         if not kept[0]:
             return _stump(total)
 
-        table, apart = counts / total.sum(), data.codings[target].apart
+        table = counts / total.sum()
         reached = np.arange(len(kept)) == 0
         for inner in levels:
             inner = inner[reached[inner] & kept[inner]]
             children, above = np.r_[left[inner], right[inner]], np.r_[inner, inner]
             reached[children] = True
-            table[children] = _smoothed(counts[children], table[above], counts[above].sum(axis=1), scores, apart)
+            table[children] = _smoothed(counts[children], table[above], counts[above].sum(axis=1), scores, goal.apart)
         splits, leaves = np.flatnonzero(reached & kept), np.flatnonzero(reached & ~kept)
         number = np.zeros(len(kept), np.int64)
         number[splits], number[leaves] = np.arange(len(splits)), -1 - np.arange(len(leaves))
@@ -202,7 +204,7 @@ def _smoothed(counts: Array, prior: Array, above: Array, scores: Array, apart: N
     """
     sizes = counts.sum(axis=1, keepdims=True)
     if len(scores) and (~apart).sum() > 1:
-        z, parent, seen = np.r_[scores, np.zeros(len(apart) - len(scores))][~apart], prior[:, ~apart], counts[:, ~apart]
+        z, parent, seen = scores[~apart[: len(scores)]], prior[:, ~apart], counts[:, ~apart]
         parent = row_shares_or_zeros(parent)
         exponents = []
         for weights in (seen + _MOMENTS * parent, parent):

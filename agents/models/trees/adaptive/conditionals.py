@@ -9,6 +9,7 @@ from scipy.special import ndtri, softmax
 from .....games.releases.queries import Queries
 from .....topology._support.values.shares import row_shares
 from ...estimation.sums import shrunk
+from ...numerics import normalised
 from ...protocol import Array
 from .histograms import Histogram
 
@@ -95,8 +96,7 @@ def _indicated(histogram: Histogram) -> NDArray[np.int64]:
 
 
 def _of_present(histogram: Histogram) -> Array:
-    shares = histogram.shares[: histogram.bins] + 1e-12
-    return np.asarray(shares / shares.sum())
+    return normalised(histogram.shares[: histogram.bins] + 1e-12)
 
 
 def _denoised(means: Array, noise: Array, variances: Array, levels: Array | None) -> Array:

@@ -52,8 +52,7 @@ class Margin:
         return np.where(gap < len(gaps), len(self.order) + gap, codes)
 
     def _ordered(self) -> Array:
-        ordered = self.conditional[:, self.order] + 1e-12
-        return row_shares(ordered)
+        return row_shares(self.conditional[:, self.order] + 1e-12)
 
 
 def noisy_correlations(

@@ -12,6 +12,7 @@ from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.location import locate
 from ...estimation.sums import signal_variance
+from ...numerics import normalised
 from ...protocol import Array
 
 _BULK, _TAILS = 2.5, (3.5, 4.7, 6.0, 7.5, 9.0)
@@ -50,10 +51,6 @@ class Histogram:
         """The number of categories or bins."""
         return len(self.edges) - 1
 
-    def codes(self, values: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
-        """Returns the code of each cell, or −1 if the cell is unknown."""
-        return cell_codes(self.edges, values, states)
-
     def cells(self, codes: NDArray[np.int64], rng: np.random.Generator) -> tuple[Array, NDArray[np.int64]]:
         """Returns values that are drawn evenly within the bins of the codes, and their states."""
         bins = np.where(codes < self.bins, codes, self.shares[: self.bins].argmax())
@@ -87,6 +84,11 @@ def declared_bounds(field: Field) -> tuple[float, float]:
     return low, high
 
 
+def table_codes(edges: Sequence[Array], cells: Cells) -> NDArray[np.int64]:
+    """Returns the `cell_codes` of all columns, `[n, columns]`, given the edges of each."""
+    return np.column_stack(list(map(cell_codes, edges, cells.values.T, cells.states.T, strict=True)))
+
+
 def cell_codes(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
     """Returns an integer code for each cell of a column.
 
@@ -105,17 +107,23 @@ def lowered_counts(counts: Array, total: float) -> Array:
 
 def as_shares(counts: Array) -> Array:
     """Returns probabilities in proportion to non-negative counts, or equal ones if all counts are 0."""
-    return np.asarray(counts / counts.sum()) if counts.any() else np.full(len(counts), 1 / len(counts))
+    return normalised(counts if counts.any() else np.ones(len(counts)))
 
 
 def noisy_histogram(
-    field: Field, frame: Frame | None, column: Cells, rows: int, share: float, queries: Queries
+    field: Field,
+    frame: Frame | None,
+    values: Array,
+    states: NDArray[np.int64],
+    rows: int,
+    share: float,
+    queries: Queries,
 ) -> Histogram:
-    """Measures one column, whose cells are `[n]`. A row adds 1 to at most one count."""
+    """Measures one column, whose values and states are `[n]`. A row adds 1 to at most one count."""
     noise = queries.deviation(share)
     edges = np.arange(field.categories + 1.0) if frame is None else _edges(field, frame, rows / noise)
     size = len(edges) - 1 + field.gap_states
-    codes = Histogram(field, edges, np.empty(size)).codes(column.values, column.states)
+    codes = cell_codes(edges, values, states)
     counts = queries.counts(codes[codes >= 0], size, share)
     known = bool(counts.sum() > min(rows / 2, rows - 4 * noise * np.sqrt(size)))
     is_gap = np.arange(size) >= len(edges) - 1

@@ -18,11 +18,12 @@ from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.moments import rows_per_class, warn_of_small_classes
 from ...estimation.sums import share_for
+from ...numerics import totals_by
 from ...protocol import Array
 from ...sampling import allocated_indices
 from .conditionals import noisy_conditionals, normal_scores
 from .copula import Margin, noisy_correlations
-from .histograms import Histogram, noisy_histogram
+from .histograms import Histogram, noisy_histogram, table_codes
 
 _TARGET_NOISE, _TARGET_SHARES = 0.006, (0.02, 0.12)
 """The wanted noise of the target's shares, and the limits of its histogram's share of the budget."""
@@ -57,10 +58,10 @@ def adaptive_rows(
         target: the position of the label or of the numeric target.
     """
     histograms = _histograms(fields, frames, cells, rows, target, queries)
-    codes = np.stack([one.codes(cells.values[:, j], cells.states[:, j]) for j, one in enumerate(histograms)], axis=1)
+    codes = table_codes([one.edges for one in histograms], cells)
     group_of, of_target, levels = _groups(histograms[target], rows / (queries.sigma * np.sqrt(len(fields))))
     groups = np.where(codes[:, target] >= 0, group_of[codes[:, target]], -1)
-    weights = np.bincount(group_of[group_of >= 0], histograms[target].shares[group_of >= 0]).astype(np.float64)
+    weights = totals_by(group_of[group_of >= 0], histograms[target].shares[group_of >= 0])
     if not histograms[target].known:
         groups[:] = 0
     elif fields[target].categories:
@@ -90,7 +91,8 @@ def _histograms(
         noisy_histogram(
             field,
             frames.get(j),
-            Cells(cells.values[:, j], cells.states[:, j]),
+            cells.values[:, j],
+            cells.states[:, j],
             rows,
             max(of_target, of_others) if j == target else of_others,
             queries,

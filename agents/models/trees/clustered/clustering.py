@@ -11,6 +11,7 @@ from scipy.special import chdtrc
 from .....games.data.preprocessing.schemas.rules import EVIDENCE, Rule
 from .....games.variables.variable import FEWEST_ROWS
 from .....topology._support.values.shares import row_shares_or_zeros
+from ...numerics import normalised
 from ...protocol import Array
 from ..coding import Codes
 from ..link import Link
@@ -113,10 +114,8 @@ def suits_clusters(data: Coded, numeric: Sequence[int], label: int, rows: float)
         return False
     if label < 0:
         return 2 * len(numeric) >= len(data.codings) or rows < _FEW_ROWS
-    labelled = data.observed[:, label]
-    if data.weights @ labelled < MOSTLY * data.weights.sum():
-        return False
-    return 2 * len(numeric) >= len(data.codings) - 1
+    is_labelled = data.weights @ data.observed[:, label] >= MOSTLY * data.weights.sum()
+    return bool(is_labelled) and 2 * len(numeric) >= len(data.codings) - 1
 
 
 @final
@@ -143,7 +142,7 @@ class Clustering:
         leaf: float,
         rng: np.random.Generator,
         *,
-        smooth: bool = False,
+        smooth: bool,
     ) -> None:
         self._classes = np.zeros(len(values), np.int64)
         if label >= 0:
@@ -212,11 +211,10 @@ class Clustering:
 
     def clusters(self, rng: np.random.Generator) -> Clusters:
         """Returns the shares and the Gaussians of the clusters."""
-        masses = self._by_cluster.sum(axis=1)
         copula = fit_copula(
             self._data, self._scores, self._classes, self._effects, self._numeric, self._members, self._smoothing, rng
         )
-        return Clusters(masses / masses.sum(), copula)
+        return Clusters(normalised(self._by_cluster.sum(axis=1)), copula)
 
 
 def _cluster_size(columns: int, classes: int) -> float:

@@ -139,15 +139,13 @@ class LatentRows:
         ratios = np.ones(len(x))
         if given.any():
             low, high = _widened(*marginal.ranks(x))
-            below, upto = (ndtr((self._threshold(position, ranks) - mean) / deviation) for ranks in (low, high))
+            thresholds = np.interp(ndtri([low, high]), LEVELS, copula.quantiles[position], -np.inf, np.inf)
+            below, upto = ndtr((thresholds - mean) / deviation)
             ratios = (upto - below) / (high - low)
             uniform = np.where(given, below + uniform * (upto - below), uniform)
         innovations = ndtri(np.clip(uniform, _LOWEST, 1 - _LOWEST))
         self._innovations[:, position] = innovations
         return ndtr(np.interp(mean + deviation * innovations, copula.quantiles[position], LEVELS)), ratios
-
-    def _threshold(self, position: int, ranks: Array) -> Array:
-        return np.asarray(np.interp(ndtri(ranks), LEVELS, self._copula.quantiles[position], -np.inf, np.inf))
 
 
 def _widened(low: Array, high: Array) -> tuple[Array, Array]:

@@ -120,11 +120,11 @@ def build_examiner(experiment: Experiment, game: Game, dataset: Dataset | None =
         # The language identifier is trained on a separate sample of words, not on the players' private words.
         lexicon = lexicon_of(experiment)
         drawn = lexicon.dataset(_MOST_REFERENCES, seed=Purpose.REFERENCES.value)
-        return Examiner(game, LanguageIdentifier.train(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
+        return Examiner(game, LanguageIdentifier(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
     if dataset is None:
         dataset = load_data(experiment)
     if _has_labelled_words(dataset):
-        return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
+        return Examiner(game, LanguageIdentifier(dataset.batch, str(dataset.label)))
     return Examiner(game, _references(experiment, dataset), dataset.label)
 
 

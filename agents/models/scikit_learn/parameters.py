@@ -108,7 +108,9 @@ def _keys(selection: Any) -> list[Any]:
 
 def _labels(name: str, value: Any) -> list[Any]:
     """Returns the labels that one parameter names."""
-    if type(value).__name__ == "FrozenEstimator":  # Older versions of scikit-learn lack this class.
+    from sklearn.frozen import FrozenEstimator
+
+    if isinstance(value, FrozenEstimator):
         return list(np.asarray(getattr(value, "classes_", ())).tolist())
     if name == "class_weight" and isinstance(value, Mapping):
         return list(value)

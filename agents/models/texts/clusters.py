@@ -6,6 +6,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from ..numerics import normalised
+
 _BUCKETS = 4093
 """The number of hashed trigrams of bytes, which is prime."""
 
@@ -68,8 +70,7 @@ def _principal_scores(counts: Any, rng: np.random.Generator) -> NDArray[np.float
 
 
 def _log_frequencies(counts: Any, chosen: NDArray[np.bool_]) -> NDArray[np.float64]:
-    totals = chosen.astype(float) @ counts + 0.5
-    return np.asarray(np.log(totals / totals.sum()))
+    return np.log(normalised(chosen.astype(float) @ counts + 0.5))
 
 
 def _trigram_counts(texts: NDArray[np.int32]) -> Any:

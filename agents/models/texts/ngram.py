@@ -11,7 +11,9 @@ from numpy.typing import ArrayLike, NDArray
 from ....games import Batch, Space, SpaceError
 from ....games.model_traits import ModelTags
 from ....games.variables.variable import is_text
-from ....topology._support.values.mappings import by_key
+from ....topology._support.values.counts import require_count
+from ....topology._support.values.mappings import by_key, only
+from ..numerics import normalised, totals_by
 from ..protocol import Array, Source, State, contributing, not_learned
 
 type Ids = NDArray[np.int64]
@@ -67,8 +69,7 @@ class NgramModel:
     def __init__(
         self, space: Space, *, order: int = 6, smoothing: float = 1.0, margin: int = 0, smooth_samples: bool = True
     ) -> None:
-        if not isinstance(order, int) or order < 2:
-            raise ValueError(f"order is {order!r}, expected a whole number of at least 2")
+        require_count("order is", order, least=2)
         if not 0 < smoothing < np.inf:
             raise ValueError(f"smoothing is {smoothing!r}, expected a number above 0")
         self.space, self._order, self._smoothing = space, order, float(smoothing)
@@ -148,7 +149,7 @@ class NgramModel:
         of the scripts correspond one to one.
         """
         rows = self._whole_symbols(batch, rng)
-        given = {name: batch[name] for name in self.space.names if name in batch.space}
+        given = only(batch.arrays, self.space)
         return self.space.batch({**self._spellings.decode(rows), **given})
 
     def state(self) -> State:
@@ -269,10 +270,10 @@ def _candidates(given: Ids, completions: Mapping[int, Ids]) -> tuple[Ids, Ids]:
     distinct, which = np.unique(given, return_inverse=True)
     options = [completions[symbol] for symbol in distinct.tolist()]
     counts = np.array([len(some) for some in options])
-    begins = np.concatenate([[0], np.cumsum(counts)[:-1]])
+    begins = np.cumsum(counts) - counts
     rows = np.repeat(np.arange(len(given)), counts[which])
-    within = np.arange(len(rows)) - np.repeat(np.cumsum(counts[which]) - counts[which], counts[which])
-    return rows, np.concatenate(options)[begins[which][rows] + within]
+    within = np.arange(len(rows)) - np.searchsorted(rows, rows)
+    return rows, np.concatenate(options)[begins[which[rows]] + within]
 
 
 def _draw_one(row: Ids, p: Array, n: int, rng: np.random.Generator) -> tuple[Ids, Array]:
@@ -327,7 +328,7 @@ class Contexts:
     """
 
     def __init__(
-        self, rows: NDArray[np.integer], weights: Array, base: Array, order: int, smoothing: float, margin: int = 0
+        self, rows: NDArray[np.integer], weights: Array, base: Array, order: int, smoothing: float, margin: int
     ) -> None:
         self._base, self._smoothing = base, smoothing
         self.size, self.end = len(base), len(base) - 1
@@ -345,7 +346,7 @@ class Contexts:
             if not here.any():  # no sequence is this long
                 break
             keys, place = np.unique(numbers[here] * radix + letters[here], return_inverse=True)
-            counts = np.bincount(place, mass[here], len(keys)).astype(np.float64)
+            counts = totals_by(place, mass[here])
             if depth == 0:  # the start symbol, which is never sampled
                 keys, counts = np.append(keys, self.size), np.append(counts, 0.0)
             self._depths.append(_Counts(keys, counts, radix, contexts=len(self._depths[-1].keys) if depth else 1))
@@ -381,13 +382,13 @@ class Contexts:
         for depth, numbers in enumerate(ids):
             total, spread = self._masses(depth, numbers, no_end)
             place = self._depths[depth].find(numbers, symbols)
-            count = np.where(place >= 0, self._depths[depth].counts[np.maximum(place, 0)], 0.0)
+            count = np.where(place >= 0, self._depths[depth].counts[place], 0.0)
             if depth == 0 and no_end:
                 count = np.where(symbols == self.end, 0.0, count)
             p = np.where(total > 0, (count + spread * p) / np.where(total > 0, total + spread, 1.0), p)
         return p
 
-    def draw(self, ids: Sequence[Ids], rng: np.random.Generator, *, first: bool, smooth: bool = True) -> Ids:
+    def draw(self, ids: Sequence[Ids], rng: np.random.Generator, *, first: bool, smooth: bool) -> Ids:
         """Samples the next symbol of each sequence from p(· | context), `[n]`.
 
         The distribution is a mixture over context lengths. A context length is therefore sampled first, and then one of
@@ -419,9 +420,8 @@ class Contexts:
 
         `numbers` has the indices of the contexts. Both values are 0 for a context that was not seen in training.
         """
-        place = np.maximum(numbers, 0)
-        total = np.where(numbers >= 0, self._depths[depth].totals[place], 0.0)
-        kinds = self._depths[depth].kinds[place]
+        total = np.where(numbers >= 0, self._depths[depth].totals[numbers], 0.0)
+        kinds = self._depths[depth].kinds[numbers]
         if depth == 0 and no_end:
             total, kinds = total - self._ends, kinds - (self._ends > 0)
         return total, self._smoothing * kinds * (total > 0)
@@ -436,10 +436,10 @@ class _Counts:
     def __init__(self, keys: Ids, counts: Array, radix: int, contexts: int) -> None:
         self.keys, self.counts, self.radix = keys, counts, radix
         self.sums = np.concatenate([[0.0], np.cumsum(counts)])
-        # The offset of each context's counts, followed by the end offset.
-        self.first = first = np.searchsorted(keys, np.arange(contexts + 1) * radix)
-        self.totals = np.add.reduceat(np.append(counts, 0.0), first[:-1]) * (first[1:] > first[:-1])  # c(h)
-        self.kinds = np.diff(np.concatenate([[0], np.cumsum(counts > 0)])[first]).astype(np.float64)  # T(h)
+
+        self.first = np.searchsorted(keys, np.arange(contexts) * radix)  # the offset of each context's counts
+        self.totals = totals_by(keys // radix, counts, contexts)  # c(h)
+        self.kinds = totals_by(keys // radix, counts > 0, contexts)  # T(h)
 
     def find(self, numbers: Ids, symbols: Ids) -> Ids:
         """Looks up pairs (context, next symbol), and returns the position of each pair in the array of counts.
@@ -462,7 +462,7 @@ class Spellings:
 
     Spellings are categorical variables of the same shape `(length,)`, with at least two categories each. The last
     category of a variable is its end symbol, and anything after the first end symbol is ignored. The last joint symbol
-    marks the end of all spellings.
+    marks the end of all spellings. The bytes of a text are shifted by one, because its end is byte 0.
 
     Raises:
         SpaceError: a variable is not a word, the shapes differ, or there are more than ten million symbols.
@@ -479,15 +479,15 @@ class Spellings:
                 f"spellings of one word have shapes {', '.join(str(v.shape) for v in space)}, expected one; "
                 "give them one length"
             )
-        self.space = space
-        self._sizes = [int(v.categories or 0) for v in space]
-        self._shifts = [int(is_text(v)) for v in space]  # the end of a text is byte 0, and here the last symbol
+        sizes = [v.categories or 0 for v in space]
+
         self.length = space.variables[0].shape[0]
-        self.size = math.prod(self._sizes)
+        self.size = math.prod(sizes)
         self.end = self.size - 1
         if self.size > _MOST_SYMBOLS:
             raise SpaceError(f"the spellings make {self.size} symbols, expected at most {_MOST_SYMBOLS}; name fewer")
-        self._places = [math.prod(self._sizes[k + 1 :]) for k in range(len(self._sizes))]
+        # Each spelling is a digit of the symbol, with its number of letters and its place value.
+        self._digits = [(v, sizes[k], math.prod(sizes[k + 1 :])) for k, v in enumerate(space)]
 
     def base(self) -> Array:
         """Returns the base distribution for smoothing, with one probability for each joint symbol.
@@ -496,26 +496,25 @@ class Spellings:
         hold only letters and the one tuple that ends all spellings. All other tuples have the probability 0.
         """
         letters = np.ones(1, bool)
-        for size in self._sizes:
+        for _, size, _ in self._digits:
             letters = np.outer(letters, np.arange(size) < size - 1).reshape(-1)
         letters[self.end] = True
-        base: Array = letters / letters.sum()
-        return base
+        return normalised(letters)
 
     def encode(self, batch: Batch) -> Ids:
         """Encodes rows as joint symbols, `[n, length]`. Missing spellings are encoded as letter 0."""
         rows = np.zeros((len(batch), self.length), np.int64)
-        for v, size, place, shift in zip(self.space, self._sizes, self._places, self._shifts, strict=True):
+        for v, size, place in self._digits:
             if v.name in batch.space:
                 letters = batch.restrict(Space((v,)))[v.name].astype(np.int64)
-                rows += place * _cut((letters - shift) % size, size - 1)
+                rows += place * _cut((letters - is_text(v)) % size, size - 1)
         return rows
 
     def decode(self, rows: Ids) -> dict[str, NDArray[Any]]:
         """Decodes rows of joint symbols into an array `[n, length]` for each spelling, by name."""
         return {
-            v.name: ((_cut(rows // place % size, size - 1) + shift) % size).astype(np.int32)
-            for v, size, place, shift in zip(self.space, self._sizes, self._places, self._shifts, strict=True)
+            v.name: ((_cut(rows // place % size, size - 1) + is_text(v)) % size).astype(np.int32)
+            for v, size, place in self._digits
         }
 
     def completions(self, words: Ids, given: Space, seen: Sequence[int]) -> dict[int, Ids]:
@@ -526,9 +525,9 @@ class Spellings:
         spellings have ended, the completion is the joint end symbol. If there is no such symbol and the given spellings
         have not ended, the completions combine the given letters with all possible missing letters.
         """
-        spellings = list(zip(self.space.names, self._sizes, self._places, strict=True))
-        held = [(size, place) for name, size, place in spellings if name in given]
-        missing = [range(0, (size - 1) * place, place) for name, size, place in spellings if name not in given]
+
+        held = [(size, place) for v, size, place in self._digits if v.name in given]
+        missing = [range(0, (size - 1) * place, place) for v, size, place in self._digits if v.name not in given]
         symbols = seen if missing else []
         agreeing = by_key((sum(symbol // place % size * place for size, place in held), symbol) for symbol in symbols)
         ended = sum((size - 1) * place for size, place in held)

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from itertools import product
 from typing import Any, final
 
 import numpy as np
@@ -9,6 +10,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ....games import Batch, Space, Variable
 from ....games.metadata.texts import decode_texts, text_variable
+from ..numerics import normalised
 from ..protocol import Array, Source
 from .ngram import NgramModel
 
@@ -41,21 +43,12 @@ class TextJudge:
 
     >>> from nashgossip.games.data.sets.python_texts import load_python_texts
     >>> texts = load_python_texts(rows=300)
-    >>> judge = TextJudge.train(texts.batch["text"], texts.labels, classes=3, seed=0)
+    >>> judge = TextJudge(texts.batch["text"], texts.labels, classes=3, seed=0)
     >>> bool(judge.accuracy > 0.9)
     True
     """
 
-    def __init__(
-        self, letters: Any, classifier: Any, projection: Any, classes: int, kinds: Sequence[NgramModel] = ()
-    ) -> None:
-        self._letters, self._classifier, self._projection, self._classes = letters, classifier, projection, classes
-        self._kinds, self._most_bits = kinds, np.inf
-        self._confusion = np.eye(classes)
-        self.accuracy = 0.0
-
-    @classmethod
-    def train(cls, texts: ArrayLike, labels: ArrayLike, *, classes: int, seed: int) -> TextJudge:
+    def __init__(self, texts: ArrayLike, labels: ArrayLike, *, classes: int, seed: int) -> None:
         """Trains an evaluation classifier on labelled real texts.
 
         Arguments:
@@ -79,22 +72,23 @@ class TextJudge:
             )
         order = np.random.default_rng(seed).permutation(len(written))
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
-        letters = TfidfVectorizer(analyzer="char", ngram_range=(1, 4), max_features=50_000, sublinear_tf=True)
-        counts = letters.fit_transform([written[k] for k in kept])
-        projection = TruncatedSVD(min(_FEATURES, counts.shape[1] - 1), random_state=seed).fit(counts)
-        classifier = LogisticRegression(alpha=1 / 30.0, max_iter=1000).fit(counts, targets[kept])
+        self._classes = classes
+        self._letters = TfidfVectorizer(analyzer="char", ngram_range=(1, 4), max_features=50_000, sublinear_tf=True)
+        counts = self._letters.fit_transform([written[k] for k in kept])
+        self._projection = TruncatedSVD(min(_FEATURES, counts.shape[1] - 1), random_state=seed).fit(counts)
+        self._classifier = LogisticRegression(alpha=1 / 30.0, max_iter=1000).fit(counts, targets[kept])
+
         rows = np.asarray(texts)
         parts = [rows[kept][targets[kept] == kind] for kind in np.unique(targets[kept])]
-        space = Space((text_variable(rows.shape[1], _TEXT),))
-        kinds = [_letter_model(space.batch({_TEXT: part}), order=_ORDER) for part in parts]
-        judge = cls(letters, classifier, projection, classes, kinds)
-        judge._most_bits = float(np.quantile(judge._bits(rows[held]), 1 - _MISTAKEN))
-        predicted = judge.classes(rows[held])
-        judge.accuracy = float((predicted == targets[held]).mean())
+        self._space = Space((text_variable(rows.shape[1], _TEXT),))
+        self._kinds = [_letter_model(self._space.batch({_TEXT: part}), order=_ORDER) for part in parts]
+        self._most_bits = np.quantile(self._bits(rows[held]), 1 - _MISTAKEN)
+
+        predicted = self.classes(rows[held])
+        self.accuracy = float((predicted == targets[held]).mean())
+        self._confusion = np.eye(classes)
         for kind in np.unique(targets[held]):
-            answers = predicted[targets[held] == kind]
-            judge._confusion[kind] = np.bincount(answers, minlength=classes) / len(answers)
-        return judge
+            self._confusion[kind] = normalised(np.bincount(predicted[targets[held] == kind], minlength=classes))
 
     def classes(self, texts: ArrayLike) -> NDArray[np.int64]:
         """Returns the most probable class of each text, `[n]`."""
@@ -117,7 +111,7 @@ class TextJudge:
         predicted = self.classes(texts)
         if not len(predicted) or self.known(texts).mean() < _FEWEST:
             return np.zeros(self._classes)
-        return np.asarray(np.bincount(predicted, minlength=self._classes) / len(predicted))
+        return normalised(np.bincount(predicted, minlength=self._classes))
 
     def share_errors(self, shares: Array, count: int) -> Array:
         """Returns the standard error of each class proportion in `shares`.
@@ -141,9 +135,7 @@ class TextJudge:
 
         There is one character model per class. Each text is scored by the model that gives it the highest probability.
         """
-        if not self._kinds or not len(texts):
-            return np.zeros(len(texts))
-        rows = self._kinds[0].space.batch({_TEXT: texts})
+        rows = self._space.batch({_TEXT: texts})
         logs = np.max([model.log_density(rows) for model in self._kinds], axis=0)
         return np.asarray(logs / -np.log(2) / np.maximum(1, (texts != 0).sum(axis=1)))
 
@@ -206,7 +198,7 @@ EM stops when the proportions change by less than the tolerance.
 
 
 class IdentifierError(ValueError):
-    """A language identifier cannot be trained on the given rows, or cannot identify their languages.
+    """A language identifier cannot be trained on the given rows.
 
     The corresponding error for images is `agents.models.neural.JudgeError`.
     """
@@ -230,7 +222,7 @@ class LanguageIdentifier:
     model is trained on all words that have both spellings. If no word has both spellings, the proportion of the
     language in that script is 0.
 
-    Create it with `LanguageIdentifier.train`. `runners.Examiner` uses it to classify words.
+    `runners.Examiner` uses it to classify words.
 
     Source: A. P. Dempster, N. M. Laird and D. B. Rubin, *Maximum likelihood from incomplete data via the EM algorithm*,
     1977.
@@ -240,25 +232,23 @@ class LanguageIdentifier:
     >>> words = latin.encode(["ab", "ab", "a", "cb", "cb", "c"], 3)
     >>> space = Space((Variable("language", "categorical", categories=2), latin.variable(3)))
     >>> rows = space.batch({"language": [0, 0, 0, 1, 1, 1], "latin": words})
-    >>> identifier = LanguageIdentifier.train(rows, "language")
+    >>> identifier = LanguageIdentifier(rows, "language")
     >>> sample = Space((latin.variable(3),)).batch({"latin": latin.encode(["ab", "a", "cb", "ab"], 3)})
     >>> identifier.shares(sample).round(2).tolist()
     [0.75, 0.25]
     """
 
-    def __init__(self, models: Mapping[str, list[NgramModel | None]], classes: int) -> None:
-        self._models = dict(models)
-        self._classes = classes
+    carrier = None
+    """The language can be identified from a word in any script, so no single variable carries it."""
 
-    @classmethod
-    def train(cls, batch: Batch, label: str, *, seed: int = 0) -> LanguageIdentifier:
+    def __init__(self, batch: Batch, label: str) -> None:
         """Trains a language identifier on labelled real words.
 
         Arguments:
             batch: the real words, with a label and one variable per script. A word is empty in scripts that its
                 language does not use.
             label: the variable that holds the language.
-            seed: the seed of the transliterations into other scripts.
+
 
         Raises:
             IdentifierError: the batch has no label or no words, or a language has no words.
@@ -273,45 +263,30 @@ class LanguageIdentifier:
         for c in range(classes):
             if not any(written[v.name][labels == c].any() for v in scripts):
                 raise IdentifierError(f"language {c} has no words, expected some of every language")
-        rng = np.random.default_rng(np.random.SeedSequence(seed))
-        models: dict[str, list[NgramModel | None]] = {}
-        for v in scripts:
-            models[v.name] = []
-            for c in range(classes):
-                here = np.flatnonzero((labels == c) & written[v.name])
-                words = _only(batch, v).select(here) if len(here) else _respelled(batch, v, labels == c, written, rng)
-                models[v.name].append(None if words is None else _letter_model(words))
-        return cls(models, classes)
-
-    @property
-    def carrier(self) -> str | None:
-        """Always None, because the language can be identified from a word in any script.
-
-        For other evaluation classifiers, this property names the one variable from which the class is predicted.
-        """
-        return None
+        rng = np.random.default_rng(0)
+        self._classes = classes
+        self._models: dict[str, dict[int, NgramModel]] = {v.name: {} for v in scripts}
+        for v, c in product(scripts, range(classes)):
+            here = np.flatnonzero((labels == c) & written[v.name])
+            words = _only(batch, v).select(here) if len(here) else _respelled(batch, v, labels == c, written, rng)
+            if words is not None:
+                self._models[v.name][c] = _letter_model(words)
 
     def log_likelihoods(self, batch: Batch) -> Array:
         """Returns the log-probability of each row's word under the model of each language, `[n, languages]`.
 
         The words are read from the first of the identifier's scripts that the batch contains. The value is −∞ for a
-        language that has no model in that script.
-
-        Raises:
-            IdentifierError: the batch has no script that the identifier knows.
+        language that has no model in that script, and for all languages if the batch has no such script.
         """
         script = next((name for name in self._models if name in batch.space), None)
         if script is None:
-            raise IdentifierError(
-                f"got a batch over {', '.join(batch.space.names)}, expected one with {' or '.join(self._models)}"
-            )
+            return np.full((len(batch), self._classes), -np.inf)
         words = _only(batch, batch.space[script])
         distinct, place = np.unique(words[script], axis=0, return_inverse=True)
         rows = words.space.batch({script: distinct})
         logs = np.full((len(distinct), self._classes), -np.inf)
-        for c, model in enumerate(self._models[script]):
-            if model is not None:
-                logs[:, c] = model.log_density(rows)
+        for c, model in self._models[script].items():
+            logs[:, c] = model.log_density(rows)
         return logs[place.reshape(-1)]
 
     def shares(self, batch: Batch) -> Array | None:
@@ -319,8 +294,7 @@ class LanguageIdentifier:
 
         The result is None if no word is in a known script.
         """
-        logs = self._usable_logs(batch)
-        return None if logs is None else _estimate(logs)
+        return _estimate(self.log_likelihoods(batch))
 
     def classes(self, batch: Batch) -> NDArray[np.int64] | None:
         """Returns the most probable language of each row, `[n]`.
@@ -328,16 +302,11 @@ class LanguageIdentifier:
         The proportions of the languages are estimated from the batch, and serve as prior probabilities. The result is
         None if no word is in a known script.
         """
-        logs = self._usable_logs(batch)
-        if logs is None:
+        logs = self.log_likelihoods(batch)
+        if (shares := _estimate(logs)) is None:
             return None
         with np.errstate(divide="ignore"):
-            return np.asarray((logs + np.log(_estimate(logs))).argmax(axis=1))
-
-    def _usable_logs(self, batch: Batch) -> Array | None:
-        """Returns `log_likelihoods`, or None if the batch has no word whose language can be identified."""
-        logs = self.log_likelihoods(batch) if any(name in batch.space for name in self._models) else None
-        return logs if logs is not None and np.isfinite(logs).any() else None
+            return np.asarray((logs + np.log(shares)).argmax(axis=1))
 
 
 def _only(batch: Batch, variable: Variable) -> Batch:
@@ -366,9 +335,11 @@ def _respelled(
     return None
 
 
-def _estimate(log_likelihoods: Array) -> Array:
-    """Returns the maximum-likelihood language proportions. At least one word must have a finite likelihood."""
+def _estimate(log_likelihoods: Array) -> Array | None:
+    """Returns the maximum-likelihood language proportions, or None if no word has a finite likelihood."""
     logs = log_likelihoods[np.isfinite(log_likelihoods).any(axis=1)]  # an empty word is of no language
+    if not len(logs):
+        return None
     p = np.exp(logs - logs.max(axis=1, keepdims=True))
     shares = np.full(p.shape[1], 1.0 / p.shape[1])
     for _ in range(_STEPS):
@@ -376,4 +347,4 @@ def _estimate(log_likelihoods: Array) -> Array:
         if np.abs(moved - shares).max() < _CLOSE:
             break
         shares = moved
-    return np.asarray(moved / moved.sum())
+    return normalised(moved)

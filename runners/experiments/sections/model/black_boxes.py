@@ -97,7 +97,7 @@ def judge_of(dataset: Dataset, *, is_private: bool) -> tuple[Any, str]:
             f"{dataset.name!r} has none"
         )
     name = (images or texts)[0]
-    train = TextJudge.train
+    train: Any = TextJudge
     if images:
         train = neural("Judge").train if is_private else neural("Judge").cached
     return train(dataset.batch[name], labels, classes=dataset.classes or 0, seed=0), name

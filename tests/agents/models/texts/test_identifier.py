@@ -1,6 +1,5 @@
 """The identifier on mixtures that are known, and what it cannot be trained on."""
 
-import re
 from types import SimpleNamespace
 
 import numpy as np
@@ -34,7 +33,7 @@ def lexicon() -> Lexicon:
 
 @pytest.fixture(scope="module")
 def ear(lexicon: Lexicon) -> LanguageIdentifier:
-    return LanguageIdentifier.train(lexicon.dataset(20_000, seed=1).batch, "language")
+    return LanguageIdentifier(lexicon.dataset(20_000, seed=1).batch, "language")
 
 
 def estimate(ear: LanguageIdentifier, batch: Batch) -> SimpleNamespace:
@@ -103,7 +102,7 @@ def spelled(lexicon: Lexicon) -> Batch:
 
 def test_languages_are_looked_for_in_a_script_that_they_reach_by_another(lexicon: Lexicon) -> None:
     batch, rng = spelled(lexicon), np.random.default_rng(2)
-    ear = LanguageIdentifier.train(batch, "language")
+    ear = LanguageIdentifier(batch, "language")
     everything = batch["latin"].copy()
     everything[batch["language"] == 1] = batch["cyrillic"][batch["language"] == 1]
     for variable in (LATIN.variable(LENGTH), CYRILLIC.variable(LENGTH)):
@@ -117,7 +116,7 @@ def test_a_script_that_nobody_bridges_has_no_such_language(lexicon: Lexicon) -> 
     batch = spelled(lexicon)
     keep = batch.select(np.flatnonzero(batch["language"] > 0))
     space = Space((Variable("language", "categorical", categories=3), *tuple(keep.space)[1:]))
-    ear = LanguageIdentifier.train(space.batch({**keep.arrays, "language": keep["language"] - 1}), "language")
+    ear = LanguageIdentifier(space.batch({**keep.arrays, "language": keep["language"] - 1}), "language")
     latin = keep.restrict(Space((LATIN.variable(LENGTH),))).select(np.flatnonzero(keep["language"] == 2))
     found = estimate(ear, latin)
     assert found.shares[0] == 0
@@ -129,15 +128,14 @@ def test_what_it_cannot_do_is_refused(lexicon: Lexicon, ear: LanguageIdentifier)
     batch = lexicon.dataset(20).batch
     latin = batch.space["latin"]
     with pytest.raises(IdentifierError, match="an identifier needs a label and words, and got latin with label 'lang"):
-        LanguageIdentifier.train(batch.restrict(Space((latin,))), "language")
+        LanguageIdentifier(batch.restrict(Space((latin,))), "language")
     with pytest.raises(IdentifierError, match="needs a label and words"):
-        LanguageIdentifier.train(batch.restrict(Space((batch.space["language"],))), "language")
+        LanguageIdentifier(batch.restrict(Space((batch.space["language"],))), "language")
     with pytest.raises(IdentifierError, match="language 3 has no words, expected some of every language"):
-        LanguageIdentifier.train(batch.select(np.flatnonzero(batch["language"] < 3)), "language")
+        LanguageIdentifier(batch.select(np.flatnonzero(batch["language"] < 3)), "language")
     blank = Space((latin,)).batch({"latin": np.full((2, LENGTH), (latin.categories or 0) - 1)})
     other = Space((Variable("greek", "categorical", (3,), categories=3),)).batch({"greek": [[0, 1, 2]]})
-    with pytest.raises(IdentifierError, match=re.escape("got a batch over greek, expected one with latin")):
-        ear.log_likelihoods(other)
+    assert np.isneginf(ear.log_likelihoods(other)).all()
     for nothing in (batch.select(slice(0, 0)), blank, other):  # an examiner shows none then
         assert ear.shares(nothing) is None
         assert ear.classes(nothing) is None
@@ -147,7 +145,7 @@ def test_what_it_cannot_do_is_refused(lexicon: Lexicon, ear: LanguageIdentifier)
 def test_real_languages_are_told_within_their_errors() -> None:
     pytest.importorskip("wordfreq", reason="needs the extra 'languages'")
     lexicon = Lexicon.read(["nl", "de", "fr", "es", "pt"], top=3000)
-    ear = LanguageIdentifier.train(lexicon.dataset(20_000, seed=1).batch, "language")
+    ear = LanguageIdentifier(lexicon.dataset(20_000, seed=1).batch, "language")
     rng = np.random.default_rng(3)
     fresh = lexicon.dataset(2500, seed=2).batch
     z = []

@@ -19,7 +19,7 @@ def known() -> Dataset:
 @pytest.fixture(scope="module")
 def judge(known: Dataset) -> TextJudge:
     assert known.labels is not None
-    return TextJudge.train(known.batch["text"], known.labels, classes=3, seed=0)
+    return TextJudge(known.batch["text"], known.labels, classes=3, seed=0)
 
 
 @pytest.mark.slow
@@ -47,7 +47,7 @@ def test_texts_of_strangers_are_of_none_of_the_kinds(known: Dataset, judge: Text
 @pytest.mark.slow
 def test_it_needs_texts_of_two_kinds() -> None:
     with pytest.raises(ValueError, match="got 12 texts of 1 classes, expected at least 10 texts of at least 2 classes"):
-        TextJudge.train(encode_texts(["a"] * 12, 2), np.zeros(12, int), classes=2, seed=0)
+        TextJudge(encode_texts(["a"] * 12, 2), np.zeros(12, int), classes=2, seed=0)
 
 
 @pytest.mark.slow

@@ -14,7 +14,7 @@ from ...games.checks.model_space import require_known, require_real
 from ...games.model_traits import ModelTags
 from ...games.variables.row_matrix import split_matrix
 from .exponential_family import ExponentialFamilyModel, PartialFamily
-from .protocol import Array, class_and_values, require_choice
+from .protocol import Array, Indices, class_and_values, require_choice
 
 _HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
 
@@ -216,7 +216,7 @@ class ConditionalGaussian(PartialFamily):
         joint = self.member(mu).log_joint(x, seen)
         return np.asarray(logsumexp(joint, axis=1) if labels is None else joint[np.arange(len(x)), labels])
 
-    def values(self, batch: Batch) -> tuple[Array, NDArray[np.int64], NDArray[np.int32] | None]:
+    def values(self, batch: Batch) -> tuple[Array, Indices, NDArray[np.int32] | None]:
         """Extracts the observed real-valued variables and the class labels from a batch.
 
         Returns the observed values, `[n, k]`, their positions in the vector of all real-valued variables, `[k]`, and
@@ -227,7 +227,7 @@ class ConditionalGaussian(PartialFamily):
         seen = np.flatnonzero([name in batch.space for name in self._names])
         return x, seen, None if self.label is None else batch.arrays.get(self.label.name)
 
-    def rows(self, classes: NDArray[np.int64], x: Array) -> Batch:
+    def rows(self, classes: Indices, x: Array) -> Batch:
         real = split_matrix(self._values, x)
         given = {} if self.label is None else {self.label.name: classes}
         return self.space.batch({**given, **real})
@@ -249,7 +249,7 @@ class ClassGaussians:
     means: Array
     covariances: Array
 
-    def log_joint(self, x: Array, seen: NDArray[np.int64]) -> Array:
+    def log_joint(self, x: Array, seen: Indices) -> Array:
         """Returns the joint log-density log p(c) + log N(x; m_c, Σ_c) for each row and each class c, `[n, C]`.
 
         `x` has the observed values, `[n, |seen|]`, and `seen` has their positions in the vector of all real-valued
@@ -266,7 +266,7 @@ class ClassGaussians:
                 logs[:, c] = np.log(self.shares[c]) - 0.5 * np.einsum("nd,nd->n", scaled, scaled) - log_volume
         return logs
 
-    def conditional(self, c: int, x: Array, seen: NDArray[np.int64], rest: NDArray[np.int64]) -> tuple[Array, Array]:
+    def conditional(self, c: int, x: Array, seen: Indices, rest: Indices) -> tuple[Array, Array]:
         """Returns the means, `[n, |rest|]`, and the covariance, `[|rest|, |rest|]`, of p(x_rest | c, x_seen).
 
         Let s index the observed values (`seen`) and r the other values (`rest`). With Σ_ss = L Lᵀ and W = L⁻¹ Σ_sr, the
@@ -278,7 +278,7 @@ class ClassGaussians:
         gain, scaled = np.hsplit(np.linalg.solve(root, both), [len(rest)])
         return self.means[c, rest] + scaled.T @ gain, sigma[np.ix_(rest, rest)] - gain.T @ gain
 
-    def posterior(self, x: Array, seen: NDArray[np.int64]) -> Array:
+    def posterior(self, x: Array, seen: Indices) -> Array:
         """Returns the probability of each class given the observed values of each row, `[n, classes]`.
 
         `x` holds the observed values, and `seen` holds their positions in the vector of all real-valued variables.
@@ -286,14 +286,14 @@ class ClassGaussians:
         return np.asarray(softmax(self.log_joint(x, seen), axis=1))
 
     def draw(
-        self, x: Array, seen: NDArray[np.int64], labels: NDArray[np.int32] | None, rng: np.random.Generator
-    ) -> tuple[NDArray[np.int64], Array]:
+        self, x: Array, seen: Indices, labels: NDArray[np.int32] | None, rng: np.random.Generator
+    ) -> tuple[Indices, Array]:
         """Samples the missing classes and the missing real-valued variables of rows, given their observed values.
 
         Returns the class of each row, `[n]`, and the completed real-valued variables, `[n, d]`.
         """
         n, dimension = len(x), self.means.shape[1]
-        chosen: NDArray[np.int64]
+        chosen: Indices
         if labels is None:
             ends = self.posterior(x, seen).cumsum(axis=1)[:, :-1]
             chosen = (rng.random((n, 1)) > ends).sum(axis=1)

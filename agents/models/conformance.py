@@ -15,7 +15,7 @@ from ...games import Batch, Space, SpaceError, Variable
 from ...games.variables.variable import is_text
 from ...topology._support.phrases import counted, error_text
 from .estimators import copied_arrays
-from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
+from .protocol import Array, GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 from .sampling_check import stratification_fault
 from .seeding import global_states, seeded_for
 
@@ -348,7 +348,7 @@ def _example_values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.ran
     return rng.normal(2.0 if high else -2.0, 1.0, shape)
 
 
-def _centre(batch: Batch) -> NDArray[np.float64]:
+def _centre(batch: Batch) -> Array:
     return np.asarray(batch.matrix().mean(axis=0))
 
 

@@ -14,7 +14,7 @@ from ...topology._support.ignored import warn_caller
 from ...topology._support.notes import Note
 from ...topology._support.values.blocks import blocks_of
 from .numerics import normalised
-from .protocol import Array, Source, State, contributing, has_numeric_target
+from .protocol import Array, Mask, Matrix, Source, State, contributing, has_numeric_target
 from .sampling import row_weights
 
 type Arrays = Mapping[str, NDArray[Any]]
@@ -227,7 +227,7 @@ def one_hot_width(variable: Variable) -> int:
     return variable.size * (variable.categories or 1)
 
 
-def number_columns(variables: Sequence[Variable]) -> NDArray[np.bool_]:
+def number_columns(variables: Sequence[Variable]) -> Mask:
     """Returns which of the `one_hot_columns` of the variables hold real values or counts."""
     return np.repeat([v.kind in ("real", "count") for v in variables], list(map(one_hot_width, variables)))
 
@@ -265,7 +265,7 @@ def _report_unscaled(name: str, *, has_budget: bool | None) -> None:
 class Examples(NamedTuple):
     """Labelled training rows: `inputs` `[n, *shape]`, `targets` `[n]`, and `weights` `[n]`, which sum to 1."""
 
-    inputs: NDArray[np.float32]
+    inputs: Matrix
     targets: NDArray[Any]
     weights: Array
 
@@ -380,7 +380,7 @@ class Inputs:
         inputs = self._standardised(self._raw([s.batch for s in labelled]))
         return Examples(inputs, self._targets(labelled), normalised(row_weights(labelled)))
 
-    def encode(self, batch: Batch) -> NDArray[np.float32]:
+    def encode(self, batch: Batch) -> Matrix:
         """Returns the encoded rows, `[n, *shape]`. Raises `SpaceError` if they have none of the input variables."""
         if not self._has(batch):
             raise SpaceError(f"got rows over {', '.join(batch.space.names)}, expected {self._variables[0].name}")
@@ -432,7 +432,7 @@ class Inputs:
             return columns
         return np.where(rows[gap.name][:, None] == PRESENT, columns, np.nan)
 
-    def _standardised(self, raw: NDArray[Any]) -> NDArray[np.float32]:
+    def _standardised(self, raw: NDArray[Any]) -> Matrix:
         if self._unscaled:
             return raw
         if self._array:

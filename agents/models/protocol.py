@@ -23,6 +23,9 @@ from ...topology._support.phrases import error_text
 from .seeding import is_built_in, seeded_call, seeded_for
 
 Array = NDArray[np.float64]
+Matrix = NDArray[np.float32]
+Indices = NDArray[np.int64]
+Mask = NDArray[np.bool_]
 
 State = Mapping[str, Any]
 """The state of a model: nested dictionaries and lists of arrays, numbers, strings, booleans and None."""
@@ -132,7 +135,7 @@ class HasClasses(Protocol):
         ...
 
 
-def predicted_classes(model: HasClasses, batch: Batch, probabilities: Array) -> NDArray[np.int64]:
+def predicted_classes(model: HasClasses, batch: Batch, probabilities: Array) -> Indices:
     """Returns the class that a model predicts for each row, `[n]`, given its `class_probabilities` of these rows.
 
     It is the most probable class, unless the model wraps an estimator with a decision rule of its own.

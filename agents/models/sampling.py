@@ -6,13 +6,12 @@ from itertools import accumulate
 from typing import NamedTuple, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...games import Batch, Space, Variable
 from ...games.space import over_space
 from ...games.specs.classes import class_histogram
 from .accounting import sampling_rate
-from .protocol import Array, Source
+from .protocol import Array, Indices, Source
 
 _SKEW = 0.2
 """Label skew begins at this total variation distance between the class shares of private and received rows."""
@@ -30,7 +29,7 @@ class MessageNoise(NamedTuple):
     own_share: float = 0.0
 
 
-def allocate(weights: Sequence[float] | Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def allocate(weights: Sequence[float] | Array, n: int, rng: np.random.Generator) -> Indices:
     """Divides n rows among the sources in proportion to their weights, with unbiased random rounding.
 
     Source k gets n·w_k rows, rounded up or down so that the expected number is exactly n·w_k. This is systematic
@@ -55,16 +54,16 @@ def allocate(weights: Sequence[float] | Array, n: int, rng: np.random.Generator)
         raise ValueError(f"weights are {shares.tolist()}, expected numbers of at least 0 that sum to 1")
     edges = np.concatenate([[0.0], np.minimum(np.cumsum(shares), 1.0) * n])
     edges[-1] = n
-    counts: NDArray[np.int64] = np.diff(np.floor(np.round(edges, 9) + rng.random())).astype(np.int64)
+    counts: Indices = np.diff(np.floor(np.round(edges, 9) + rng.random())).astype(np.int64)
     return counts
 
 
-def allocated_indices(weights: Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def allocated_indices(weights: Array, n: int, rng: np.random.Generator) -> Indices:
     """Returns n sorted indices of rows or classes, in which k occurs as often as `allocate` decides for its weight."""
     return np.repeat(np.arange(len(weights)), allocate(weights, n, rng))
 
 
-def stratified_picks(sources: Sequence[Source], n: int, rng: np.random.Generator) -> list[NDArray[np.int64]]:
+def stratified_picks(sources: Sequence[Source], n: int, rng: np.random.Generator) -> list[Indices]:
     """Samples n rows by their weights, and returns their indices in each source. Large sources take no longer.
 
     The rows are laid along a line, on which each takes the length of its weight. One row is drawn from each of n equal
@@ -83,9 +82,7 @@ def stratified_picks(sources: Sequence[Source], n: int, rng: np.random.Generator
     return [rows[cuts[k] : cuts[k + 1]] - starts[k] for k in range(len(sources))]
 
 
-def minibatches(
-    sources: Sequence[Source], size: int, steps: int, rng: np.random.Generator
-) -> Iterator[list[NDArray[np.int64]]]:
+def minibatches(sources: Sequence[Source], size: int, steps: int, rng: np.random.Generator) -> Iterator[list[Indices]]:
     """Yields `steps` minibatches. Each minibatch holds the indices of the rows that it takes from each source.
 
     A minibatch of n rows takes n·α_k rows from source k in expectation (see `allocate`). Each source is traversed in a
@@ -117,7 +114,7 @@ def minibatches(
         yield [order[a:b] for order, a, b in zip(orders, used, stop, strict=True)]
 
 
-def _permutations(rows: int, needed: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def _permutations(rows: int, needed: int, rng: np.random.Generator) -> Indices:
     """Returns the first `needed` row indices of a concatenation of random permutations."""
     passes = -(-needed // rows)
     return np.concatenate([np.empty(0, np.int64), *(rng.permutation(rows) for _ in range(passes))])[:needed]
@@ -155,7 +152,7 @@ class PrivateMinibatches:
         rate = max((sampling_rate(weight, self.size, rows) for weight, rows in own), default=0.0)
         self.rate = min(rate, max_rate)  # Rounding, or a batch of one row, can leave the rate above the limit.
 
-    def picks(self, steps: int, rng: np.random.Generator) -> list[list[NDArray[np.int64]]]:
+    def picks(self, steps: int, rng: np.random.Generator) -> list[list[Indices]]:
         """Returns, for each minibatch, one array of row indices per source, `[n_k]`.
 
         A private row of source k is in a minibatch with probability w_k B / m_k, independently of all other rows
@@ -218,13 +215,13 @@ def rows_over(space: Space, batch: Batch) -> Batch | None:
     return over_space(Space(shared), batch)  # the generator may have other bounds
 
 
-def classes_or(batch: Batch, label: Variable | None, unknown: int) -> NDArray[np.int64]:
+def classes_or(batch: Batch, label: Variable | None, unknown: int) -> Indices:
     """Returns the class of each row, `[n]`, or `unknown` for all rows of a batch without the label."""
     if label is None or label.name not in batch.space:
         return np.full(len(batch), unknown)
     return batch[label.name].astype(np.int64)
 
 
-def classes_of(batch: Batch, label: str | None) -> NDArray[np.int64]:
+def classes_of(batch: Batch, label: str | None) -> Indices:
     """Returns the class of each row, `[n]`. Without a label, all rows have the class 0."""
     return np.zeros(len(batch), np.int64) if label is None else batch[label].astype(np.int64)

@@ -9,10 +9,10 @@ from numpy.typing import NDArray
 from ....games.folds import deal, independent_rows
 from ....games.space import Groups
 from ....topology._support.values.shares import row_shares
-from ..protocol import Array
+from ..protocol import Array, Indices, Matrix
 from ..sampling import allocated_indices
 from ..seeding import draw_seed
-from .members import Forest, Matrix, Network
+from .members import Forest, Network
 from .perceptron import train_perceptron
 from .scaling import Scaling
 
@@ -196,7 +196,7 @@ def _network(x: Matrix, y: NDArray[Any], weights: Array, classes: int, rng: np.r
     return train_perceptron(x, targets, len(present), (0.1 if classes else 0.3) / batch, stages, rng)
 
 
-def _drawn(y: NDArray[Any], weights: Array, classes: int, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def _drawn(y: NDArray[Any], weights: Array, classes: int, n: int, rng: np.random.Generator) -> Indices:
     """Draws n rows by their weights, in random order. Every class is among them, so that all members have the same."""
     rows = rng.permutation(allocated_indices(weights, n, rng))
     if classes:

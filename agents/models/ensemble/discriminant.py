@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from ....games.folds import independent_rows
 from ....games.space import Groups
 from ..estimation.cosines import SMOOTH, Cosines, low_share
-from ..protocol import Array
+from ..protocol import Array, Indices
 from .members import Network
 from .quadratic import Quadratic, Shapes
 
@@ -70,10 +70,10 @@ class _Classes(NamedTuple):
     `members` is the position of each row's label, and `shares` the weight of each class in the covariance.
     """
 
-    labels: NDArray[np.int64]
+    labels: Indices
     means: Array
     residuals: Array
-    members: NDArray[np.int64]
+    members: Indices
     shares: Array
 
 

@@ -8,9 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..narrow_types import narrowed
-from ..protocol import Array
-
-type Matrix = NDArray[np.float32]
+from ..protocol import Array, Indices, Matrix
 
 _STEPS = 4
 """The number of levels that all rows descend together."""
@@ -28,7 +26,7 @@ class Forest:
         offset: the constant term, `[outputs]`.
     """
 
-    roots: NDArray[np.int64]
+    roots: Indices
     features: NDArray[np.signedinteger[Any]]
     thresholds: Matrix
     children: NDArray[np.int32]

@@ -18,7 +18,7 @@ from ....topology._support.values.mappings import only
 from ....topology._support.values.shares import row_shares
 from ..encoding import Inputs
 from ..numerics import totals_by
-from ..protocol import Array, Source, State, has_numeric_target, limited_threads, not_learned
+from ..protocol import Array, Mask, Source, State, has_numeric_target, limited_threads, not_learned
 from ..states import restored
 from ..trees.class_prior import Prior, prior_ratios
 from .discriminant import Rows
@@ -145,7 +145,7 @@ class Ensemble:
         if self._fit_own is not None:
             self._fit_own = partial(self._fit_own, played=played._own_stack())
 
-    def _prepare_own(self, rows: Rows, own: NDArray[np.bool_], rng: np.random.Generator) -> None:
+    def _prepare_own(self, rows: Rows, own: Mask, rng: np.random.Generator) -> None:
         self._own = self._fit_own = None
         if not own.any():
             return
@@ -163,9 +163,7 @@ class Ensemble:
             self._fit_own = None
         return self._own
 
-    def _stacked(
-        self, rows: Rows, own: NDArray[np.bool_], real: int | None, rng: np.random.Generator
-    ) -> ClassStack | ValueStack:
+    def _stacked(self, rows: Rows, own: Mask, real: int | None, rng: np.random.Generator) -> ClassStack | ValueStack:
         """Fits separate models to the private rows, which `own` marks, and to the received rows."""
         private, received = rows.select(own), rows.select(~own)
         if self.inputs.is_numeric:
@@ -180,7 +178,7 @@ class Ensemble:
         has_arrays = any(variable.shape for variable in self.space)
         return ClassStack.fit(private, received, prior, self.inputs.shape if has_arrays else None, real, rng)
 
-    def _examples(self, sources: Sequence[Source]) -> tuple[Rows, NDArray[np.bool_]]:
+    def _examples(self, sources: Sequence[Source]) -> tuple[Rows, Mask]:
         """Fits the encoding of the inputs. Returns the encoded rows, and the mask of the private ones."""
         labelled = self.inputs.require_labelled(sources)
         # Noise must not decide the scales, nor what replaces a missing value.
@@ -194,7 +192,7 @@ class Ensemble:
             kept &= own | _is_plausible(rows.y[:, None], rows.y[own, None])
         return (rows, own) if kept.all() else (rows.select(kept), own[kept])
 
-    def _rows(self, labelled: Sequence[Source]) -> tuple[Rows, NDArray[np.bool_]]:
+    def _rows(self, labelled: Sequence[Source]) -> tuple[Rows, Mask]:
         inputs, targets, weights = self.inputs.examples(labelled)
         batches = [source.batch for source in labelled]
         own = np.repeat([source.own for source in labelled], list(map(len, batches)))
@@ -248,7 +246,7 @@ def _bounded(rows: Rows) -> Rows:
     return rows._replace(x=rows.x.clip(-_LARGEST, _LARGEST))
 
 
-def _is_plausible(x: NDArray[Any], own: NDArray[Any]) -> NDArray[np.bool_]:
+def _is_plausible(x: NDArray[Any], own: NDArray[Any]) -> Mask:
     """Returns which rows are near the private ones in most columns. A sender with few rows may miss their scale."""
     ranges = np.ptp(own, axis=0)
     columns = np.flatnonzero(ranges > 0)

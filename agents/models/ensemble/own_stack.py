@@ -13,11 +13,10 @@ from typing import final
 import numpy as np
 
 from ....topology._support.values.shares import row_shares
-from ..protocol import Array
+from ..protocol import Array, Matrix
 from ..sampling import allocated_indices
 from .committee import Committee
 from .discriminant import Rows
-from .members import Matrix
 from .quick import QuickPair
 from .scaling import Scaling, principal_axes, within
 from .stacking import has_folds, out_of_fold

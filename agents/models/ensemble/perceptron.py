@@ -11,9 +11,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from .members import Matrix, Network
+from ..protocol import Indices, Matrix
+from .members import Network
 
-type Stage = tuple[float, NDArray[np.int64]]
+type Stage = tuple[float, Indices]
 """A learning rate, and the positions of the rows of each step, `[steps, batch]`."""
 
 _WIDTH = 96

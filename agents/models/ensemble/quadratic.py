@@ -7,10 +7,8 @@ from dataclasses import dataclass
 from typing import NamedTuple, final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..protocol import Array
-from .members import Matrix
+from ..protocol import Array, Indices, Matrix
 
 _FACTORS = 12
 """The most factors of a class. A message has too few rows of a class to estimate more."""
@@ -46,7 +44,7 @@ class Quadratic:
     origin: Array
     projection: Matrix
     classes: int
-    labels: NDArray[np.int64]
+    labels: Indices
     means: Array
     variances: Array
     factors: Array

@@ -8,11 +8,11 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..protocol import Array
+from ..protocol import Array, Matrix
 from ..seeding import draw_seed
 from .committee import probabilities
 from .discriminant import Rows
-from .members import Forest, Matrix, Network
+from .members import Forest, Network
 from .scaling import Scaling, limits_of, within
 
 _PENALTIES = np.logspace(-2, 3.5, 23)

@@ -4,11 +4,9 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..protocol import Array
+from ..protocol import Array, Indices, Matrix
 from ..seeding import draw_seed
-from .members import Matrix
 
 _FARTHEST = 100
 """Values are clipped at this multiple of the typical distance from the median, as a code such as 99999 would be."""
@@ -30,7 +28,7 @@ _MARGIN, _FEW_TARGETS = 0.2, 3
 class Scaling:
     """Maps the `columns` that vary to (asinh((x − centre) / width) − mean) / deviation, within `low` and `high`."""
 
-    columns: NDArray[np.int64]
+    columns: Indices
     low: Array
     high: Array
     centre: Array

@@ -13,13 +13,12 @@ from dataclasses import dataclass, replace
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.folds import deal
-from ..protocol import Array
+from ..protocol import Array, Indices, Matrix
 from .committee import Committee
 from .discriminant import Received, Rows
-from .members import Matrix, Network
+from .members import Network
 from .quadratic import Quadratic
 from .scaling import principal_axes
 
@@ -296,7 +295,7 @@ def _target_weights(own: Rows, received: Rows) -> Array:
     order = np.argsort(received.y)
     levels = np.arange(1, _TARGET_BINS) / _TARGET_BINS
     edges = np.unique(received.y[order][np.searchsorted(received.weights[order].cumsum(), levels)])
-    bins: NDArray[np.int64] = np.searchsorted(edges, own.y)
+    bins: Indices = np.searchsorted(edges, own.y)
     wanted = np.bincount(np.searchsorted(edges, received.y), received.weights, len(edges) + 1)
     shares = np.bincount(bins, own.weights, len(edges) + 1)
     if np.abs(wanted - shares).sum() / 2 < _REPRESENTATIVE / 2:

@@ -5,9 +5,8 @@ from functools import cached_property, lru_cache
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask
 
 _MOST_CHANNELS = 4
 
@@ -44,7 +43,7 @@ class Cosines:
         return self.inverse(weights * self._gains**2)
 
     @property
-    def _positions(self) -> NDArray[np.int64]:
+    def _positions(self) -> Indices:
         return by_frequency(self.shape)[: self.count]
 
     @cached_property
@@ -65,7 +64,7 @@ def low_share(x: Array, shape: tuple[int, ...]) -> Array:
 
 
 @lru_cache(maxsize=8)
-def by_frequency(shape: tuple[int, ...]) -> NDArray[np.int64]:
+def by_frequency(shape: tuple[int, ...]) -> Indices:
     """Returns the positions of an image's cosine coefficients, lowest frequency first.
 
     The transform along the channels separates brightness from colour, which gets half the resolution.
@@ -74,7 +73,7 @@ def by_frequency(shape: tuple[int, ...]) -> NDArray[np.int64]:
     return np.argsort(spatial * (1 + is_colour), kind="stable")
 
 
-def _frequencies(shape: tuple[int, ...]) -> tuple[Array, NDArray[np.bool_]]:
+def _frequencies(shape: tuple[int, ...]) -> tuple[Array, Mask]:
     """Returns the spatial frequency of each coefficient, and whether it describes colour."""
     indices = np.indices(shape).reshape(len(shape), -1)
     channels = np.array([len(shape) > 2 and side <= _MOST_CHANNELS for side in shape])

@@ -1,10 +1,9 @@
 """Finds the centre and the scale of each column within a privacy budget, in rounds."""
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.releases.queries import Queries
-from ..protocol import Array
+from ..protocol import Array, Mask
 from .centres import find_centre
 from .frame import Frame
 from .magnitudes import log_magnitudes, median_logs, sparse_log_magnitudes
@@ -86,7 +85,7 @@ def locate(x: Array, rows: int, declared: Frame, resolution: Array, queries: Que
     return Frame(centre, scale)
 
 
-def _is_outside(centre: Array, x: Array, rows: int, queries: Queries) -> NDArray[np.bool_]:
+def _is_outside(centre: Array, x: Array, rows: int, queries: Queries) -> Mask:
     """Returns which columns have nearly all their non-zero values on one side of the centre, if that is cheap."""
     bound = np.sqrt(len(centre))
     share = share_for(queries, rows, _SIDE_NOISE / max(bound, 1), _SIDE_SHARE)

@@ -4,12 +4,11 @@ import math
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.privacy import PrivacyWarning
 from ....games.releases.queries import Queries, clipped
 from ....topology._support.ignored import warn_caller
-from ..protocol import Array
+from ..protocol import Array, Indices
 from .sums import share_for, shrunk, typical_norm
 
 _COUNT_DEVIATIONS, _COUNT_SHARES = 4.0, (0.005, 0.08)
@@ -34,7 +33,7 @@ _LOOSENED_BELOW = 0.1
 class Classes(NamedTuple):
     """The `groups` that a player has, their noisy `counts`, and whether any count was `significant`."""
 
-    groups: NDArray[np.int64]
+    groups: Indices
     counts: Array
     significant: bool
 
@@ -56,7 +55,7 @@ class Moments(NamedTuple):
         return np.stack([shrunk(mean, noise) for mean, noise in zip(self.means, self.noise, strict=True)])
 
 
-def noisy_classes(groups: NDArray[np.int64], size: int, rows: int, queries: Queries) -> Classes:
+def noisy_classes(groups: Indices, size: int, rows: int, queries: Queries) -> Classes:
     """Returns those of `size` groups whose noisy count is significant, or else the one with the largest count."""
     if size == 1:
         return Classes(np.zeros(1, np.int64), np.array([rows], np.float64), significant=True)
@@ -82,7 +81,7 @@ def warn_of_small_classes(needed: int) -> None:
     )
 
 
-def noisy_moments(u: Array, groups: NDArray[np.int64], classes: Classes, radius: float, queries: Queries) -> Moments:
+def noisy_moments(u: Array, groups: Indices, classes: Classes, radius: float, queries: Queries) -> Moments:
     """Spends the remaining budget on the moments of rows `[n, d]`, which lie within about `radius` of 0.
 
     The means are measured twice. The second time, rows are centred at the first estimate of their class, so that they

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, Variable
-from .columns import Indices
+from ..protocol import Indices
 from .copies import ONE_HOT
 from .mixture import ANY_CLASS, Mixture
 

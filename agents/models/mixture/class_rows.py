@@ -4,11 +4,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..protocol import Array, Source
+from ..protocol import Array, Indices, Mask, Matrix, Source
 from .clustering import effective_rows, partition
-from .columns import Columns, Indices, Matrix
+from .columns import Columns
 from .copies import Fingerprints
 
 _RECEIVED_ROWS_PER_CLUSTER, _RECEIVED_RANK = 125, 32
@@ -25,7 +24,7 @@ class ClassRows:
     x: Matrix
     weights: Array
     total: float
-    own: NDArray[np.bool_]
+    own: Mask
 
     @staticmethod
     def of(

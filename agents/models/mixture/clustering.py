@@ -3,8 +3,7 @@
 import numpy as np
 from scipy.linalg import qr
 
-from ..protocol import Array
-from .columns import Indices, Matrix
+from ..protocol import Array, Indices, Matrix
 
 _DIMENSIONS, _SAMPLED_ROWS, _ITERATIONS = 30, 600, 10
 """k-means takes this many iterations in this many principal components, which are estimated from a sample of rows."""

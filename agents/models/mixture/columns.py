@@ -10,11 +10,8 @@ from numpy.typing import NDArray
 from ....games import Batch, Variable
 from ..encoding import standardising
 from ..numerics import slices_of
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask, Matrix
 from .tails import Tails
-
-type Matrix = NDArray[np.float32]
-type Indices = NDArray[np.int64]
 
 CODES = 256
 """The number of values that an entry of a quantile table can take, since it is stored in one byte."""
@@ -134,7 +131,7 @@ class Columns:
         """The number of columns d."""
         return sum(v.size for v in self.variables)
 
-    def mask(self, names: Container[str]) -> NDArray[np.bool_]:
+    def mask(self, names: Container[str]) -> Mask:
         """Returns which columns belong to the named variables, `[d]`."""
         return np.repeat([v.name in names for v in self.variables], [v.size for v in self.variables])
 

@@ -8,9 +8,9 @@ from numpy.typing import NDArray
 from scipy.linalg import solve_triangular
 from scipy.special import ndtr
 
-from ..protocol import Array
+from ..protocol import Array, Mask, Matrix
 from .clustering import effective_rows, principal_factors
-from .columns import CODES, Columns, Matrix
+from .columns import CODES, Columns
 
 _KNOTS = np.linspace(-3.0, 3.0, 48)
 """The standard normal values at which a quantile map is tabulated."""
@@ -142,7 +142,7 @@ class Component:
         codes[discrete] = self.codes[discrete]
         return replace(self, codes=codes, low=low, step=step)
 
-    def censored(self, lowest: Array, highest: Array, whole: NDArray[np.bool_], columns: Columns) -> Component:
+    def censored(self, lowest: Array, highest: Array, whole: Mask, columns: Columns) -> Component:
         """Returns a component of continuous values with about this one's moments, within standardised bounds `[d]`.
 
         The columns in the mask `whole` take only integers, and keep their mean all the same.
@@ -227,7 +227,7 @@ class Component:
         z += table.take(left, mode="wrap")
         return z
 
-    def gaussian(self, columns: Columns, seen: NDArray[np.bool_]) -> FactorGaussian:
+    def gaussian(self, columns: Columns, seen: Mask) -> FactorGaussian:
         """Returns the Gaussian of the columns in the mask `seen`, regularised for scoring new rows."""
         noise = self.residual + np.float32(1 / (self.rows + 1))
         for _, _, at in columns:

@@ -12,14 +12,13 @@ Sources: Friedman, *Regularized Discriminant Analysis*, 1989; Mika et al., *Fish
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.linalg import cho_factor, cho_solve
 
 from ....games import Batch
 from ..conditional_gaussian import ClassGaussians
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask, Matrix
 from .clustering import principal_factors
-from .columns import Columns, Indices, Matrix
+from .columns import Columns
 from .mixture import Mixture
 
 _SHRINKAGE = 0.2
@@ -70,7 +69,7 @@ class Discriminant:
         classes: the classes that the mixture has, in the order of the scores.
     """
 
-    def __init__(self, mixture: Mixture, seen: NDArray[np.bool_]) -> None:
+    def __init__(self, mixture: Mixture, seen: Mask) -> None:
         rng = np.random.default_rng(0)
         self._columns = mixture.columns
         self._seen = seen
@@ -160,7 +159,7 @@ def _samples_per_class(mixture: Mixture, classes: int, axes: int) -> int:
     return max(int(min(wanted, most)) // classes, _FEWEST_SAMPLES_PER_CLASS)
 
 
-def _graded(columns: Columns) -> NDArray[np.bool_]:
+def _graded(columns: Columns) -> Mask:
     """Returns the mask of all columns but the flags and small counts of vectors, `[d]`."""
     graded = np.ones(columns.size, bool)
     for variable, scale, at in columns:
@@ -170,7 +169,7 @@ def _graded(columns: Columns) -> NDArray[np.bool_]:
     return graded
 
 
-def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: NDArray[np.bool_]) -> _Moments:
+def _moments(mixture: Mixture, class_of: Indices, within_class: Array, seen: Mask) -> _Moments:
     """Returns the moments of the mixture, with all classes weighted equally."""
     assert mixture.shared is not None
     classes = class_of.max() + 1

@@ -13,10 +13,10 @@ from ....games import Batch, Space, Variable
 from ....games.variables.variable import with_integers
 from ....topology._support.values.blocks import blocks_of
 from ..numerics import normalised
-from ..protocol import Array, Source, State, TooFewRowsError
+from ..protocol import Array, Indices, Mask, Matrix, Source, State, TooFewRowsError
 from ..states import restored
 from .class_rows import ClassRows
-from .columns import Columns, Indices, Matrix, Scale
+from .columns import Columns, Scale
 from .component import Component
 from .copies import Fingerprints, fingerprints, identifying
 from .pooling import pooled_components
@@ -261,7 +261,7 @@ def _fingerprints_of(columns: Columns, sources: Sequence[Source]) -> dict[str, l
     return {v.name: [fingerprints(s.batch[v.name]) for s in sources] for v in identifying(variables)}
 
 
-def _hides_rows(component: Component, x: Matrix, identifies: NDArray[np.bool_]) -> bool:
+def _hides_rows(component: Component, x: Matrix, identifies: Mask) -> bool:
     """Returns whether the samples of a component are more than copies of its rows. The mask has the large variables."""
     if identifies.any():
         varies = component.codes[:, 0] != component.codes[:, -1]

@@ -16,6 +16,8 @@ from ....topology._support.values.counts import require_count
 from ..accounting import PrivacyPlan
 from ..protocol import (
     Array,
+    Indices,
+    Mask,
     Source,
     State,
     TooFewRowsError,
@@ -28,7 +30,7 @@ from ..protocol import (
 from ..sampling import MessageNoise, classes_or, has_label_skew
 from .categories import OneHot
 from .class_rows import MAX_CLUSTERS
-from .columns import Columns, Indices, Scale
+from .columns import Columns, Scale
 from .description import DESCRIPTION
 from .discriminant import Discriminant
 from .mixture import ANY_CLASS, FEWEST_SHARING, MATCHED_VARIANCE, Mixture, no_variables
@@ -473,7 +475,7 @@ class LowRankMixtureModel:
             return (self._fitted_shares() > 0).astype(np.float64)
         return self.class_shares()
 
-    def _discriminated(self, batch: Batch, seen: NDArray[np.bool_]) -> Array:
+    def _discriminated(self, batch: Batch, seen: Mask) -> Array:
         """Returns the class probabilities of a mixture with a shared covariance."""
         if seen.tobytes() not in self._discriminants:
             self._discriminants[seen.tobytes()] = Discriminant(self._fitted, seen)

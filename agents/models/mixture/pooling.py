@@ -4,16 +4,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.linalg import block_diag
 
 from ....topology._support.values.mappings import by_key
 from ..conditional_gaussian import ClassGaussians
 from ..numerics import factors_of, slices_of
-from ..protocol import Array, Source
+from ..protocol import Array, Indices, Mask, Matrix, Source
 from ..sampling import row_weights
 from .clustering import effective_rows, principal_factors
-from .columns import Columns, Indices, Matrix
+from .columns import Columns
 from .component import Component
 
 _DIMENSIONS = 80
@@ -81,9 +80,9 @@ class _Group:
     """
 
     x: Matrix
-    held: NDArray[np.bool_]
+    held: Mask
     z: Array
-    seen: NDArray[np.bool_]
+    seen: Mask
     weights: Array
     member: Array | None
     ridge: float

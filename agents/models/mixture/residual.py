@@ -9,8 +9,8 @@ from numpy.typing import NDArray
 from scipy.linalg import cholesky
 from scipy.linalg.blas import ssyrk, strmm
 
+from ..protocol import Matrix
 from .clustering import principal_factors
-from .columns import Matrix
 
 _MOST_EXACT_COLUMNS = 1024
 """The largest number of columns whose covariance is kept whole."""

@@ -3,9 +3,8 @@
 from dataclasses import dataclass
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..protocol import Array
+from ..protocol import Array, Indices
 
 _HEAVY = 15
 """A column is heavy-tailed if its range exceeds this many interquartile ranges. A Gaussian sample has about five."""
@@ -15,7 +14,7 @@ _HEAVY = 15
 class Tails:
     """The map x ↦ asinh((x − median) / width) of the columns at some `positions`. It is nearly linear in their bulk."""
 
-    positions: NDArray[np.int64]
+    positions: Indices
     median: Array
     width: Array
 

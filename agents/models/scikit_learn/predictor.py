@@ -15,7 +15,7 @@ from ....games.variables.variable import Units
 from ....topology._support.phrases import abridged, error_text
 from ....topology._support.values.mappings import without
 from ..encoding import Inputs
-from ..protocol import Array, Source, State, not_learned, require_at_least
+from ..protocol import Array, Indices, Source, State, not_learned, require_at_least
 from ..sampling import allocated_indices
 from ..seeding import draw_seed, seeded_globals
 from .frames import Layout, labels_of, layout_for
@@ -287,7 +287,7 @@ class SklearnClassifier(SklearnPredictor):
         """
         return np.concatenate([np.zeros((0, self.inputs.classes)), *map(self._probabilities, self._chunks(batch))])
 
-    def _predicted_classes(self, batch: Batch) -> NDArray[np.int64]:
+    def _predicted_classes(self, batch: Batch) -> Indices:
         """Returns the class numbers of `predict`, `[n]`. With a threshold, they need not be the most probable ones."""
         return np.concatenate([np.zeros(0, np.int64), *map(self._predict, self._chunks(batch))])
 
@@ -322,7 +322,7 @@ class SklearnClassifier(SklearnPredictor):
         probabilities[:, columns] = shares
         return probabilities
 
-    def _numbers(self, labels: NDArray[Any]) -> NDArray[np.int64]:
+    def _numbers(self, labels: NDArray[Any]) -> Indices:
         """Returns the class number of each of the estimator's labels, and -1 for a label that it was not given."""
         numbers = {label: k for k, label in enumerate(self._trained.labels or range(self.inputs.classes))}
         return np.array([numbers.get(label, -1) for label in labels.tolist()], np.int64)

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..numerics import normalised
+from ..protocol import Array, Mask
 
 _BUCKETS = 4093
 """The number of hashed trigrams of bytes, which is prime."""
@@ -42,7 +43,7 @@ def cluster_texts(texts: NDArray[np.int32], rng: np.random.Generator) -> NDArray
     return clusters[place]
 
 
-def _split(counts: Any, rng: np.random.Generator) -> NDArray[np.bool_] | None:
+def _split(counts: Any, rng: np.random.Generator) -> Mask | None:
     """Returns which texts form a second cluster, or None if one suffices. The method is hard EM on half of them."""
     n = counts.shape[0]
     if n < 2 * _FEWEST_TEXTS:
@@ -59,7 +60,7 @@ def _split(counts: Any, rng: np.random.Generator) -> NDArray[np.bool_] | None:
     return second if is_large and gain > _SMALLEST_GAIN * held_out.sum() else None
 
 
-def _principal_scores(counts: Any, rng: np.random.Generator) -> NDArray[np.float64]:
+def _principal_scores(counts: Any, rng: np.random.Generator) -> Array:
     """Returns each text's position on the first axis of a correspondence analysis, by power iteration."""
     lengths, totals = counts.sum(axis=1) + 1.0, counts.sum(axis=0) + 1.0
     scores = rng.normal(size=len(lengths))
@@ -69,7 +70,7 @@ def _principal_scores(counts: Any, rng: np.random.Generator) -> NDArray[np.float
     return scores
 
 
-def _log_frequencies(counts: Any, chosen: NDArray[np.bool_]) -> NDArray[np.float64]:
+def _log_frequencies(counts: Any, chosen: Mask) -> Array:
     return np.log(normalised(chosen.astype(float) @ counts + 0.5))
 
 

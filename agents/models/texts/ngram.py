@@ -14,9 +14,7 @@ from ....games.variables.variable import is_text
 from ....topology._support.values.counts import require_count
 from ....topology._support.values.mappings import by_key, only
 from ..numerics import normalised, totals_by
-from ..protocol import Array, Source, State, contributing, not_learned
-
-type Ids = NDArray[np.int64]
+from ..protocol import Array, Indices, Source, State, contributing, not_learned
 
 
 class NgramModel:
@@ -131,8 +129,8 @@ class NgramModel:
         contexts, rows = self._learned(), self._spellings.encode(batch)
         p = np.full((len(rows), self._spellings.length + 1), np.nan)
 
-        def read(t: int, alive: Ids, ids: list[Ids]) -> Ids:
-            symbols: Ids = rows[alive, t]
+        def read(t: int, alive: Indices, ids: list[Indices]) -> Indices:
+            symbols: Indices = rows[alive, t]
             p[alive, np.where(symbols == contexts.end, -1, t)] = contexts.probabilities(ids, symbols, first=t == 0)
             return symbols
 
@@ -190,17 +188,17 @@ class NgramModel:
             self._contexts = Contexts(rows, weights, self._base, self._order, self._smoothing, self._margin)
         return self._contexts
 
-    def _fit(self, rows: Ids, weights: ArrayLike) -> None:
+    def _fit(self, rows: Indices, weights: ArrayLike) -> None:
         self._words = _Words(rows, weights, self._spellings.end)
         self._contexts = None
 
-    def _whole_symbols(self, batch: Batch, rng: np.random.Generator) -> Ids:
+    def _whole_symbols(self, batch: Batch, rng: np.random.Generator) -> Indices:
         """Encodes rows as symbols, `[n, length]`, and imputes any missing spellings."""
         if all(v.name in batch.space for v in self.space):
             return self._spellings.encode(batch)
         return self._filled(batch, rng)[0]
 
-    def _filled(self, batch: Batch, rng: np.random.Generator) -> tuple[Ids, Array]:
+    def _filled(self, batch: Batch, rng: np.random.Generator) -> tuple[Indices, Array]:
         """Imputes the missing spellings of each row, letter by letter.
 
         Returns the completed rows as symbols, `[n, length]`, and the log-probability of each row's given letters,
@@ -211,7 +209,7 @@ class NgramModel:
         completions = self._spellings.completions(words, batch.space, contexts.symbols if contexts else [])
         total = np.zeros(len(words))
 
-        def draw(t: int, alive: Ids, ids: list[Ids]) -> Ids:
+        def draw(t: int, alive: Indices, ids: list[Indices]) -> Indices:
             row, symbols = _candidates(words[alive, t], completions)
             if contexts:
                 p = contexts.probabilities([numbers[row] for numbers in ids], symbols, first=t == 0)
@@ -224,7 +222,7 @@ class NgramModel:
 
         return self._walk(len(words), draw), total
 
-    def _walk(self, n: int, choose: Callable[[int, Ids, list[Ids]], Ids]) -> Ids:
+    def _walk(self, n: int, choose: Callable[[int, Indices, list[Indices]], Indices]) -> Indices:
         """Steps through n words from left to right, and returns their symbols, `[n, length]`.
 
         At each position t, the function `choose(t, alive, ids)` is called to get the next symbols. `alive` holds the
@@ -247,7 +245,7 @@ class NgramModel:
 class _Words:
     """Weighted rows of symbols, which are kept in the smallest type and without their padding."""
 
-    def __init__(self, rows: Ids, weights: ArrayLike, end: int) -> None:
+    def __init__(self, rows: Indices, weights: ArrayLike, end: int) -> None:
         self.weights = np.array(weights, np.float64)
         self._letters = rows[rows != end].astype(np.min_scalar_type(end))
         self._lengths = (rows != end).sum(axis=1)
@@ -260,7 +258,7 @@ class _Words:
         return rows
 
 
-def _candidates(given: Ids, completions: Mapping[int, Ids]) -> tuple[Ids, Ids]:
+def _candidates(given: Indices, completions: Mapping[int, Indices]) -> tuple[Indices, Indices]:
     """Lists the joint symbols that could complete the partial symbol of each row.
 
     A partial symbol has letters for only some of the spellings. `completions` maps each partial symbol to its candidate
@@ -276,7 +274,7 @@ def _candidates(given: Ids, completions: Mapping[int, Ids]) -> tuple[Ids, Ids]:
     return rows, np.concatenate(options)[begins[which[rows]] + within]
 
 
-def _draw_one(row: Ids, p: Array, n: int, rng: np.random.Generator) -> tuple[Ids, Array]:
+def _draw_one(row: Indices, p: Array, n: int, rng: np.random.Generator) -> tuple[Indices, Array]:
     """Samples one candidate for each of n rows, with a probability that is proportional to its weight `p`.
 
     `row` has the row to which each candidate belongs. Returns the index of each row's chosen candidate, `[n]`, and the
@@ -359,17 +357,17 @@ class Contexts:
         self.symbols: list[int] = unigrams.keys[unigrams.counts > 0].tolist()  # the symbols seen, sorted
         self._ends = float(unigrams.counts[unigrams.keys == self.end].sum())
 
-    def start(self, n: int) -> list[Ids]:
+    def start(self, n: int) -> list[Indices]:
         """Returns the context indices of n sequences at their start, as one array `[n]` per context length."""
         empty = np.zeros(n, np.int64)
         return [empty, self._depths[0].find(empty, np.full(n, self.size))][: len(self._depths)]
 
-    def step(self, ids: Sequence[Ids], symbols: Ids) -> list[Ids]:
+    def step(self, ids: Sequence[Indices], symbols: Indices) -> list[Indices]:
         """Returns the context indices after appending one symbol to each sequence."""
         deeper = [table.find(numbers, symbols) for table, numbers in zip(self._depths[:-1], ids, strict=False)]
         return [np.zeros_like(symbols), *deeper]
 
-    def probabilities(self, ids: Sequence[Ids], symbols: Ids, *, first: bool) -> Array:
+    def probabilities(self, ids: Sequence[Indices], symbols: Indices, *, first: bool) -> Array:
         """Returns p(symbol | context) for each sequence, `[n]`.
 
         `ids` holds the context indices that `start` or `step` returned. `symbols` holds the next symbol of each
@@ -388,7 +386,7 @@ class Contexts:
             p = np.where(total > 0, (count + spread * p) / np.where(total > 0, total + spread, 1.0), p)
         return p
 
-    def draw(self, ids: Sequence[Ids], rng: np.random.Generator, *, first: bool, smooth: bool) -> Ids:
+    def draw(self, ids: Sequence[Indices], rng: np.random.Generator, *, first: bool, smooth: bool) -> Indices:
         """Samples the next symbol of each sequence from p(· | context), `[n]`.
 
         The distribution is a mixture over context lengths. A context length is therefore sampled first, and then one of
@@ -415,7 +413,7 @@ class Contexts:
             symbols[left] = rng.choice(self.size, int(left.sum()), p=law / law.sum())
         return symbols
 
-    def _masses(self, depth: int, numbers: Ids, no_end: bool) -> tuple[Array, Array]:
+    def _masses(self, depth: int, numbers: Indices, no_end: bool) -> tuple[Array, Array]:
         """Returns the total count c(h) and the smoothing weight s·T(h) of each context h.
 
         `numbers` has the indices of the contexts. Both values are 0 for a context that was not seen in training.
@@ -433,7 +431,7 @@ class _Counts:
     The counts are sorted by the key (index of h) · radix + a.
     """
 
-    def __init__(self, keys: Ids, counts: Array, radix: int, contexts: int) -> None:
+    def __init__(self, keys: Indices, counts: Array, radix: int, contexts: int) -> None:
         self.keys, self.counts, self.radix = keys, counts, radix
         self.sums = np.concatenate([[0.0], np.cumsum(counts)])
 
@@ -441,7 +439,7 @@ class _Counts:
         self.totals = totals_by(keys // radix, counts, contexts)  # c(h)
         self.kinds = totals_by(keys // radix, counts > 0, contexts)  # T(h)
 
-    def find(self, numbers: Ids, symbols: Ids) -> Ids:
+    def find(self, numbers: Indices, symbols: Indices) -> Indices:
         """Looks up pairs (context, next symbol), and returns the position of each pair in the array of counts.
 
         `numbers` holds the indices of the contexts. The position is −1 for a pair that did not occur in training.
@@ -501,7 +499,7 @@ class Spellings:
         letters[self.end] = True
         return normalised(letters)
 
-    def encode(self, batch: Batch) -> Ids:
+    def encode(self, batch: Batch) -> Indices:
         """Encodes rows as joint symbols, `[n, length]`. Missing spellings are encoded as letter 0."""
         rows = np.zeros((len(batch), self.length), np.int64)
         for v, size, place in self._digits:
@@ -510,14 +508,14 @@ class Spellings:
                 rows += place * _cut((letters - is_text(v)) % size, size - 1)
         return rows
 
-    def decode(self, rows: Ids) -> dict[str, NDArray[Any]]:
+    def decode(self, rows: Indices) -> dict[str, NDArray[Any]]:
         """Decodes rows of joint symbols into an array `[n, length]` for each spelling, by name."""
         return {
             v.name: ((_cut(rows // place % size, size - 1) + is_text(v)) % size).astype(np.int32)
             for v, size, place in self._digits
         }
 
-    def completions(self, words: Ids, given: Space, seen: Sequence[int]) -> dict[int, Ids]:
+    def completions(self, words: Indices, given: Space, seen: Sequence[int]) -> dict[int, Indices]:
         """Returns the joint symbols that could complete each partial symbol in `words`, by partial symbol.
 
         A partial symbol has letters only for the spellings in `given`, and has letter 0 for the missing spellings. Its
@@ -539,6 +537,6 @@ class Spellings:
         return completions
 
 
-def _cut(rows: Ids, end: int) -> Ids:
+def _cut(rows: Indices, end: int) -> Indices:
     """Replaces everything after the first end symbol of each row with end symbols."""
     return np.where(np.logical_or.accumulate(rows == end, axis=1), end, rows)

@@ -12,6 +12,7 @@ from ....games import Batch
 from ....games.folds import first_rows
 from ....games.metadata.texts import decode_texts
 from ....games.space import groups_of
+from ..protocol import Array, Indices, Mask
 from ..sampling import classes_of
 from .clusters import cluster_texts
 
@@ -31,8 +32,6 @@ _SILENT = -1
 
 _NEGLIGIBLE = 1e-6
 """The weight of the end of a text that was cut. It is not 0, because each state needs a transition."""
-
-type _Ids = NDArray[np.int64]
 
 
 def substitutes(private: Batch, name: str, label: str | None, margin: int) -> list[str]:
@@ -93,7 +92,7 @@ class _Chain:
         is_cut: whether each text may have been cut, so that its end is not counted, `[n]`.
     """
 
-    def __init__(self, texts: Sequence[str], owners: _Ids, is_cut: NDArray[np.bool_]) -> None:
+    def __init__(self, texts: Sequence[str], owners: Indices, is_cut: Mask) -> None:
         characters = np.array([code for text in texts for code in (_MARK, *map(ord, text), _MARK)])
         starts, ends = np.flatnonzero(characters == _MARK).reshape(-1, 2).T
         ngrams, lengths, weights = _frequent_ngrams(characters, np.repeat(owners, ends - starts + 1), starts)
@@ -132,7 +131,7 @@ class _Chain:
         return codes.view(f"U{longest}").ravel()
 
 
-def _frequent_ngrams(characters: _Ids, owners: _Ids, starts: _Ids) -> tuple[list[_Ids], _Ids, NDArray[np.float64]]:
+def _frequent_ngrams(characters: Indices, owners: Indices, starts: Indices) -> tuple[list[Indices], Indices, Array]:
     """Finds the longest n-gram that ends at each of m positions and that enough owners have.
 
     Returns:

@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 from ....games import Batch, Space, Variable
 from ....games.metadata.texts import decode_texts, text_variable
 from ..numerics import normalised
-from ..protocol import Array, Source
+from ..protocol import Array, Indices, Mask, Matrix, Source
 from .ngram import NgramModel
 
 # --- classes of texts -------------------------------------------------------------------------------------------------
@@ -90,13 +90,13 @@ class TextJudge:
         for kind in np.unique(targets[held]):
             self._confusion[kind] = normalised(np.bincount(predicted[targets[held] == kind], minlength=classes))
 
-    def classes(self, texts: ArrayLike) -> NDArray[np.int64]:
+    def classes(self, texts: ArrayLike) -> Indices:
         """Returns the most probable class of each text, `[n]`."""
         if not len(np.asarray(texts)):
             return np.empty(0, np.int64)
         return np.asarray(self._classifier.predict(self._letters.transform(decode_texts(texts))), np.int64)
 
-    def known(self, texts: ArrayLike) -> NDArray[np.bool_]:
+    def known(self, texts: ArrayLike) -> Mask:
         """Returns whether each text is in distribution, meaning that it resembles one of the classes, `[n]`."""
         return np.asarray(self._bits(np.asarray(texts)) <= self._most_bits)
 
@@ -123,7 +123,7 @@ class TextJudge:
         mistaken = shares @ self._confusion - shares
         return np.asarray(np.sqrt(shares * (1 - shares) / count + mistaken**2))
 
-    def features(self, texts: ArrayLike) -> NDArray[np.float32]:
+    def features(self, texts: ArrayLike) -> Matrix:
         """Returns the latent semantic analysis features by which texts are compared, `[n, 64]`.
 
         Source: S. Deerwester et al., *Indexing by latent semantic analysis*, 1990.
@@ -296,7 +296,7 @@ class LanguageIdentifier:
         """
         return _estimate(self.log_likelihoods(batch))
 
-    def classes(self, batch: Batch) -> NDArray[np.int64] | None:
+    def classes(self, batch: Batch) -> Indices | None:
         """Returns the most probable language of each row, `[n]`.
 
         The proportions of the languages are estimated from the batch, and serve as prior probabilities. The result is
@@ -316,8 +316,8 @@ def _only(batch: Batch, variable: Variable) -> Batch:
 def _respelled(
     batch: Batch,
     into: Variable,
-    rows: NDArray[np.bool_],
-    written: Mapping[str, NDArray[np.bool_]],
+    rows: Mask,
+    written: Mapping[str, Mask],
     rng: np.random.Generator,
 ) -> Batch | None:
     """Transliterates the words that the mask `rows` selects into the script `into`.

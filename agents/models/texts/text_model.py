@@ -14,7 +14,7 @@ from ....games.metadata.texts import decode_texts, encode_texts, readable_texts
 from ....games.model_traits import ModelTags
 from ....games.variables.variable import is_text
 from ..describing.description import Cost, Description, GameSummary, Recommendation
-from ..protocol import Array, Source, State, TooFewRowsError, contributing, not_learned
+from ..protocol import Array, Indices, Source, State, TooFewRowsError, contributing, not_learned
 from ..sampling import classes_of
 from .clusters import cluster_texts
 from .ngram import NgramModel
@@ -223,11 +223,11 @@ class TextNgramModel:
         space = Space((self._text,))
         return NgramModel(space, order=int(order), smoothing=smoothing, margin=self._margin, smooth_samples=False)
 
-    def _batch(self, texts: NDArray[np.int32], classes: NDArray[np.int64]) -> Batch:
+    def _batch(self, texts: NDArray[np.int32], classes: Indices) -> Batch:
         arrays = {self._text.name: texts}
         return self.space.batch({**arrays, self.label: classes} if self.label else arrays)
 
-    def _texts(self, classes: NDArray[np.int64], rng: np.random.Generator) -> NDArray[np.int32]:
+    def _texts(self, classes: Indices, rng: np.random.Generator) -> NDArray[np.int32]:
         rows = np.zeros((len(classes), self._text.size), np.int32)
         positions = rng.random(len(classes)) * self.class_shares()[classes]
         for k, share, model in self._components:  # Each cluster takes its part of the range of its class.

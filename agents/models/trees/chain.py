@@ -6,12 +6,11 @@ from functools import cached_property
 from typing import Any, NamedTuple, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.messages.stratified import stratify_by
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells
 from ....topology._support.values.mappings import by_key
-from ..protocol import Array
+from ..protocol import Array, Mask
 from .clustered.clusters import ClusteredRows, Clusters
 from .coding import Codes, Coding
 from .link import Link
@@ -36,7 +35,7 @@ class Drawn(NamedTuple):
 
     cells: Cells
     log_weights: Array
-    possible: NDArray[np.bool_]
+    possible: Mask
 
 
 @final
@@ -163,7 +162,7 @@ class Chain:
             p *= prior_ratios
         return np.asarray((1 - link.novelty) * p / p.sum(axis=1, keepdims=True) + link.novelty / p.shape[1])
 
-    def _known(self, cells: Cells) -> NDArray[np.bool_]:
+    def _known(self, cells: Cells) -> Mask:
         """Returns a mask of the cells whose codes mean something to the model, `[n, columns]`."""
         known = (cells.states != UNKNOWN) & [coding.known for coding in self.codings]
         for j, coding in enumerate(self.codings):
@@ -177,7 +176,7 @@ class Chain:
         links = self.links if with_last else self.links[:-1]
         return self.clusters.posterior(self.codings, links, cells, encode(self.codings, cells), self._known(cells))
 
-    def _masks_ahead(self, given: NDArray[np.bool_]) -> dict[int, list[tuple[int, NDArray[np.bool_]]]]:
+    def _masks_ahead(self, given: Mask) -> dict[int, list[tuple[int, Mask]]]:
         """Collects the constraints that observed columns place on the columns that are sampled before them.
 
         `given` marks the observed columns. The result maps an earlier column to a list of pairs (later observed column,

@@ -9,18 +9,17 @@ from functools import cached_property
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules, Spans
 from ....games.data.preprocessing.schemas.rules import WINDOW, Rule, comparable
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
 from ....topology._support.values.mappings import by_key
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask
 from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate
 
-Codes = NDArray[np.int64]
+Codes = Indices
 
 _FREQUENT = 0.1
 """The minimum frequency at which a single value, such as 0, is modelled separately from the rest of its column."""
@@ -62,7 +61,7 @@ class Coding:
         return self.values + len(self.sentinels)
 
     @cached_property
-    def apart(self) -> NDArray[np.bool_]:
+    def apart(self) -> Mask:
         """A mask, `[codes]`, that is True for every code that is not an ordinary numeric bin.
 
         These are the codes of categories, frequent single values, sentinels and missing values.
@@ -102,7 +101,7 @@ class Coding:
         """
         return np.where(self.is_amount(x, states), x, self.summary[1])
 
-    def is_amount(self, x: Array, states: Codes) -> NDArray[np.bool_]:
+    def is_amount(self, x: Array, states: Codes) -> Mask:
         """Returns a mask of the cells whose value is neither missing nor a sentinel such as −999."""
         present = states == PRESENT
         return np.asarray(present & ~np.isin(x, self.sentinels) if len(self.sentinels) else present)
@@ -230,7 +229,7 @@ def _summary(field: Field, x: Array, fewest: int) -> tuple[float, float, float, 
     return low, round(middle) if field.stepped else middle, high, max(scale, 1.0) if field.stepped else scale
 
 
-def _band_starts(values: Array, present: NDArray[np.bool_], number: int, band: int) -> Array:
+def _band_starts(values: Array, present: Mask, number: int, band: int) -> Array:
     """Returns the thresholds at which a numeric column passes from one band to the next.
 
     The column `band` is a binned version of the column `number`, as an age group is of an age. The thresholds are the
@@ -245,7 +244,7 @@ def _base(
     j: int,
     fields: Sequence[Field],
     values: Array,
-    amounts: NDArray[np.bool_],
+    amounts: Mask,
     summaries: Sequence[tuple[float, ...]],
     below: Sequence[int],
 ) -> int:

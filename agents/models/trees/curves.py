@@ -5,12 +5,11 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.data.preprocessing.schemas.rules import Rule
 from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ....topology._support.values.mappings import by_key
-from ..protocol import Array
+from ..protocol import Array, Mask
 
 _KNOTS, _MOST_EXTRA_KNOTS = 128, 1000
 
@@ -55,7 +54,7 @@ class Curve:
         y = PchipInterpolator(self.x, self.y)(np.clip(x, self.x[0], self.x[-1]))
         return np.asarray(y.round() if self.stepped else y)
 
-    def covers(self, x: Array) -> NDArray[np.bool_]:
+    def covers(self, x: Array) -> Mask:
         """Returns a mask of the values within the range of the knots."""
         return np.asarray((self.x[0] <= x) & (x <= self.x[-1]))
 
@@ -69,7 +68,7 @@ class Curve:
 def fit_curves(
     fields: Sequence[Field],
     cells: Cells,
-    amounts: NDArray[np.bool_],
+    amounts: Mask,
     rules: Sequence[Rule],
     excluded: Collection[int],
     real: int,

@@ -5,7 +5,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.data.preprocessing.schemas.allowed import Allowed
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
@@ -13,7 +12,7 @@ from ....games.data.preprocessing.schemas.rules import find_rules
 from ....games.metadata.grid import UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
 from ....topology._support.values.mappings import by_position, without
-from ..protocol import Array
+from ..protocol import Array, Mask
 from ..seeding import draw_seed
 from .chain import Chain, encode
 from .clustered.clustering import Clustering, copula_roles, suits_clusters
@@ -114,7 +113,7 @@ def fit_chain(
     return Chain(codings, links, orders, clustering.clusters(rng))
 
 
-def _declared_masks(rules: DeclaredRules, codings: Sequence[Coding]) -> dict[tuple[int, int], NDArray[np.bool_]]:
+def _declared_masks(rules: DeclaredRules, codings: Sequence[Coding]) -> dict[tuple[int, int], Mask]:
     """Returns the combinations of codes that the declared rules allow, by ordered pair of columns."""
     if not rules:
         return {}

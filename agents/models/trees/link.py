@@ -5,9 +5,8 @@ from dataclasses import dataclass, replace
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from ..protocol import Array
+from ..protocol import Array, Mask
 from .coding import Codes
 from .logistic import Logistic
 from .pairs import Coded
@@ -41,14 +40,14 @@ class Link:
     column: int
     tree: Tree
     logistic: Logistic | None
-    masks: Sequence[tuple[int, NDArray[np.bool_]]]
+    masks: Sequence[tuple[int, Mask]]
     factors: Array
     novelty: float = 0.0
     cluster_factors: Array | None = None
 
     def probabilities(
         self, codes: Codes, leaves: Codes | None = None, clusters: Codes | None = None
-    ) -> tuple[Array, NDArray[np.bool_]]:
+    ) -> tuple[Array, Mask]:
         """Returns the distribution of this column's code in each row, given the earlier columns.
 
         A code is the index of a category, a bin or a kind of missing value. The result is a pair of arrays. The first,

@@ -5,11 +5,10 @@ from dataclasses import dataclass
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy import sparse
 from scipy.special import softmax
 
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask
 from .coding import Codes, Coding
 from .pairs import Coded
 from .tree import Tree
@@ -40,7 +39,7 @@ class Logistic:
     """
 
     effects: Array
-    starts: NDArray[np.int64]
+    starts: Indices
 
     @staticmethod
     def fit(data: Coded, target: int, tree: Tree, effect_scale: float) -> Logistic:
@@ -97,7 +96,7 @@ class Logistic:
         effects[:, classes] += effects_of(best.x)
         return Logistic(effects, starts[:-1])
 
-    def probabilities(self, codes: Codes, leaves: Codes, used: NDArray[np.bool_] | None = None) -> Array:
+    def probabilities(self, codes: Codes, leaves: Codes, used: Mask | None = None) -> Array:
         """Returns the probability of each code of the label, `[n, classes]`.
 
         Arguments:

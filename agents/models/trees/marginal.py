@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
 from ....games.variables.variable import FEWEST_ROWS
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask
 
 _ATOM_ROWS, _ATOM_SHARE = 3, 0.005
 """The thresholds from which a frequent value is reproduced exactly instead of being smoothed.
@@ -83,7 +83,7 @@ def holds_codes(counts: NDArray[Any]) -> bool:
     return len(counts) <= _MOST_CODES and int((counts == 1).sum()) <= _SINGLES * len(counts)
 
 
-def _stands_out(values: Array, counts: NDArray[Any]) -> NDArray[np.bool_]:
+def _stands_out(values: Array, counts: NDArray[Any]) -> Mask:
     """Returns a mask of the integer values that occur far more often than their neighbours.
 
     The neighbours of a value are the three integers below it and the three integers above it.
@@ -123,7 +123,7 @@ class Marginal:
 
     edges: Array
     cdf: Array
-    bins: NDArray[np.int64]
+    bins: Indices
     stepped: bool
     novelty: float
 
@@ -227,7 +227,7 @@ class Marginal:
         return np.diff(self.cdf[self.bins])
 
     @property
-    def single(self) -> NDArray[np.bool_]:
+    def single(self) -> Mask:
         """A mask of the bins that put nearly all of their probability on one value."""
         narrow = self.edges[1:] == _after(self.edges[:-1], stepped=self.stepped)
         largest = np.maximum.reduceat(np.diff(self.cdf) * narrow, self.bins[:-1])
@@ -293,9 +293,7 @@ def _quantile_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped
     return np.maximum.accumulate(knots), np.r_[0.0, below[last], below[-1]]
 
 
-def _common_values(
-    values: Array, counts: NDArray[Any], *, stepped: bool, exact: bool
-) -> tuple[bool, NDArray[np.bool_]]:
+def _common_values(values: Array, counts: NDArray[Any], *, stepped: bool, exact: bool) -> tuple[bool, Mask]:
     """Returns whether a private column is a closed list, and a mask of the values that keep their own probability.
 
     No such value is rare. Unless the column is a list, it must also stand out, because the frequency of an ordinary

@@ -7,7 +7,6 @@ from functools import partial
 from typing import Any, get_args
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games import Batch, Privacy, Space, SpaceError
 from ....games.data.preprocessing.schemas.allowed import mended
@@ -21,6 +20,8 @@ from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..describing.description import Cost, Description, GameSummary, Options, Recommendation, prior_under_skew
 from ..protocol import (
     Array,
+    Indices,
+    Mask,
     Source,
     State,
     TooFewRowsError,
@@ -511,9 +512,7 @@ class TreeModel:
             synthetic=self._uses_stand_ins and not smooth,
         )
 
-    def _batch(
-        self, chain: Chain | None, cells: Cells, rng: np.random.Generator, *, free: NDArray[np.bool_] | bool = True
-    ) -> Batch:
+    def _batch(self, chain: Chain | None, cells: Cells, rng: np.random.Generator, *, free: Mask | bool = True) -> Batch:
         """Converts sampled cells to a batch that keeps the declared rules. Only the `free` columns may change.
 
         If a column had no known cell in the training rows, its cells are marked `UNKNOWN`, so that receivers ignore
@@ -550,7 +549,7 @@ class TreeModel:
         return Cells(values, states)
 
 
-def _ranks(chain: Chain) -> NDArray[np.int64]:
+def _ranks(chain: Chain) -> Indices:
     """Returns the order, from 1, in which columns keep their values when a row is mended."""
     order = sorted((link.column for link in chain.links), key=lambda j: not chain.codings[j].known)
     return np.asarray(np.argsort(order) + 1, np.int64)

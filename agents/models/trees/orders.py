@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ....games.metadata.grid import PRESENT, Cells
 from ....topology._support.values.mappings import by_key
+from ..protocol import Array, Mask
 
 
 @final
@@ -22,7 +22,7 @@ class OrderRules:
         # If the rules are transitive, this order is topological, and one pass repairs a row.
         self._below = sorted(below.items(), key=lambda item: len(item[1]))
 
-    def hold(self, cells: Cells) -> NDArray[np.bool_]:
+    def hold(self, cells: Cells) -> Mask:
         """Returns a mask of the rows that keep all rules, `[n]`."""
         kept = np.ones(len(cells.values), bool)
         if not self._below:
@@ -43,6 +43,6 @@ class OrderRules:
         return cells
 
 
-def _columns(cells: Cells) -> NDArray[np.float64]:
+def _columns(cells: Cells) -> Array:
     """Returns the values, `[columns, n]`. A missing one is NaN, which `fmax` skips and which breaks no rule."""
     return np.ascontiguousarray(np.where(cells.states == PRESENT, cells.values, np.nan).T)

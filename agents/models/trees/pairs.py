@@ -5,12 +5,11 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.special import gammaln, xlogy
 
 from ....games.data.preprocessing.schemas.rules import EVIDENCE, WINDOW, Rule
 from ..numerics import totals_by
-from ..protocol import Array
+from ..protocol import Array, Mask
 from .coding import Codes, Coding
 
 _TOLERATED = 0.03
@@ -35,7 +34,7 @@ class Coded:
 
     codings: Sequence[Coding]
     codes: Codes
-    observed: NDArray[np.bool_]
+    observed: Mask
     weights: Array
     real: int
 
@@ -49,7 +48,7 @@ class Coded:
 
 def analyse_pairs(
     data: Coded, rules: Sequence[Rule], label: int
-) -> tuple[list[dict[int, float]], dict[tuple[int, int], NDArray[np.bool_]]]:
+) -> tuple[list[dict[int, float]], dict[tuple[int, int], Mask]]:
     """Measures the dependence between pairs of columns, and finds the combinations of codes to exclude.
 
     Each column is paired with the label, and with the columns that are at most `WINDOW` positions away from it.
@@ -86,7 +85,7 @@ def analyse_pairs(
     return strength, allowed
 
 
-def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
+def _possible(data: Coded, i: int, j: int, table: Array) -> Mask:
     """Returns a mask that marks which combinations of codes columns i and j may have in the same row.
 
     A combination is excluded if no private row has it, and Fisher's exact test finds its absence significant.
@@ -106,7 +105,7 @@ def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
     return np.asarray(first.T @ excluded @ second == 0)
 
 
-def _function(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
+def _function(data: Coded, i: int, j: int, table: Array) -> Mask:
     """Returns a mask of the allowed code combinations, given the rule that column i determines column j.
 
     Each code of column i is allowed with only one code of column j, namely the code that accompanies it most often.

@@ -30,7 +30,7 @@ from ....topology._support.values.shares import row_shares
 from ....topology.graph import AnyGraph
 from ..estimation.frame import Frame
 from ..numerics import totals_by
-from ..protocol import Array
+from ..protocol import Array, Indices
 from .adaptive.histograms import as_shares, column_frames, declared_bounds, lowered_counts, table_codes
 from .adaptive.release import adaptive_rows
 
@@ -191,7 +191,7 @@ class _Measured(NamedTuple):
 
     edges: Array
     marginal: Array
-    groups: NDArray[np.int64]
+    groups: Indices
     given: list[int]
     table: Array
 
@@ -246,9 +246,7 @@ def _rows_within(
     return mended(rules, Cells(values, states), np.argsort(order) + 1, rng)
 
 
-def _in_context(
-    measured: Mapping[int, _Measured], column: int, drawn: NDArray[np.int64], shares: Array
-) -> tuple[NDArray[np.int64], Array]:
+def _in_context(measured: Mapping[int, _Measured], column: int, drawn: Indices, shares: Array) -> tuple[Indices, Array]:
     """Returns the context of each row, and the column's table after fitting it to these contexts and its `shares`.
 
     A context numbers the groups that were `drawn`, `[n, columns]`, for the columns on which this one depends.
@@ -303,7 +301,7 @@ def _public_bins(field: Field, most: int, frame: Frame | None) -> Array:
     return np.unique(np.r_[np.linspace(low, high, min(most, 32) + 1).round(), exact, exact + 1])
 
 
-def _histogram(codes: NDArray[np.int64], columns: Sequence[int], sizes: Sequence[int]) -> Array:
+def _histogram(codes: Indices, columns: Sequence[int], sizes: Sequence[int]) -> Array:
     """Returns the contingency table of the given columns, counting only rows in which all of them are known."""
     shape, chosen = [sizes[j] for j in columns], codes[:, columns]
     cells = np.ravel_multi_index(tuple(chosen[(chosen >= 0).all(axis=1)].T), shape)
@@ -324,7 +322,7 @@ def _denoised(noisy: Array, count: int, noise: float) -> Array:
     return as_shares(kept)
 
 
-def _grouping(marginal: Array, ordered: int, most: int, rare: float) -> NDArray[np.int64]:
+def _grouping(marginal: Array, ordered: int, most: int, rare: float) -> Indices:
     """Merges the codes of a column into coarser groups for the contingency tables, and returns each code's group.
 
     The integer codes 0 to `ordered` − 1 stand for numeric bins, and the other codes for categories. Neighbouring bins
@@ -362,7 +360,7 @@ def _fitted(table: Array, rows: Array, columns: Array) -> Array:
     return table
 
 
-def _draw(table: Array, context: NDArray[Any], rng: np.random.Generator) -> NDArray[np.int64]:
+def _draw(table: Array, context: NDArray[Any], rng: np.random.Generator) -> Indices:
     """Samples an integer code for each row, by systematic sampling. Row i uses the distribution `table[context[i]]`."""
     drawn = np.zeros(len(context), np.int64)
     for value in np.unique(context):

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from ....games.metadata.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..narrow_types import narrowed
 from ..numerics import totals_by
-from ..protocol import Array, Source
+from ..protocol import Array, Indices, Source
 from ..sampling import row_weights
 
 _RECEIVED = 2.0
@@ -91,7 +91,7 @@ class PackedRows:
         """Packs the rows."""
         return PackedRows(narrowed(rows.cells.values), narrowed(rows.cells.states), rows.weights)
 
-    def cells(self, rows: NDArray[np.int64]) -> Cells:
+    def cells(self, rows: Indices) -> Cells:
         """Returns the cells of some rows. They are gathered column by column, as they are stored."""
         return Cells(self.values.T.take(rows, 1).T.astype(np.float64), self.states.T.take(rows, 1).T.astype(np.int64))
 

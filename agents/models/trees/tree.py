@@ -5,12 +5,11 @@ from dataclasses import dataclass
 from typing import Any, final
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.special import ndtri, xlogy
 
 from ....topology._support.values.shares import row_shares, row_shares_or_zeros
 from ..numerics import totals_by
-from ..protocol import Array
+from ..protocol import Array, Indices, Mask, Matrix
 from .coding import Codes
 from .pairs import Coded
 
@@ -53,9 +52,9 @@ class Tree:
         table: `[leaves, codes of the target]`, the probabilities in each leaf.
     """
 
-    columns: NDArray[np.int64]
-    rights: NDArray[np.bool_]
-    children: NDArray[np.int64]
+    columns: Indices
+    rights: Mask
+    children: Indices
     table: Array
 
     @staticmethod
@@ -136,7 +135,7 @@ def _normal_scores(counts: Array) -> Array:
     return np.asarray(ndtri(np.clip((np.cumsum(counts) - counts / 2) / (counts.sum() or 1.0), 1e-3, 1 - 1e-3)))
 
 
-def _features(data: Coded, column: int, target: int) -> list[NDArray[np.float32]]:
+def _features(data: Coded, column: int, target: int) -> list[Matrix]:
     """Returns lookup tables that map each code of a column to a number on which a decision tree can split.
 
     Bins keep their order. Categories are placed on the first two principal axes of the target's conditional
@@ -160,12 +159,12 @@ def _features(data: Coded, column: int, target: int) -> list[NDArray[np.float32]
 
 
 def _grow(
-    inputs: NDArray[np.float32],
+    inputs: Matrix,
     y: Codes,
     weights: Array,
     total: Array,
     scores: Array,
-    apart: NDArray[np.bool_],
+    apart: Mask,
     leaf: float,
     seed: int,
 ) -> Any:
@@ -189,7 +188,7 @@ def _grow(
         return grower.fit(inputs, classes[y], weights, check_input=False).tree_
 
 
-def _smoothed(counts: Array, prior: Array, above: Array, scores: Array, apart: NDArray[np.bool_]) -> Array:
+def _smoothed(counts: Array, prior: Array, above: Array, scores: Array, apart: Mask) -> Array:
     """Returns the histograms of the given nodes, each shrunk towards its parent's histogram, `[nodes, codes]`.
 
     The shrinkage is an empirical Bayes estimate. It is strong if a node differs from its parent about as much as
@@ -225,8 +224,8 @@ def _smoothed(counts: Array, prior: Array, above: Array, scores: Array, apart: N
 
 
 def _worth_splitting(
-    counts: Array, left: Codes, right: Codes, levels: Sequence[Codes], scores: Array, apart: NDArray[np.bool_]
-) -> NDArray[np.bool_]:
+    counts: Array, left: Codes, right: Codes, levels: Sequence[Codes], scores: Array, apart: Mask
+) -> Mask:
     """Returns a mask of the nodes whose splits are kept when the tree is pruned.
 
     A split is kept if its subtree gains more log-likelihood than the penalty for its parameters, as in the Akaike

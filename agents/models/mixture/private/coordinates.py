@@ -4,7 +4,6 @@ from dataclasses import dataclass, replace
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.releases.queries import Queries
 from ...estimation.centres import find_centre
@@ -12,7 +11,7 @@ from ...estimation.cosines import SMOOTH, Cosines, low_share
 from ...estimation.frame import Frame
 from ...estimation.location import locate
 from ...estimation.sums import share_for, typical_norm, usual_octave
-from ...protocol import Array
+from ...protocol import Array, Mask
 from .domain import Domain, Range
 
 _FREQUENCIES, _FEWEST_FREQUENCIES, _MOST_FREQUENCIES = 6.5, 32, 384
@@ -95,7 +94,7 @@ class Coordinates:
         return Domain(tuple(ranges))
 
     @property
-    def _is_coefficient(self) -> NDArray[np.bool_]:
+    def _is_coefficient(self) -> Mask:
         return np.arange(len(self.frame.scale)) < sum(basis.count for basis in self.images.values())
 
     def _columns(self, z: Array) -> Array:
@@ -129,7 +128,7 @@ def _coefficients(x: Array, domain: Domain, images: dict[int, Cosines]) -> Array
     return np.hstack([np.empty((len(x), 0)), *parts])
 
 
-def _in_vector(domain: Domain, images: dict[int, Cosines]) -> NDArray[np.bool_]:
+def _in_vector(domain: Domain, images: dict[int, Cosines]) -> Mask:
     """Returns the mask of the columns that belong to no image, `[d]`."""
     return domain.by_column([position not in images for position in range(len(domain.ranges))]) > 0
 

@@ -15,8 +15,8 @@ from .....topology._support.ignored import report_ignored
 from ...estimation.cosines import by_frequency
 from ...estimation.frame import Frame
 from ...numerics import slices_of
-from ...protocol import Array
-from ..columns import CODES, Indices
+from ...protocol import Array, Indices
+from ..columns import CODES
 
 _MOST_FEATURES = 2048
 """The number of values of a vector whose correlations are measured. Any further values are treated as independent."""

@@ -11,9 +11,9 @@ from .....games.releases.queries import Queries
 from .....topology._support.ignored import warn_caller
 from ...estimation.moments import Classes, noisy_classes, noisy_moments, rows_per_class, warn_of_small_classes
 from ...estimation.sums import share_for
-from ...protocol import Array
+from ...protocol import Array, Indices
 from ...sampling import classes_or
-from ..columns import Columns, Indices, Scale
+from ..columns import Columns, Scale
 from ..component import Component
 from ..mixture import ANY_CLASS, Mixture
 from .class_gaussians import class_gaussians

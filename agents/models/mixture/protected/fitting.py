@@ -10,9 +10,9 @@ import numpy as np
 from .....games import Batch, Variable
 from .....games.variables.variable import FEWEST_ROWS
 from ...numerics import factors_of
-from ...protocol import Array
+from ...protocol import Array, Indices
 from ..clustering import partition
-from ..columns import Columns, Indices
+from ..columns import Columns
 from ..component import Component
 from ..copies import fingerprints, identifying
 from ..mixture import ANY_CLASS, Mixture

@@ -6,8 +6,7 @@ from typing import NamedTuple, final
 import numpy as np
 
 from .....topology._support.values.blocks import blocks_of
-from ...protocol import Array
-from ..columns import Indices
+from ...protocol import Array, Indices
 from .noise import noisy_covariance, noisy_mean
 
 _SITE_MEAN, _CLASS_MEAN, _CLUSTER_MEAN, _COVARIANCE = 0.12, 0.4, 0.25, 2.0

@@ -3,14 +3,13 @@
 from collections.abc import Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.special import ndtri, softmax
 
 from .....games.releases.queries import Queries
 from .....topology._support.values.shares import row_shares
 from ...estimation.sums import shrunk
 from ...numerics import normalised
-from ...protocol import Array
+from ...protocol import Array, Indices
 from .histograms import Histogram
 
 _SQUARE = 0.4
@@ -39,8 +38,8 @@ def normal_scores(shares: Array) -> Array:
 
 def noisy_conditionals(
     histograms: Sequence[Histogram],
-    codes: NDArray[np.int64],
-    groups: NDArray[np.int64],
+    codes: Indices,
+    groups: Indices,
     counts: Array,
     levels: Array | None,
     share: float,
@@ -89,7 +88,7 @@ def _statistics(histogram: Histogram) -> Array:
     return np.hstack([numbers, indicators]) * histogram.known
 
 
-def _indicated(histogram: Histogram) -> NDArray[np.int64]:
+def _indicated(histogram: Histogram) -> Indices:
     """Returns the codes that have an indicator: the categories and the kinds of missing value that occur."""
     first = 0 if histogram.field.categories else histogram.bins
     return first + np.flatnonzero(histogram.shares[first:] > 0)

@@ -5,11 +5,10 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.releases.queries import Queries
 from .....topology._support.values.shares import row_shares
-from ...protocol import Array
+from ...protocol import Array, Indices
 from .conditionals import normal_scores
 from .histograms import Histogram
 
@@ -24,7 +23,7 @@ class Margin:
 
     histogram: Histogram
     conditional: Array
-    order: NDArray[np.int64]
+    order: Indices
 
     @staticmethod
     def of(histogram: Histogram, conditional: Array, weights: Array) -> Margin:
@@ -43,7 +42,7 @@ class Margin:
         scores[:, self.order] = normal_scores(self._ordered())
         return scores * self.histogram.known
 
-    def draw(self, group: int, latent: Array, rng: np.random.Generator) -> NDArray[np.int64]:
+    def draw(self, group: int, latent: Array, rng: np.random.Generator) -> Indices:
         """Returns codes with the ranks of the latent values, and with their expected frequencies in the group."""
         levels = (np.argsort(np.argsort(latent)) + rng.random()) / len(latent)
         codes = self.order[np.searchsorted(self._ordered()[group].cumsum()[:-1], levels)]
@@ -56,7 +55,7 @@ class Margin:
 
 
 def noisy_correlations(
-    margins: Sequence[Margin], codes: NDArray[np.int64], groups: NDArray[np.int64], counts: Array, queries: Queries
+    margins: Sequence[Margin], codes: Indices, groups: Indices, counts: Array, queries: Queries
 ) -> Array:
     """Spends the remaining budget on the copula's correlation matrix, `[columns, columns]`.
 

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from .....games.releases.queries import Queries
@@ -13,7 +12,7 @@ from ...estimation.frame import Frame
 from ...estimation.location import locate
 from ...estimation.sums import signal_variance
 from ...numerics import normalised
-from ...protocol import Array
+from ...protocol import Array, Indices, Mask
 
 _BULK, _TAILS = 2.5, (3.5, 4.7, 6.0, 7.5, 9.0)
 """The end of the evenly spaced bins, and the edges of the bins beyond it, as values of `Frame.compressed`."""
@@ -51,7 +50,7 @@ class Histogram:
         """The number of categories or bins."""
         return len(self.edges) - 1
 
-    def cells(self, codes: NDArray[np.int64], rng: np.random.Generator) -> tuple[Array, NDArray[np.int64]]:
+    def cells(self, codes: Indices, rng: np.random.Generator) -> tuple[Array, Indices]:
         """Returns values that are drawn evenly within the bins of the codes, and their states."""
         bins = np.where(codes < self.bins, codes, self.shares[: self.bins].argmax())
         values = self.edges[bins] + rng.random(len(codes)) * np.diff(self.edges)[bins]
@@ -84,12 +83,12 @@ def declared_bounds(field: Field) -> tuple[float, float]:
     return low, high
 
 
-def table_codes(edges: Sequence[Array], cells: Cells) -> NDArray[np.int64]:
+def table_codes(edges: Sequence[Array], cells: Cells) -> Indices:
     """Returns the `cell_codes` of all columns, `[n, columns]`, given the edges of each."""
     return np.column_stack(list(map(cell_codes, edges, cells.values.T, cells.states.T, strict=True)))
 
 
-def cell_codes(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
+def cell_codes(edges: Array, x: Array, states: Indices) -> Indices:
     """Returns an integer code for each cell of a column.
 
     The code identifies the bin of the value, or the kind of missing value. It is −1 if the cell is unknown.
@@ -114,7 +113,7 @@ def noisy_histogram(
     field: Field,
     frame: Frame | None,
     values: Array,
-    states: NDArray[np.int64],
+    states: Indices,
     rows: int,
     share: float,
     queries: Queries,
@@ -149,7 +148,7 @@ def _edges(field: Field, frame: Frame, signal: float) -> Array:
     return np.array([start, max(start + step, np.nextafter(start, np.inf))])
 
 
-def _category_shares(counts: Array, is_gap: NDArray[np.bool_], rows: int, noise: float) -> Array:
+def _category_shares(counts: Array, is_gap: Mask, rows: int, noise: float) -> Array:
     """Shrinks the counts towards equal ones as far as noise explains their differences (James-Stein)."""
     categories = counts[~is_gap]
     mean = max(rows - counts[is_gap].sum(), 1.0) / len(categories)

@@ -11,7 +11,6 @@ The private rows are read in four steps, each through the Gaussian mechanism:
 from collections.abc import Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.metadata.grid import Cells, Field
 from .....games.releases.queries import Queries
@@ -19,7 +18,7 @@ from ...estimation.frame import Frame
 from ...estimation.moments import rows_per_class, warn_of_small_classes
 from ...estimation.sums import share_for
 from ...numerics import totals_by
-from ...protocol import Array
+from ...protocol import Array, Indices
 from ...sampling import allocated_indices
 from .conditionals import noisy_conditionals, normal_scores
 from .copula import Margin, noisy_correlations
@@ -101,7 +100,7 @@ def _histograms(
     ]
 
 
-def _groups(target: Histogram, signal: float) -> tuple[NDArray[np.int64], Array, Array | None]:
+def _groups(target: Histogram, signal: float) -> tuple[Indices, Array, Array | None]:
     """Divides the codes of the target into groups. `signal` is the number of rows in units of σ√d.
 
     Returns the group of each code or −1, the probabilities of the codes in each group, `[groups, codes]`, and the

@@ -5,11 +5,10 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from .....games.metadata.grid import UNKNOWN, Cells
 from .....topology._support.values.shares import row_shares
-from ...protocol import Array
+from ...protocol import Array, Mask
 from ..coding import Codes, Coding
 from ..link import Link
 from .copula import Copula, LatentRows
@@ -35,7 +34,7 @@ class Clusters:
     copula: Copula
 
     def posterior(
-        self, codings: Sequence[Coding], links: Sequence[Link], cells: Cells, codes: Codes, known: NDArray[np.bool_]
+        self, codings: Sequence[Coding], links: Sequence[Link], cells: Cells, codes: Codes, known: Mask
     ) -> Array:
         """Returns the probability of each cluster given the `known` cells, `[n, K]`.
 
@@ -134,7 +133,7 @@ class ClusteredRows:
         return placed, in_bin
 
 
-def _log_ratios(link: Link, factors: Array, codes: Codes, known: NDArray[np.bool_]) -> Array:
+def _log_ratios(link: Link, factors: Array, codes: Codes, known: Mask) -> Array:
     """Returns the log-likelihood of each row's code in each cluster, up to a term of the row, `[n, K]`."""
     inputs = [*np.unique(link.tree.columns), *(column for column, _ in link.masks)]
     p = np.where(

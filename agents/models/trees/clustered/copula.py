@@ -11,12 +11,11 @@ from functools import cached_property
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.special import ndtr, ndtri
 
 from .....topology._support.values.blocks import blocks_of
 from .....topology._support.values.mappings import by_key
-from ...protocol import Array
+from ...protocol import Array, Mask, Matrix
 from ..coding import Codes
 from ..marginal import Marginal
 
@@ -45,12 +44,12 @@ class Copula:
 
     columns: Sequence[int]
     means: Array
-    roots: NDArray[np.float32]
+    roots: Matrix
     inputs: Sequence[int]
     effects: Sequence[Array]
     quantiles: Array
 
-    def shifts(self, codes: Codes, known: NDArray[np.bool_] | None = None) -> Array:
+    def shifts(self, codes: Codes, known: Mask | None = None) -> Array:
         """Returns the summed effects of the categories of each row, `[n, d]`. Unknown categories have no effect."""
         total = np.zeros((len(codes), len(self.columns)))
         for i, effects in zip(self.inputs, self.effects, strict=True):
@@ -72,7 +71,7 @@ class Copula:
                 result[chunk] = self._log_likelihoods(np.nan_to_num(z[chunk]), missing[chunk[0]])
         return result
 
-    def _log_likelihoods(self, z: Array, missing: NDArray[np.bool_]) -> Array:
+    def _log_likelihoods(self, z: Array, missing: Mask) -> Array:
         affine = self._whitening
         whitening = affine[:, :, :-1]
         log_scales = np.log(np.einsum("kdd->kd", whitening)).sum(axis=1)
@@ -114,9 +113,7 @@ class LatentRows:
         self._means = np.zeros(0)
         self._position = 0
 
-    def advance(
-        self, marginal: Marginal, x: Array, given: NDArray[np.bool_], codes: Codes, uniform: Array
-    ) -> tuple[Array, Array]:
+    def advance(self, marginal: Marginal, x: Array, given: Mask, codes: Codes, uniform: Array) -> tuple[Array, Array]:
         """Draws the latent variable of the next column.
 
         Arguments:

@@ -159,10 +159,9 @@ class ConditionalGaussian(PartialFamily):
             BoundaryError: a class never occurs, or a covariance is not positive definite.
         """
         shares, first, second = self.moments(mu)
-        absent = np.flatnonzero(~(shares > 0))
-        if len(absent):
+        if not (shares > 0).all():
             raise BoundaryError(
-                f"class {absent[0]} never occurs in the training rows, so its Gaussian is unknown; "
+                f"class {(shares > 0).argmin()} never occurs in the training rows, so its Gaussian is unknown; "
                 "give `smoothing` a pseudo-count above 0"
             )
         means = first / shares[:, None]

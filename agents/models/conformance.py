@@ -15,6 +15,7 @@ from ...games import Batch, Space, SpaceError, Variable
 from ...games.variables.variable import is_text
 from ...topology._support.phrases import counted, error_text
 from .estimators import copied_arrays
+from .numerics import normalised
 from .protocol import Array, GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 from .sampling_check import stratification_fault
 from .seeding import global_states, seeded_for
@@ -336,7 +337,7 @@ def _example_values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.ran
     if v.kind == "categorical":
         k = v.categories or 1
         tilt = np.linspace(1.0, 4.0, k) if high else np.linspace(4.0, 1.0, k)
-        return rng.choice(k, size=shape, p=tilt / tilt.sum())
+        return rng.choice(k, size=shape, p=normalised(tilt))
     if v.kind == "count":
         return rng.poisson(10.0 if high else 2.0, shape)
     if v.low is not None and v.high is not None:

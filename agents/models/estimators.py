@@ -24,6 +24,7 @@ from ...topology._support.plugins import Reference, split_reference
 from ...topology._support.signatures import parameters_of
 from .describing.description import Description
 from .encoding import Arrays, Encoding
+from .numerics import normalised
 from .protocol import (
     Array,
     GenerativeModel,
@@ -460,8 +461,7 @@ class Commons:
         """
         if not self._pool:
             raise ValueError("this commons has no rows yet; give it public rows, or wait until a player sends some")
-        weights = np.array([weight for _, weight in self._pool])
-        counts = rng.multinomial(n, weights / weights.sum())
+        counts = rng.multinomial(n, normalised(np.array([weight for _, weight in self._pool])))
         drawn = [rows.select(rng.integers(len(rows), size=k)) for (rows, _), k in zip(self._pool, counts, strict=True)]
         return Batch.concatenate(drawn).select(rng.permutation(n))
 

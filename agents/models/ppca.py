@@ -12,6 +12,7 @@ from ...games.checks.model_space import require_real
 from ...games.model_traits import ModelTags
 from ...games.variables.row_matrix import split_matrix, to_matrix
 from ...topology._support.values.counts import require_count
+from .numerics import normalised
 from .protocol import Array, Source, State, TooFewRowsError, class_and_values, contributing, not_learned, require_whole
 from .sampling import classes_of, row_weights
 
@@ -91,8 +92,8 @@ class PPCAModel:
             raise not_learned("PPCAModel")
         if n == 0:
             return self.space.empty()
-        shares = np.array([one["weight"] for one in self._classes])
-        chosen, x = rng.choice(len(shares), n, p=shares / shares.sum()), np.empty((n, len(self._binary)))
+        shares = normalised(np.array([one["weight"] for one in self._classes]))
+        chosen, x = rng.choice(len(shares), n, p=shares), np.empty((n, len(self._binary)))
         for k, one in enumerate(self._classes):
             x[chosen == k] = self._draw(one["mean"], one["factors"], one["noise"], int((chosen == k).sum()), rng)
         labels = {} if self._label is None else {self._label: np.array([c["label"] for c in self._classes])[chosen]}
@@ -123,7 +124,7 @@ def _fit(x: Array, weights: Array, components: int) -> dict[str, Any]:
     The entry `weight` is the total weight of the rows, and `mean` is their weighted mean. The entry `factors` is the
     loading matrix Wᵀ, `[k, d]`, and `noise` is the residual variance σ².
     """
-    (n, d), shares = x.shape, weights / weights.sum()
+    (n, d), shares = x.shape, normalised(weights)
     k, mean = min(components, (n - 1) // 2, d - 1), shares @ x
     centred = np.sqrt(shares)[:, None] * (x - mean)
     # Both Gram matrices have the same positive eigenvalues, so the smaller one is decomposed.

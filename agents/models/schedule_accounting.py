@@ -4,6 +4,8 @@ import math
 from bisect import bisect_left
 from collections.abc import Sequence
 from functools import cache, lru_cache, reduce
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, final
 
 from ...games import Privacy
@@ -143,11 +145,8 @@ def dp_sgd_accountant(budget: Privacy, schedule: Sequence[tuple[float, int]] | N
 
 def _merged(schedule: Sequence[Sequence[float]]) -> _Schedule:
     """Returns a schedule in which consecutive phases with equal rates are one phase."""
-    phases: list[tuple[float, int]] = []
-    for rate, steps in schedule:
-        earlier = phases.pop()[1] if phases and phases[-1][0] == rate else 0
-        phases.append((float(rate), earlier + int(steps)))
-    return tuple(phases)
+    runs = groupby(schedule, key=itemgetter(0))
+    return tuple((float(rate), sum(int(steps) for _, steps in phases)) for rate, phases in runs)
 
 
 def _split(schedule: _Schedule, steps: int) -> tuple[_Schedule, _Schedule]:

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from ....games.folds import independent_rows
 from ....games.space import Groups
 from ..estimation.cosines import SMOOTH, Cosines, low_share
+from ..numerics import normalised
 from ..protocol import Array, Indices
 from .members import Network
 from .quadratic import Quadratic, Shapes
@@ -61,7 +62,7 @@ class Rows(NamedTuple):
     def select(self, rows: NDArray[Any]) -> Rows:
         """Returns the rows of a mask or of indices. Their weights sum to 1."""
         groups = None if self.groups is None else self.groups[rows]
-        return Rows(self.x[rows], self.y[rows], self.weights[rows] / self.weights[rows].sum(), groups)
+        return Rows(self.x[rows], self.y[rows], normalised(self.weights[rows]), groups)
 
 
 class _Classes(NamedTuple):
@@ -160,8 +161,7 @@ def _classes(x: Array, rows: Rows) -> _Classes:
     weights = rows.weights / np.bincount(members, rows.weights)[members]
     means = ((members == np.arange(len(labels))[:, None]) * weights) @ x
     sizes = np.bincount(members)
-    shares = sizes / (sizes + 10)  # A class of a few rows has little to add.
-    shares /= shares.sum()
+    shares = normalised(sizes / (sizes + 10))  # A class of a few rows has little to add.
     residuals = (x - means[members]) * np.sqrt(weights * shares[members])[:, None]
     return _Classes(labels.astype(np.int64), means, residuals, members, shares)
 

@@ -17,7 +17,7 @@ from ....topology import require_name
 from ....topology._support.values.mappings import only
 from ....topology._support.values.shares import row_shares
 from ..encoding import Inputs
-from ..numerics import totals_by
+from ..numerics import normalised, totals_by
 from ..protocol import Array, Mask, Source, State, has_numeric_target, limited_threads, not_learned
 from ..states import restored
 from ..trees.class_prior import Prior, prior_ratios
@@ -172,7 +172,7 @@ class Ensemble:
             totals_by(one.y, one.weights, self.inputs.classes) for one in (rows, private, received)
         )
         if self._prior == "equal":
-            prior = (prior > 0) / np.count_nonzero(prior)
+            prior = normalised(prior > 0)
         elif self._prior == "received":
             prior = network_prior(of_own, of_received)
         has_arrays = any(variable.shape for variable in self.space)

@@ -13,6 +13,7 @@ from typing import final
 import numpy as np
 
 from ....topology._support.values.shares import row_shares
+from ..numerics import normalised
 from ..protocol import Array, Matrix
 from ..sampling import allocated_indices
 from .committee import Committee
@@ -89,7 +90,7 @@ class OwnStack:
         scaling = Scaling.fit(own.x)
         share = _COMMITTEE_SHARE * n / (n + _COMMITTEE_ROWS)
         if played is not None and played.local_weights.any() and scaling.matches(played.local.scaling):
-            weights = played.local_weights / played.local_weights.sum()
+            weights = normalised(played.local_weights)
             return OwnStack(axes, counts, replace(played.local, scaling=scaling), (1 - share) * weights, share)
 
         def held_out(rows: Rows, x: Matrix) -> Array:
@@ -182,5 +183,4 @@ def _convex_weights(candidates: Array, targets: Array, default: Sequence[float],
     pull = np.sqrt(_PRIOR_ROWS * (errors**2).sum(axis=0).min() / own.independent)
     # The cost is homogeneous in the weights, so the last row fixes only their scale.
     design = np.vstack([errors, pull * (np.eye(len(default)) - np.array(default)[:, None]), np.ones(len(default))])
-    weights = nnls(design, np.r_[np.zeros(len(design) - 1), 1.0])[0]
-    return np.asarray(weights / weights.sum())
+    return normalised(nnls(design, np.r_[np.zeros(len(design) - 1), 1.0])[0])

@@ -15,6 +15,7 @@ from typing import final
 import numpy as np
 
 from ....games.folds import deal
+from ..numerics import normalised, total_variation, totals_by
 from ..protocol import Array, Indices, Matrix
 from .committee import Committee
 from .discriminant import Received, Rows
@@ -123,7 +124,7 @@ class ClassStack:
         classes = len(prior)
         of_own = Expert.reduced(own, classes, real, rng)
         counts = np.bincount(own.y, minlength=classes)
-        is_representative = np.abs(counts / counts.sum() - prior).sum() / 2 < _REPRESENTATIVE
+        is_representative = total_variation(normalised(counts), prior) < _REPRESENTATIVE
         default = _default_weights(own, shape)
         can_validate = has_folds(own, _FEWEST_ROWS) and len(own.y) - counts.max() >= _FEWEST_ROWS / 2
         committee = None
@@ -241,14 +242,13 @@ def network_prior(own: Array, received: Array) -> Array:
     [0.8, 0.2]
     """
     known = (own > 0) | (received > 0)
-    shares = np.where(received > 0, received, own)
-    shares /= shares.sum()
-    equal = known / known.sum()
+    shares = normalised(np.where(received > 0, received, own))
+    equal = normalised(known)
     error = np.sum((own - shares) ** 2) / 3 * max(1 - 2 / max(int(known.sum()) - 1, 1), 0.0)
     echo = _ECHO * (own - shares) @ (shares - equal)
     kept = max(1 - max(float(error), float(echo)) / max(float(np.sum((shares - equal) ** 2)), 1e-12), 0.0)
     prior = equal + kept * (shares - equal)
-    return np.asarray((prior + own) / 2 if np.abs(prior - own).sum() / 2 < _REPRESENTATIVE else prior)
+    return np.asarray((prior + own) / 2 if total_variation(prior, own) < _REPRESENTATIVE else prior)
 
 
 def _default_weights(own: Rows, shape: tuple[int, ...] | None) -> Array:
@@ -296,10 +296,9 @@ def _target_weights(own: Rows, received: Rows) -> Array:
     levels = np.arange(1, _TARGET_BINS) / _TARGET_BINS
     edges = np.unique(received.y[order][np.searchsorted(received.weights[order].cumsum(), levels)])
     bins: Indices = np.searchsorted(edges, own.y)
-    wanted = np.bincount(np.searchsorted(edges, received.y), received.weights, len(edges) + 1)
-    shares = np.bincount(bins, own.weights, len(edges) + 1)
-    if np.abs(wanted - shares).sum() / 2 < _REPRESENTATIVE / 2:
+    wanted = totals_by(np.searchsorted(edges, received.y), received.weights, len(edges) + 1)
+    shares = totals_by(bins, own.weights, len(edges) + 1)
+    if total_variation(wanted, shares) < _REPRESENTATIVE / 2:
         return own.weights
     smoothing = max(0.03, _TRUSTED_ROWS / len(bins))
-    weights = own.weights * ((wanted + smoothing) / (shares + smoothing))[bins]
-    return np.asarray(weights / weights.sum())
+    return normalised(own.weights * ((wanted + smoothing) / (shares + smoothing))[bins])

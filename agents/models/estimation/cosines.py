@@ -1,5 +1,6 @@
 """The public basis of images, in which few coefficients hold most of the variance."""
 
+import math
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from typing import final
@@ -27,16 +28,13 @@ class Cosines:
 
     def transform(self, x: Array) -> Array:
         """Returns the coefficients `[n, count]` of flattened arrays, `[n, size]`."""
-        return np.asarray(_coefficients(x, self.shape)[:, self._positions] * self._gains)
+        return np.asarray(cosine_transform(x, self.shape)[:, self._positions] * self._gains)
 
     def inverse(self, z: Array) -> Array:
         """Returns the flattened arrays that have these coefficients, and no higher frequency."""
-        from scipy.fft import idctn
-
-        coefficients = np.zeros((len(z), int(np.prod(self.shape))))
+        coefficients = np.zeros((len(z), math.prod(self.shape)))
         coefficients[:, self._positions] = z / self._gains
-        axes = range(1, len(self.shape) + 1)
-        return np.asarray(idctn(coefficients.reshape(-1, *self.shape), axes=axes, norm="ortho").reshape(len(z), -1))
+        return cosine_transform(coefficients, self.shape, inverse=True)
 
     def transposed(self, weights: Array) -> Array:
         """Returns the weights of the values, `[n, size]`, whose sums equal those of the coefficients with `weights`."""
@@ -52,13 +50,21 @@ class Cosines:
         return np.asarray((1 + spatial[self._positions]) ** _WHITENING)
 
 
+def cosine_transform(x: Array, shape: tuple[int, ...], *, inverse: bool = False) -> Array:
+    """Returns the orthonormal cosine coefficients of flattened arrays `[n, size]`, or else inverts that transform."""
+    from scipy.fft import dctn  # imported late, so that actors start without SciPy
+
+    arrays = dctn(x.reshape(-1, *shape), type=3 if inverse else 2, axes=range(1, len(shape) + 1), norm="ortho")
+    return np.asarray(arrays.reshape(x.shape))
+
+
 def low_share(x: Array, shape: tuple[int, ...]) -> Array:
     """Returns the share of each flattened array's variation that lies in the lowest quarter of the frequencies, `[n]`.
 
     It is 1 for a constant array, and NaN for a missing one.
     """
     with np.errstate(over="ignore", invalid="ignore"):
-        energy = _coefficients(x - x[:, :1], shape)[:, by_frequency(shape)[1:]] ** 2
+        energy = cosine_transform(x - x[:, :1], shape)[:, by_frequency(shape)[1:]] ** 2
         high = energy[:, energy.shape[1] // 4 :].sum(axis=1)
         return np.asarray(1 - high / np.maximum(energy.sum(axis=1), np.finfo(np.float64).tiny))
 
@@ -78,10 +84,3 @@ def _frequencies(shape: tuple[int, ...]) -> tuple[Array, Mask]:
     indices = np.indices(shape).reshape(len(shape), -1)
     channels = np.array([len(shape) > 2 and side <= _MOST_CHANNELS for side in shape])
     return np.linalg.norm(indices[~channels], axis=0), np.asarray(indices[channels].any(axis=0))
-
-
-def _coefficients(x: Array, shape: tuple[int, ...]) -> Array:
-    from scipy.fft import dctn  # imported late, so that actors start without SciPy
-
-    transformed = dctn(x.reshape(-1, *shape), axes=range(1, len(shape) + 1), norm="ortho")
-    return np.asarray(transformed.reshape(len(x), int(np.prod(shape))))

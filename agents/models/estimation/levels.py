@@ -3,6 +3,7 @@
 import numpy as np
 
 from ....topology._support.values.shares import row_shares
+from ..numerics import normalised
 from ..protocol import Array
 
 _LEVELS, _ITERATIONS = 48, 8
@@ -30,8 +31,7 @@ def denoised_levels(noisy: Array, deviation: float) -> tuple[Array, float]:
         return noisy, deviation**2
     levels = np.linspace(noisy.min(), noisy.max(), _LEVELS)
     likelihoods = np.exp(-0.5 * ((noisy[:, None] - levels) / deviation) ** 2) + 1e-12
-    prior = likelihoods.mean(axis=0)
-    prior /= prior.sum()
+    prior = normalised(likelihoods.mean(axis=0))
     keeping = 0.7
     for _ in range(_ITERATIONS):
         posterior, keeping = _expectation(likelihoods, prior, keeping)

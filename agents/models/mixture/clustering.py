@@ -3,6 +3,7 @@
 import numpy as np
 from scipy.linalg import qr
 
+from ..numerics import normalised
 from ..protocol import Array, Indices, Matrix
 
 _DIMENSIONS, _SAMPLED_ROWS, _ITERATIONS = 30, 600, 10
@@ -23,7 +24,7 @@ def partition(x: Matrix, weights: Array, k: int, fewest: float, rng: np.random.G
     """
     if k <= 1:
         return [np.arange(len(x))]
-    shares = weights / weights.sum()
+    shares = normalised(weights)
     sample = x[rng.choice(len(x), _SAMPLED_ROWS, p=shares)]
     mean = sample.mean(axis=0)
     if x.shape[1] > _DIMENSIONS:
@@ -76,4 +77,4 @@ def effective_rows(weights: Array) -> float:
     >>> effective_rows(np.array([0.5, 0.5, 0.0]))
     2.0
     """
-    return float(1 / ((weights / weights.sum()) ** 2).sum())
+    return float(1 / ((normalised(weights)) ** 2).sum())

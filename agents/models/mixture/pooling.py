@@ -8,7 +8,7 @@ from scipy.linalg import block_diag
 
 from ....topology._support.values.mappings import by_key
 from ..conditional_gaussian import ClassGaussians
-from ..numerics import factors_of, slices_of
+from ..numerics import factors_of, normalised, slices_of
 from ..protocol import Array, Indices, Mask, Matrix, Source
 from ..sampling import row_weights
 from .clustering import effective_rows, principal_factors
@@ -114,7 +114,7 @@ def _em_step(fit: ClassGaussians, groups: Sequence[_Group], members: Sequence[Ar
     for c in range(len(shares)):
         parts = [(g, w) for g, m in zip(groups, members, strict=True) if (w := g.weights * m[:, c]).sum() > 1e-12]
         masses = np.array([w.sum() for _, w in parts])
-        moments = [_moments(fit, c, g, w / w.sum()) for g, w in parts]
+        moments = [_moments(fit, c, g, normalised(w)) for g, w in parts]
         shares[c], means[c] = masses.sum(), np.average([mean for mean, _ in moments], axis=0, weights=masses)
         for (group, weights), mass, (mean, scatter) in zip(parts, masses, moments, strict=True):
             scatter = mass * (scatter + np.outer(mean - means[c], mean - means[c]))
@@ -166,7 +166,7 @@ def _principal_basis(
 
 def _leading(x: Matrix, weights: Array, rng: np.random.Generator) -> Array:
     """Returns the leading principal directions of weighted rows, without those in which the rows do not vary."""
-    shares = (weights / weights.sum()).astype(np.float32)
+    shares = (normalised(weights)).astype(np.float32)
     factors = principal_factors((x - shares @ x) * np.sqrt(shares)[:, None], _DIMENSIONS, rng).astype(np.float64)
     lengths = np.linalg.norm(factors, axis=1)
     kept = lengths > 1e-3 * lengths.max()

@@ -410,7 +410,7 @@ class Contexts:
         left = symbols == _UNSEEN
         if left.any():
             law = np.where(np.arange(self.size) == self.end, 0.0, self._base) if no_end else self._base
-            symbols[left] = rng.choice(self.size, int(left.sum()), p=law / law.sum())
+            symbols[left] = rng.choice(self.size, int(left.sum()), p=normalised(law))
         return symbols
 
     def _masses(self, depth: int, numbers: Indices, no_end: bool) -> tuple[Array, Array]:

@@ -4,6 +4,7 @@ from typing import Literal
 
 import numpy as np
 
+from ..numerics import normalised
 from ..protocol import Array
 
 Prior = Literal["fitted", "received", "equal"]
@@ -27,9 +28,6 @@ def prior_ratios(prior: Prior, private: Array, received: Array) -> Array | None:
     if prior == "fitted" or not received.any():
         return None
     total = private + received
-    fitted = total / total.sum()
-    if prior == "equal":
-        wanted = np.ones(len(fitted))
-    else:
-        wanted = np.maximum(received / received.sum(), _SMALLEST_RATIO * fitted)
+    fitted = normalised(total)
+    wanted = 1.0 if prior == "equal" else np.maximum(normalised(received), _SMALLEST_RATIO * fitted)
     return np.asarray(np.divide(wanted, fitted, out=np.zeros(len(fitted)), where=fitted > 0))

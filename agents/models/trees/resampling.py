@@ -7,6 +7,7 @@ import numpy as np
 
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import Cells
+from ..numerics import normalised
 from ..protocol import State
 from ..sampling import MessageNoise, allocate
 from ..states import restored
@@ -35,7 +36,7 @@ class Resampler:
         """Draws n rows in random order. A received row is repeated only if its weight exceeds that of one of them."""
         order = rng.permutation(len(self.received.weights))
         weights = np.r_[self.private_weight, self.received.weights[order]]
-        counts = allocate(weights / weights.sum(), n, rng)
+        counts = allocate(normalised(weights), n, rng)
         rows = np.repeat(order, counts[1:])
         if self.private is None:
             return self.received.cells(rng.permutation(rows))

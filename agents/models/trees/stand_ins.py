@@ -12,6 +12,7 @@ import numpy as np
 from ....games.data.preprocessing.schemas.declared_rules import DeclaredRules
 from ....games.metadata.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.variables.variable import FEWEST_ROWS
+from ..numerics import normalised
 from ..protocol import Array
 from . import inference
 from .chain import Chain
@@ -77,7 +78,7 @@ def draw_stand_ins(
     unknown = private.cells.states == UNKNOWN
     guessed = unknown[rng.integers(len(private), size=len(weights))] & ((~unknown).mean(axis=0) < MOSTLY)
     cells.states[guessed | [not coding.known for coding in chain.codings]] = UNKNOWN
-    return WeightedRows(cells, weights / weights.sum())
+    return WeightedRows(cells, normalised(weights))
 
 
 def _counts(sizes: Array, chain: Chain) -> Codes:

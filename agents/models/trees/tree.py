@@ -8,7 +8,7 @@ import numpy as np
 from scipy.special import ndtri, xlogy
 
 from ....topology._support.values.shares import row_shares, row_shares_or_zeros
-from ..numerics import totals_by
+from ..numerics import normalised, totals_by
 from ..protocol import Array, Indices, Mask, Matrix
 from .coding import Codes
 from .pairs import Coded
@@ -179,7 +179,7 @@ def _grow(
     options = {"min_weight_fraction_leaf": min(leaf, 0.5), "random_state": seed}
     with config_context(skip_parameter_validation=True, assume_finite=True):
         if len(scores):
-            shares = total / total.sum()
+            shares = normalised(total)
             indicators = (np.eye(len(total)) / np.sqrt(np.maximum(shares * (1 - shares), 0.05)))[apart & (shares > 0)]
             targets = np.vstack([np.r_[scores, np.zeros(len(total) - len(scores))], indicators[:4]]).T
             return DecisionTreeRegressor(**options).fit(inputs, targets[y], weights, check_input=False).tree_

@@ -1,5 +1,6 @@
 """The coordinates in which an adaptive release measures its rows. They are found within the budget."""
 
+import math
 from dataclasses import dataclass, replace
 from typing import final
 
@@ -120,7 +121,7 @@ def _bases(x: Array, rows: int, domain: Domain, queries: Queries) -> dict[int, C
             if queries.total(excess[:, None], bound, share)[0] > -bound * queries.deviation(share):
                 shapes[position] = one.variable.shape
     count = np.clip(_FREQUENCIES * np.sqrt(rows / queries.sigma), _FEWEST_FREQUENCIES, _MOST_FREQUENCIES)
-    return {k: Cosines(shape, min(int(count / len(shapes)) + 1, int(np.prod(shape)))) for k, shape in shapes.items()}
+    return {k: Cosines(shape, min(int(count / len(shapes)) + 1, math.prod(shape))) for k, shape in shapes.items()}
 
 
 def _coefficients(x: Array, domain: Domain, images: dict[int, Cosines]) -> Array:

@@ -12,7 +12,7 @@ from .....games import Batch, Variable
 from .....games.privacy import PrivacyError, is_interval
 from .....games.releases.queries import clipped
 from .....topology._support.ignored import report_ignored
-from ...estimation.cosines import by_frequency
+from ...estimation.cosines import by_frequency, cosine_transform
 from ...estimation.frame import Frame
 from ...numerics import slices_of
 from ...protocol import Array, Indices
@@ -154,21 +154,17 @@ class Domain:
 
     def basis(self, frequencies: int) -> Array:
         """Returns orthonormal directions `[k, d]`: the lowest cosines of each image, and the values of each vector."""
-        from scipy.fft import idctn  # imported late, because runs without a budget do not need it
 
         blocks = []
         for one in self.ranges:
             size, shape = one.variable.size, one.variable.shape
             chosen = by_frequency(shape)[:frequencies] if one.is_image else np.arange(min(size, _MOST_FEATURES))
             block = (chosen[:, None] == np.arange(size)).astype(np.float64)
-            if one.is_image:
-                block = idctn(block.reshape(-1, *shape), axes=range(1, len(shape) + 1), norm="ortho").reshape(-1, size)
-            blocks.append(block)
+            blocks.append(cosine_transform(block, shape, inverse=True) if one.is_image else block)
         return np.asarray(block_diag(*blocks))
 
     def denoised(self, noisy: Array, deviation: float) -> Array:
         """Shrinks a vector `[d]` with white noise towards 0, by a Wiener filter for each band of frequencies."""
-        from scipy.fft import dctn, idctn
 
         result = np.empty_like(noisy)
         for one, at in self:
@@ -176,10 +172,10 @@ class Domain:
                 result[at] = _shrunk(noisy[at], deviation)
                 continue
             shape = one.variable.shape
-            coefficients = dctn(noisy[at].reshape(shape), norm="ortho").ravel()
+            coefficients = cosine_transform(noisy[at], shape)
             for band in _bands(shape):
                 coefficients[band] = _shrunk(coefficients[band], deviation)
-            result[at] = idctn(coefficients.reshape(shape), norm="ortho").ravel()
+            result[at] = cosine_transform(coefficients, shape, inverse=True)
         return result
 
 

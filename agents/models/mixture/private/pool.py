@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from .....games import Batch, Space
 from .....games.variables.variable import holds_integers
+from ...numerics import normalised
 from ...protocol import Array, Source, State
 from ...sampling import allocate, allocated_indices, class_weights, classes_of
 from ..mixture import ANY_CLASS, MATCHED_VARIANCE, Mixture, no_variables
@@ -70,7 +71,7 @@ class Pool:
         if not keep_means:  # The received rows were drawn without replacement.
             passed_on = 1 - variance
             variance = MATCHED_VARIANCE * variance + passed_on * max(1 - passed_on * total / sum(map(len, labels)), 0)
-        return Pool(space.batch(arrays), label, masses / masses.sum(), variance)
+        return Pool(space.batch(arrays), label, normalised(masses), variance)
 
     def draw(self, wanted: int | Batch, rng: np.random.Generator) -> Batch:
         """Returns a number of rows, or one row for each given label. No row is repeated before all others are used."""
@@ -110,7 +111,7 @@ def _resampled(
     space: Space, batches: Sequence[Batch], weights: Array, n: int, rng: np.random.Generator, keep_mean: bool
 ) -> dict[str, NDArray[Any]]:
     """Draws n rows by their weights. With `keep_mean`, real values are shifted to their mean, within their range."""
-    weights = weights / weights.sum()
+    weights = normalised(weights)
     order = rng.permutation(len(weights))
     chosen = np.repeat(order, allocate(weights[order], n, rng))
     arrays = {}

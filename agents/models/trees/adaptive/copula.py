@@ -8,6 +8,7 @@ import numpy as np
 
 from .....games.releases.queries import Queries
 from .....topology._support.values.shares import row_shares
+from ...numerics import normalised
 from ...protocol import Array, Indices
 from .conditionals import normal_scores
 from .histograms import Histogram
@@ -63,7 +64,7 @@ def noisy_correlations(
     factor v, and their covariance is about v_i v_j times the latent correlation.
     """
     tables = [margin.scores() for margin in margins]
-    weights = counts / counts.sum()
+    weights = normalised(counts)
     variances = np.array([weights @ (m.conditional * t**2).sum(axis=1) for m, t in zip(margins, tables, strict=True)])
     if np.count_nonzero(variances > 1e-3) < 2:
         return np.eye(len(margins))

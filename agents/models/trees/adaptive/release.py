@@ -17,7 +17,7 @@ from .....games.releases.queries import Queries
 from ...estimation.frame import Frame
 from ...estimation.moments import rows_per_class, warn_of_small_classes
 from ...estimation.sums import share_for
-from ...numerics import totals_by
+from ...numerics import normalised, totals_by
 from ...protocol import Array, Indices
 from ...sampling import allocated_indices
 from .conditionals import noisy_conditionals, normal_scores
@@ -132,7 +132,7 @@ def _warn_of_rare_classes(counts: Array, needed: int) -> None:
 
 
 def _draw(margins: Sequence[Margin], correlations: Array, weights: Array, n: int, rng: np.random.Generator) -> Cells:
-    groups = allocated_indices(weights / weights.sum(), n, rng)
+    groups = allocated_indices(normalised(weights), n, rng)
     latent = rng.standard_normal((n, len(margins))) @ np.linalg.cholesky(correlations).T
     values, states = np.zeros((n, len(margins))), np.zeros((n, len(margins)), np.int64)
     for j, margin in enumerate(margins):

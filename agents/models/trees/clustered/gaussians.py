@@ -6,6 +6,7 @@ from typing import NamedTuple
 import numpy as np
 from scipy.special import ndtr, ndtri
 
+from ...numerics import normalised
 from ...protocol import Array
 from ..coding import Codes
 from ..marginal import Marginal
@@ -119,7 +120,7 @@ def _class_noise(scores: Array, classes: Codes, weights: Array, rng: np.random.G
     """Returns a random shift of each class, `[classes, d]`, because the exact mean of few rows identifies them."""
     masses = np.bincount(classes, weights).clip(1)
     means = group_means(scores, classes, weights)
-    residuals = (scores - means[classes]) * np.sqrt(weights / weights.sum())[:, None]
+    residuals = (scores - means[classes]) * np.sqrt(normalised(weights))[:, None]
     variances = np.minimum(1.0, scores.shape[1] / masses) / masses
     draws = rng.standard_normal((len(masses), len(scores))) @ residuals
     return np.asarray(_MEAN_NOISE * np.sqrt(variances)[:, None] * draws)

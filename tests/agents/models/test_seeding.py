@@ -44,6 +44,7 @@ def test_the_generators_of_all_devices_are_seeded_and_restored_if_in_use(monkeyp
         device_count=lambda: 2, get_rng_state=states.__getitem__, set_rng_state=lambda s, k: states.__setitem__(k, s)
     )
     devices.is_available, devices.is_initialized = lambda: True, lambda: initialised
+    monkeypatch.setattr("nashgossip.agents.models.seeding.has_accelerator", lambda: True)  # Its answer is cached.
     monkeypatch.setattr(torch.accelerator, "current_accelerator", lambda: "cuda")
     monkeypatch.setattr(torch, "get_device_module", lambda accelerator: devices)
     monkeypatch.setattr(torch.cuda, "manual_seed_all", lambda seed: states.__setitem__(slice(None), [seed, seed]))

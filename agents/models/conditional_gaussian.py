@@ -51,6 +51,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
     Source: Tipping & Bishop, *Probabilistic Principal Component Analysis*, 1999, for `components`.
 
     >>> from nashgossip.agents import Source
+    >>> from nashgossip.games import Variable
     >>> space = Space((Variable("c", "categorical", categories=2), Variable("x", "real", (2,))))
     >>> model = ConditionalGaussianModel(space, smoothing=1.0)
     >>> rows = space.batch({"c": [0, 0, 1, 1], "x": [[-3, 0], [-2, 1], [2, 0], [3, 1]]})
